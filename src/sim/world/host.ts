@@ -9,6 +9,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { Prng, Seed } from "../../base/prng.ts";
+import { hasDeparted, memberOf } from "../../core/membership/membership.ts";
 import type { GuestPass } from "../../core/access/guest-protocol.ts";
 import type { Answer, AnswerOf } from "../../core/protocol/answer.ts";
 import type { Config } from "../../core/protocol/config.ts";
@@ -214,8 +215,10 @@ export class Host {
     if (this.#node !== node || seeds.length === 0) return;
     const { network } = this.#world;
     // A seed that is a tab has a link limit, so a real transport dials it only while it has no link at all.
-    if (node.isRouting !== true || network.linksOf(this.id) === 0)
-      for (const seed of seeds) network.connect(this.id, seed);
+    // That matters in a large ring, and for a departed node, which a full seed may have asked to make room.
+    const own = node.view && memberOf(node.view, this.id);
+    const mayCrowd = node.isRouting === true || (own !== undefined && hasDeparted(own));
+    if (!mayCrowd || network.linksOf(this.id) === 0) for (const seed of seeds) network.connect(this.id, seed);
     this.#world.queue.after(SEED_REDIAL_MS, () => this.#dialSeeds(node));
   }
 
