@@ -19,6 +19,7 @@ import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { MERGE_MARK } from "../../core/membership/buckets.ts";
 import { isGone } from "../../core/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
+import { votersOf } from "../../core/tables/raft/quorum.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import type { Rows } from "../../core/tables/rows/rows.ts";
 import type { RecoveryPlan, TableRequest, TableResult } from "../../core/tables/table-request.ts";
@@ -392,7 +393,8 @@ export class GroupChecker {
     // The request may have read the clock before the configuration changed.
     let isAlone = false;
     for (let at: Logged | undefined = made; at?.term === made.term; at = at.before)
-      isAlone ||= isMajority(at.seats, (seat) => seat === leader);
+      // A leader that has given up its vote goes by the voters' clocks, of which there may be only one.
+      isAlone ||= isMajority(at.seats, (seat) => seat === leader) || votersOf(at.seats).length === 1;
     this.#count(isTyped(table) ? "table typed item expired" : "table item expired");
     if (clocks.length < (isAlone ? 1 : 2))
       throw new InvariantViolation(
