@@ -45,6 +45,14 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/raft/leader.ts": {
+    "rolled-back-node-stays-a-log-replica": {
+      trap: "A voter never gets its copy.",
+      bug: "The leader goes on feeding a log replica that has been rolled back to an older build.",
+      caughtBy: ["scenario"],
+      scenario: "table-log-replica-is-rolled-back",
+      find: "host.predatesLogReplicas?.(from) === true",
+      replace: "false",
+    },
     "log-replica-serves": {
       trap: EMPTY,
       bug: "A log replica that has won an election serves requests.",

@@ -353,7 +353,9 @@ export class Leader {
     follower.ackedRound = inFlight.round;
     follower.wallOffsetMs = wall - host.now;
     follower.isEmpty = state === "empty" && (follower.isEmpty || follower.transfer === undefined);
-    if (logOnly !== undefined) (follower.feed ??= new LogReplicaFeed()).onReport(logOnly);
+    // A log replica that was rolled back would ignore the order to begin a log, and wait for a snapshot forever.
+    if (host.predatesLogReplicas?.(from) === true) follower.feed = undefined;
+    else if (logOnly !== undefined) (follower.feed ??= new LogReplicaFeed()).onReport(logOnly);
     else if (state !== "empty") follower.feed = undefined;
     else if (logOnlyNodes.has(from)) follower.feed ??= new LogReplicaFeed();
     if (follower.feed !== undefined) follower.feed.isBegun = state !== "empty";
