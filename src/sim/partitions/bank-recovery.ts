@@ -91,11 +91,17 @@ export class BankLosses {
       const { group, era, log } = holder;
       return { group, era, transfers: stateOf(account, foundIn(log.rows.get(address)), mayRepeat).transfers };
     };
+    const leftRows = [...viewOf(leaders.get(0)!.log.rows).within(tablePrefix(LEFT_BEHIND))];
+    const left = leftRows.map(([, text]) => JSON.parse(text!) as LeftItem);
+    const isListed = (account: Account, name: string): boolean =>
+      left.some(({ table, key, item }) => addressOf(table, key) === addressOfAccount(account) && name in (item ?? {}));
     const due = this.#hasRestore ? this.#readBeforeBackup! : this.#acknowledged();
     for (const [account, name] of due.filter(([each]) => tableOf(each) !== TRIALS)) {
       const { era, transfers } = find(account);
       if (this.#hasRecovery && era !== firstEra) continue;
       if (this.#splitByRecovery.some((range) => covers(range, addressOfAccount(account)))) continue;
+      // The catalog's lost history may have given the range to another group, which has then handed in its items.
+      if (this.#hasRecovery && leaders.get(0)!.era !== firstEra && isListed(account, name)) continue;
       if (this.#hasRestore) count("write from before a backup checked");
       if (!transfers.includes(name))
         throw new InvariantViolation("recovery", `${account} has lost ${name}, although its group was not recovered`);
@@ -104,8 +110,7 @@ export class BankLosses {
     if (this.#hasRestore) return;
     // A corrupt page loses items, but not the operation ids that an audit looks for, which the manual admits too.
     if (this.#hasRecovery && simulator.running.some((node) => simulator.diskOf(node).hasLostTablePage)) return;
-    const left = [...viewOf(leaders.get(0)!.log.rows).within(tablePrefix(LEFT_BEHIND))];
-    const named = left.map(([, text]) => JSON.parse(text!) as LeftItem).map(({ table, key }) => addressOf(table, key));
+    const named = left.map(({ table, key }) => addressOf(table, key));
     for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {
       const written = legs.filter(
         ({ account, cents }) => !isBatch && cents !== undefined && tableOf(account) !== TRIALS,
