@@ -114,7 +114,11 @@ export class HistoryChecker {
       throw new InvariantViolation("linearizable", `entry ${index} matches no client request`);
     const { first, indexes } = operation;
     const earlier = indexes.find((each) => momentAt(before, each)?.operation === id);
-    if (earlier !== undefined)
+    // A `since` from a lost history can lie beyond the first entry, and then hides that this entry is forgotten. The
+    // manual states that limit.
+    const since = "since" in first.ask ? first.ask.since : undefined;
+    const isSinceLost = (entry: number): boolean => this.#committed.size > 1 && since !== undefined && since >= entry;
+    if (earlier !== undefined && !isSinceLost(earlier))
       throw new InvariantViolation("once", `${first.name} was applied twice, as entries ${earlier} and ${index}`);
     indexes.push(index);
     operation.wasRefused = operation.wasRefused === true || failure !== undefined;
