@@ -3,9 +3,11 @@
 import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/rows/address.ts";
 import { foundIn } from "../../core/tables/rows/entry.ts";
 import { type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import { firstIndexOf } from "../../core/tables/raft/era.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { LeftItem, RecoveryPlan } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
+import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
 import { type Bank, type Caller, addressOfAccount } from "./bank.ts";
@@ -46,6 +48,7 @@ export class BankLosses {
   #readBeforeBackup: readonly Entry[] | undefined;
   #hasRestore = false;
   #hasRecovery = false;
+  #isRecoveredByRelease = false;
   /** A recovery commits its source's last entries. If one is a split, the new group has the era from before. */
   readonly #splitByRecovery: Descriptor[] = [];
 
@@ -71,8 +74,11 @@ export class BankLosses {
   }
 
   onRecovery({ groups = [] }: RecoveryPlan): void {
-    for (const { source, group } of groups)
-      this.#splitByRecovery.push(...uncommittedSplits(this.#bank.simulator, source, group));
+    const { simulator } = this.#bank;
+    for (const { source, group } of groups) {
+      this.#splitByRecovery.push(...uncommittedSplits(simulator, source, group));
+      this.#isRecoveredByRelease ||= simulator.configOf(source).protocolMax === RECORDED_VERSION;
+    }
     this.#hasRecovery = true;
     this.stopJudging();
   }
@@ -119,8 +125,10 @@ export class BankLosses {
       // One group needs no receipt. If its disk is lost, a later split may have saved a part, which the manual admits.
       const isSplit = new Set(written.map(({ account }) => find(account).group)).size > 1;
       if (isOneEntry === true && isSplit && this.#hasRecovery && plan.recovery?.kind !== "cut-off") continue;
+      // Release 0.3.0 gives a range to a split from before its recovery without listing the items, as the manual says.
+      const isGivenAway = (account: Account) => this.#isRecoveredByRelease && firstIndexOf(find(account).era) === 0;
       for (const { account } of lacking.length < written.length ? lacking : [])
-        if (!named.includes(addressOfAccount(account)))
+        if (!named.includes(addressOfAccount(account)) && !isGivenAway(account))
           throw new InvariantViolation("recovery", `${name} is half applied, but nothing names ${account}`);
     }
   }
