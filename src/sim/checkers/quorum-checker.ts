@@ -8,7 +8,7 @@
  *
  * A quorum that consists only of removed nodes guarantees nothing: while they are partitioned, they cannot learn of
  * their removal and keep answering from their own data. One other node in the quorum is enough to inform them. The
- * same holds for nodes that were restored from before the other quorum's nodes joined.
+ * same holds for nodes that were restored from before the other quorum's nodes joined, or before they left the quorum.
  *
  * Limit: only the latest PUTS_MAX puts of each key are checked.
  */
@@ -87,6 +87,8 @@ export class QuorumChecker {
       // A restored node may have acknowledged the put itself, and handed it over to nodes that it no longer knows.
       const holders = this.hasOldDisks ? this.#holdersOf(key, put) : [];
       if (holders.length > 0 && this.#areUnaware(answered, holders)) return false;
+      // Or it had left the quorum before the put, and counts itself again until it meets a node that knows better.
+      if (holders.length > 0 && this.#areUnaware(holders, answered, key)) return false;
       const ofHolders =
         isStrict &&
         strict !== undefined &&
@@ -120,11 +122,16 @@ export class QuorumChecker {
     });
   }
 
-  /** Whether these nodes know none of the others, as after a rollback of their disks to before the others joined. */
-  #areUnaware(nodes: readonly NodeId[], others: readonly NodeId[]): boolean {
+  /**
+   * Whether these nodes know none of the others, as after a rollback of their disks to before the others joined. With
+   * `key`, only a quorum member of that key counts as known.
+   */
+  #areUnaware(nodes: readonly NodeId[], others: readonly NodeId[], key?: Key): boolean {
     return nodes.every((node) => {
       const view = this.#simulator.viewOf(node) ?? this.#simulator.diskOf(node).meta?.view;
-      return view !== undefined && others.every((other) => memberOf(view, other) === undefined);
+      if (view === undefined) return false;
+      const known = key === undefined ? view.members.map((each) => each.node) : ringOf(view).listOf(key).counted;
+      return others.every((other) => !known.includes(other));
     });
   }
 
