@@ -68,6 +68,7 @@ export class CopyChecker {
     if (event?.kind === "started") this.#delivering.set(node, new Map());
     else if (event?.kind === "message-received" && event.message.kind === "replica-put-reply")
       this.#onAnswered(node, event.from, event.message);
+    if (before !== undefined) this.#rememberUnseenRings(node, effects, [before.digest, now?.digest]);
     for (const effect of effects) {
       if (effect.kind === "send") {
         const { message } = effect;
@@ -91,6 +92,18 @@ export class CopyChecker {
       else if (effect.kind === "note" && effect.note.what === "partition-opened")
         this.#onOpened(node, effect.note.partition);
     }
+  }
+
+  /** A batch can change the ring twice. Only the recipients of a hint then show the owners in between. */
+  #rememberUnseenRings(node: NodeId, effects: readonly Effect[], seen: readonly (number | undefined)[]): void {
+    const recipients = new Map<Key, NodeId[]>();
+    for (const effect of effects) {
+      if (effect.kind !== "send" || effect.message.kind !== "replica-put") continue;
+      const { key, purpose, ring } = effect.message;
+      if (purpose === "hint" && !seen.includes(ring)) recipients.set(key, [...(recipients.get(key) ?? []), effect.to]);
+    }
+    for (const [key, owners] of recipients)
+      this.#remember(`${node} ${key}`, { owners, counted: owners, joining: [], fallbacks: [] });
   }
 
   /**
