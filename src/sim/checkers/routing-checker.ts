@@ -17,7 +17,7 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
 import type { Key, Millis, NodeId, RequestId, RingDigest } from "../../core/protocol/identifiers.ts";
-import { type View, mergeView } from "../../core/membership/membership.ts";
+import { type Member, type View, isDormant, mergeView } from "../../core/membership/membership.ts";
 import type { Message } from "../../core/protocol/message.ts";
 import type { NodeView } from "../../core/node.ts";
 import { type PreferenceList, digestOf, ringOf } from "../../core/ring/ring.ts";
@@ -161,7 +161,7 @@ export class RoutingChecker {
       if (message.outcome === "news") book.answers = [...book.answers, message.digest].slice(-LOST_ANSWERS);
       else if (message.outcome === "same") book.answers = [];
     }
-    this.#checkMemory(light, book);
+    this.#checkMemory(light, book, (message.kind === "view-reply" && message.news?.members) || []);
     if (message.kind !== "coordinate-reply" || noted(effects, "late-dropped")) return;
     const view = this.#simulator.viewOf(light);
     if (view === undefined || digestOf(view) === message.ring || book.digests.has(message.ring)) return;
@@ -170,12 +170,14 @@ export class RoutingChecker {
   }
 
   /** A light client must not lose any part of its view, unless all of its latest replies agree on another view. */
-  #checkMemory(light: NodeId, book: LightBook): void {
+  #checkMemory(light: NodeId, book: LightBook, news: readonly Member[]): void {
     const view = this.#simulator.viewOf(light);
     const { view: before, answers } = book;
     book.view = view;
     if (view === undefined || before === undefined || view === before) return;
-    if (mergeView(view, before.members, before.claims, before.buckets) === view) return;
+    // A dormant entry can replace a member's entry, and be so old that the view forgets it in the same merge.
+    const kept = before.members.filter(({ node }) => !news.some((entry) => entry.node === node && isDormant(entry)));
+    if (mergeView(view, kept, before.claims, before.buckets) === view) return;
     const digest = digestOf(view);
     if (answers.length < LOST_ANSWERS || answers.some((answer) => answer !== digest))
       this.#complain(light, "has lost membership information");
