@@ -6,6 +6,7 @@ import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/
 import { DESCRIPTOR, type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
+import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import type { Simulator } from "../world/simulator.ts";
 
 /** Empty for a recorded build from before partitions. */
@@ -82,10 +83,13 @@ function* wrongRows({ tables }: Catalog, leaders: ReadonlyMap<number, Replica>):
 
 function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
   const listed = [0, ...catalog.tables.flatMap(({ partitions }) => partitions.map(({ group }) => group))];
+  const handedIn = (catalog.abandoned ?? []).flatMap((each) => (each.handedIn === undefined ? [] : each.group));
   for (const node of simulator.running) {
     const [name, tables] = [simulator.nameOf(node), simulator.tablesOf(node)];
+    // Release 0.3.0 cannot retire one era of a group, so the catalog lets it keep that copy (`withHandedIn`).
+    const kept = simulator.configOf(node).protocolMax === RECORDED_VERSION ? [...listed, ...handedIn] : listed;
     for (const key of simulator.diskOf(node).tables.keys())
-      if (!listed.includes(Number(key.split("/")[1]))) yield `${name} still stores ${key} of an unlisted group`;
+      if (!kept.includes(Number(key.split("/")[1]))) yield `${name} still stores ${key} of an unlisted group`;
     for (const [group, { replica, wakeAt }] of tables?.groups ?? []) {
       if (wakeAt < Infinity) yield `group ${group} is not idle at ${name}`;
       if (replica.left.length > 0) yield `${name} has not handed in the left-behind items of group ${group}`;
