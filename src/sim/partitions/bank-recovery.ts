@@ -3,7 +3,6 @@
 import { LEFT_BEHIND, addressOf, tablePrefix } from "../../core/tables/rows/address.ts";
 import { foundIn } from "../../core/tables/rows/entry.ts";
 import { type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
-import { firstIndexOf } from "../../core/tables/raft/era.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { LeftItem, RecoveryPlan } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
@@ -48,7 +47,6 @@ export class BankLosses {
   #readBeforeBackup: readonly Entry[] | undefined;
   #hasRestore = false;
   #hasRecovery = false;
-  #isRecoveredByRelease = false;
   /** A recovery commits its source's last entries. If one is a split, the new group has the era from before. */
   readonly #splitByRecovery: Descriptor[] = [];
 
@@ -74,11 +72,8 @@ export class BankLosses {
   }
 
   onRecovery({ groups = [] }: RecoveryPlan): void {
-    const { simulator } = this.#bank;
-    for (const { source, group } of groups) {
-      this.#splitByRecovery.push(...uncommittedSplits(simulator, source, group));
-      this.#isRecoveredByRelease ||= simulator.configOf(source).protocolMax === RECORDED_VERSION;
-    }
+    for (const { source, group } of groups)
+      this.#splitByRecovery.push(...uncommittedSplits(this.#bank.simulator, source, group));
     this.#hasRecovery = true;
     this.stopJudging();
   }
@@ -116,6 +111,9 @@ export class BankLosses {
     if (this.#hasRestore) return;
     // A corrupt page loses items, but not the operation ids that an audit looks for, which the manual admits too.
     if (this.#hasRecovery && simulator.running.some((node) => simulator.diskOf(node).hasLostTablePage)) return;
+    // A leader of release 0.3.0 makes no audit, and may give a range away without a listing. The manual says both.
+    const hasRelease = simulator.running.some((node) => simulator.configOf(node).protocolMax === RECORDED_VERSION);
+    if (this.#hasRecovery && hasRelease) return;
     const named = left.map(({ table, key }) => addressOf(table, key));
     for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {
       const written = legs.filter(
@@ -125,10 +123,8 @@ export class BankLosses {
       // One group needs no receipt. If its disk is lost, a later split may have saved a part, which the manual admits.
       const isSplit = new Set(written.map(({ account }) => find(account).group)).size > 1;
       if (isOneEntry === true && isSplit && this.#hasRecovery && plan.recovery?.kind !== "cut-off") continue;
-      // Release 0.3.0 gives a range to a split from before its recovery without listing the items, as the manual says.
-      const isGivenAway = (account: Account) => this.#isRecoveredByRelease && firstIndexOf(find(account).era) === 0;
       for (const { account } of lacking.length < written.length ? lacking : [])
-        if (!named.includes(addressOfAccount(account)) && !isGivenAway(account))
+        if (!named.includes(addressOfAccount(account)))
           throw new InvariantViolation("recovery", `${name} is half applied, but nothing names ${account}`);
     }
   }
