@@ -104,3 +104,19 @@ test("a page forgets the actors that it has not used for long, and never repeats
   expect(busy[1]).toBe(10_001);
   expect(page.next([old])[0]).not.toBe(old[0]);
 });
+
+test("a change that runs again does not replace what another store of the page has built on its first result", () => {
+  const page = newPage();
+  const [first, second] = [page.newRuns({}), page.newRuns({})];
+  const guess = first(() => page.next([]));
+  const built = second(() => page.next([guess]));
+  const again = first(() => page.next([]));
+  expect(again).toEqual([guess[0], 2]);
+  expect(built[0]).not.toBe(guess[0]);
+});
+
+test("the calls of one store continue its actor", () => {
+  const [page, store] = [newPage(), {}];
+  const step = page.newRuns(store)(() => page.next([]));
+  expect(page.newRuns(store)(() => page.next([step]))).toEqual([step[0], 2]);
+});

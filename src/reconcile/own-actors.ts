@@ -1,12 +1,13 @@
 /**
  * Assigns ids to this page's changes to counters and sets. An actor numbers its changes 1, 2, 3 and so on, and a value
  * that includes change n includes all earlier ones. An actor can therefore continue only on a value that includes its
- * latest change. After a stale read, a failed write, a delete or a reload, a new actor starts. The rule depends on
- * neither the key nor the store.
+ * latest change. After a stale read, a failed write, a delete or a reload, a new actor starts. The rule does not
+ * depend on the key.
  *
  * A store may discard the result of a change and run the change again on another value. The second run then takes a
  * later step of the same actor. A merge treats the first result as replaced, so the change counts once even if both
- * results were stored, and running it again adds no actor to the value.
+ * results were stored, and running it again adds no actor to the value. Another store of the page therefore never
+ * continues that actor: it would not know that its steps are replaced too.
  *
  * A script would add an actor in each of its runs. It therefore borrows the dot of its write, and continues the actor
  * that is named after that dot's actor. No other writer has that dot, and the value includes the earlier ones.
@@ -31,6 +32,8 @@ interface Loan {
 }
 
 interface Running {
+  /** The actors of the store that runs the change. */
+  readonly ofStore: LatestMap<string, true> | undefined;
   /** The actor of the change's first step in the last run, and that actor's step in the value before it. */
   from: Step | undefined;
   isFirstStep: boolean;
@@ -52,6 +55,7 @@ export class OwnActors {
   #running: Running | undefined;
   readonly #generateId: () => string;
   readonly #latest = new LatestMap<string, number>(ACTORS_MAX);
+  readonly #byStore = new WeakMap<object, LatestMap<string, true>>();
 
   /** `generateId` must generate a globally unique actor name. */
   constructor(generateId: () => string) {
@@ -79,6 +83,7 @@ export class OwnActors {
     if (run !== undefined) noteStep(run, from, seen.length, sumOf);
     const next = (this.#latest.get(actor) ?? 0) + 1;
     this.#latest.set(actor, next);
+    run?.ofStore?.set(actor, true);
     return [actor, next];
   }
 
@@ -93,8 +98,9 @@ export class OwnActors {
   }
 
   /** Returns a function that runs one change, any number of times. Each run discards the result of the one before. */
-  readonly newRuns = () => {
-    const running = { from: undefined, ...newRun(undefined, undefined) };
+  readonly newRuns = (store?: object) => {
+    if (store !== undefined && !this.#byStore.has(store)) this.#byStore.set(store, new LatestMap(ACTORS_MAX));
+    const running = { ofStore: store && this.#byStore.get(store), from: undefined, ...newRun(undefined, undefined) };
     const runs = <Result>(run: () => Result, loan?: Loan, era?: Era): Result => {
       const outer = this.#running;
       this.#running = Object.assign(running, newRun(loan, era));
@@ -118,7 +124,9 @@ export class OwnActors {
     if (repeated !== undefined) return repeated;
     const birth = birthFor(run?.era?.generation ?? Infinity, lineOf(seen));
     const isCurrent = (actor: string) => birthOf(actor) === birth || run?.steps.some((own) => own.actor === actor);
-    for (const [actor, step] of seen) if (this.#latest.get(actor) === step && isCurrent(actor)) return [actor, step];
+    for (const [actor, step] of seen)
+      if (this.#latest.get(actor) === step && isCurrent(actor) && run?.ofStore?.has(actor) !== false)
+        return [actor, step];
     return [birth === Infinity ? this.#generateId() : datedActor(birth, this.#generateId()), 0];
   }
 
@@ -151,7 +159,7 @@ function noteStep(run: Running, from: Step, actors: number, sumOf?: (actor: stri
     run.steps.push({ actor, after, sum: sumOf?.(actor) ?? 0 });
 }
 
-function newRun(loan: Loan | undefined, era: Era | undefined): Omit<Running, "from"> {
+function newRun(loan: Loan | undefined, era: Era | undefined): Omit<Running, "from" | "ofStore"> {
   return { isFirstStep: true, loan, era, lentSteps: 0, joined: 0, steps: [], wantsRead: false };
 }
 

@@ -26,7 +26,7 @@ export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
 export type DeleteFinds = (found: { readonly hasValue: boolean; readonly isMissing: boolean }) => void;
 
-/** The property in which a codec offers a `Runs` for each call. */
+/** The property in which a codec offers a `Runs` for each call, given an object that identifies the store. */
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 
 /** Runs one call's change, in such a way that each run supersedes the earlier ones. */

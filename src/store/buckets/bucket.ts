@@ -222,7 +222,8 @@ export function makeBucket<Value>(
     host,
     versions,
     drafts,
-    newRuns: (codec as { readonly [CODEC_RUNS]?: () => Runs })[CODEC_RUNS] ?? (() => (run) => run()),
+    newRuns: () =>
+      (codec as { readonly [CODEC_RUNS]?: (store: object) => Runs })[CODEC_RUNS]?.(host) ?? ((run) => run()),
     isLastWriteWins: (address, asked) =>
       host.device.contact.lastWinsPolicy(address, { ...quorums, ...asked }) !== undefined,
     encode: (address, value) => sealed(address, encode(address, value)),
