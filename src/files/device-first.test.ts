@@ -302,6 +302,24 @@ test("putting the same content after a reload resumes the unsent file", async ()
   expect(await chunkKeys()).toHaveLength(12);
 });
 
+test("a delete that a reload has interrupted spares the next put, even if the guest's clock is ahead", async () => {
+  await open("guest");
+  await at(0).put("x", OLD);
+  cluster.stores[WRITER]!.faults.skewClock(3_600_000);
+  cluster.cut([WRITER]);
+  const frozen = freeze();
+  at(WRITER).delete("x").catch(ignore);
+  await until(() => internalsOf(cluster.stores[WRITER]!)[1].outbox.rowsOf("photos/files/x" as Key).length > 0);
+  frozen.mockRestore();
+  await cluster.restart(WRITER);
+  cluster.stores[WRITER]!.faults.skewClock(3_600_000);
+  await cluster.pass(10_000);
+  cluster.heal();
+  await at(WRITER).put("x", NEW);
+  await cluster.pass(30_000);
+  await expectFile(at(0).get("x"), NEW);
+});
+
 test("a device whose chunks were collected by force sends them again", async () => {
   await open("guest");
   await interrupt();

@@ -15,7 +15,7 @@
 
 import { AccessError, OperationReusedError, OverloadedError, WriteTooOldError } from "../base/errors.ts";
 import { PACED_MAX, UNPACED_MAX } from "../store/buckets/guest-support.ts";
-import { endOf, isAbsence, keptGet } from "../store/buckets/kept-requests.ts";
+import { endOf, isAbsence, keptGet, pause } from "../store/buckets/kept-requests.ts";
 import type { RequestHost } from "../store/buckets/request-host.ts";
 import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -26,7 +26,17 @@ import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Guesses } from "./guesses.ts";
-import { type Row, UNSENT, asStored, isUnsentFile, needsRead, recordOf, stampOf, withNewDot } from "./outbox-row.ts";
+import {
+  CLEARS_NOTHING,
+  type Row,
+  UNSENT,
+  asStored,
+  isUnsentFile,
+  needsRead,
+  recordOf,
+  stampOf,
+  withNewDot,
+} from "./outbox-row.ts";
 import { Replaced, ReplacedRequests } from "./replaced-requests.ts";
 import type { Restamped } from "./write-stamps.ts";
 
@@ -117,7 +127,18 @@ export class OutboxDelivery {
   }
 
   /** Makes one attempt to send an entry that is not otherwise sent from here. */
-  send(row: Row): Promise<void> {
+  async send(row: Row): Promise<void> {
+    const { outbox } = this.#device;
+    // An interrupted delete must read its key first. It spares later versions by their time, but members lower that of
+    // a guest whose clock is ahead.
+    const isInterrupted = (each: Row) =>
+      (each.clearsUntil ?? CLEARS_NOTHING) > CLEARS_NOTHING &&
+      !(outbox.holds.isOwn(each) && outbox.holds.isInCall(each));
+    for (const removal of outbox.rowsOf(row.key).filter(isInterrupted)) {
+      await pause(this.#host, outbox.holds.heldElsewhereMs(removal), this.#host.closed);
+      await this.#check(removal);
+      if (!outbox.rowsOf(row.key).includes(row)) return;
+    }
     return this.#send(row, this.#device.contact.count()).catch((error: unknown) => {
       if (error instanceof WriteTooOldError) this.#onTooOld(row, error);
       if (!(error instanceof Replaced)) throw error;
