@@ -23,7 +23,7 @@ test("an owner that counted while nobody held the partition has records outside 
   expect([isOutsideWith(1, 2), isOutsideWith(2)]).toEqual([false, false]);
 });
 
-test("that ends once its records are handed over and dropped", () => {
+test("an owner has no records outside the quorum once it has handed them over and dropped them", () => {
   const { forest, isOutsideWith } = setUp();
   expect([isOutsideWith(), isOutsideWith(2)]).toEqual([false, true]);
   forest.root = () => 0;

@@ -1,6 +1,6 @@
 /**
  * Remembers the partitions in whose quorums this node has counted without holding them. That happens while no member
- * holds a partition, because its holders are dormant or removed, so that its owners acknowledge writes with no copy.
+ * holds a partition, because its holders are dormant or removed. Its owners then acknowledge writes in their place.
  *
  * If such an owner then leaves the quorum, it can have acknowledged writes that no quorum member has, until it has
  * become a holder or has handed them over (`transfer/partition-release.ts`). An export must not overlook these.
@@ -37,7 +37,7 @@ export class InterimCopies {
       else if (!this.isOutsideQuorum(partition)) this.#partitions.delete(partition);
   }
 
-  /** Whether this node still has records from that time, although it is no longer asked for the partition's records. */
+  /** Whether this node has counted in the partition's quorums without holding it, has left them, and has records. */
   isOutsideQuorum(partition: Partition): boolean {
     return this.#partitions.has(partition) && !this.#counts(partition) && this.#forest.root(partition) !== 0;
   }

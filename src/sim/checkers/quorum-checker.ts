@@ -87,7 +87,7 @@ export class QuorumChecker {
       // A restored node may have acknowledged the put itself, and handed it over to nodes that it no longer knows.
       const holders = this.hasOldDisks ? this.#holdersOf(key, put) : [];
       if (holders.length > 0 && this.#areUnaware(answered, holders)) return false;
-      // Or it had left the quorum before the put, and counts itself again until it meets a node that knows better.
+      // A restored node that had left the quorum counts itself again until it receives a newer view.
       if (holders.length > 0 && this.#areUnaware(holders, answered, key)) return false;
       const ofHolders =
         isStrict &&
