@@ -248,7 +248,8 @@ describe("a record whose write is still on its way to the peer", () => {
   test.each([
     [20_000, { kind: "pass", serial: 1 }, "failed"],
     [100, { kind: "pass", serial: 1 }, "settled"],
-    [20_000, { kind: "hand-over", round: 1 }, "settled"],
+    [20_000, { kind: "hand-over", round: 1 }, "failed"],
+    [20_000, { kind: "merge", serial: 1 }, "settled"],
   ] as const)("with %i bytes, a push for %o ends as %s", (bytes, purpose, outcome) => {
     const { pair, here, there } = pairWith(only(bytes), new Map());
     here.sending.add(first);

@@ -588,7 +588,8 @@ export class TreeExchange {
       // The link may be slow without having shown it yet, so the peer is left to pull a large record.
       if (isRoutine(exchange) && bytes > PULLED_ABOVE_BYTES) return this.#advance(exchange);
       // The record differs only because its write is still on the line. A later exchange will check that it arrived.
-      if (exchange.puts === "repair" && bytes > LARGE_BYTES && this.#node.isSending(key, exchange.peer))
+      const mayWait = exchange.puts === "repair" || exchange.purpose.kind === "hand-over";
+      if (mayWait && bytes > LARGE_BYTES && this.#node.isSending(key, exchange.peer))
         return this.#end(exchange, "failed");
       exchange.sendsLarge = bytes > PUSHED_BYTES_MAX / 4;
       if (unacknowledgedBytes(exchange) >= PUSHED_BYTES_MAX) return void exchange.toSend.set(key, theirs);
