@@ -9,6 +9,8 @@ import { type Row, rowWeight } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";
 
 const WINDOW_MS = 10_000;
+/** After this long without a request, the load has stopped, and a split would relieve nothing. */
+const IDLE_MS = 2_000;
 const SAMPLES_MAX = 128;
 /** A split must move at least this share of the load or the data to its smaller side. */
 const LOAD_SHARE_MIN = 0.25;
@@ -59,6 +61,7 @@ function partitionKeyIn(address: string): string {
 export class LoadSampler {
   readonly #host: Pick<GroupHost, "now" | "random">;
   #startedAt: Millis = 0;
+  #recordedAt: Millis = 0;
   #seen = 0;
   #load = 0;
   /** In the order of their arrival. */
@@ -70,6 +73,7 @@ export class LoadSampler {
 
   record(address: string, weight: number): void {
     if (this.#seen++ === 0) this.#startedAt = this.#host.now;
+    this.#recordedAt = this.#host.now;
     this.#load += weight;
     const replaced = this.#seen > SAMPLES_MAX ? this.#host.random(this.#seen) : this.#samples.length;
     if (replaced >= SAMPLES_MAX) return;
@@ -84,7 +88,7 @@ export class LoadSampler {
   /** Ends the window if it is over, and returns a split point if a split would relieve the partition. */
   takePoint(writesPerSecond: number): string | undefined {
     const [elapsedMs, load, samples] = [this.#host.now - this.#startedAt, this.#load, this.#samples];
-    if (this.#seen === 0 || elapsedMs < WINDOW_MS) return undefined;
+    if (this.#seen === 0 || elapsedMs < WINDOW_MS || this.#host.now - this.#recordedAt > IDLE_MS) return undefined;
     this.reset();
     if ((1_000 * load) / elapsedMs < writesPerSecond) return undefined;
     // Sequential keys are not requested again, so the sample says nothing about where the load will be.
