@@ -8,6 +8,7 @@
  * Limits: one entry for each unfinished request and each key.
  */
 
+import { isGuestId } from "../../core/access/person.ts";
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
@@ -83,6 +84,9 @@ export class HedgingChecker {
       else if (message.kind === "coordinate-get") {
         watched.gets += message.hops < HOPS_MAX ? 2 : 1;
         watched.keys.set(`${from} ${message.request}`, message.key);
+      } else if (message.kind === "coordinate-put" && isGuestId(from)) {
+        // A member reads the key before it accepts a guest's put, and may have to read it a second time.
+        watched.gets += 4;
       }
     }
   }
