@@ -4,8 +4,8 @@
  * - Nodes with the same ring digest see the same owners, holders and buckets.
  * - Failures move no data.
  *
- * The last check begins when all nodes agree and have distributed their tokens evenly. From then on no token may move
- * until a node is added, or restarts from an older disk and joins again.
+ * The last check begins when all nodes and their disks agree, and the tokens are distributed evenly. From then on no
+ * token may move until a node is added, or restarts from an older disk and joins again.
  */
 
 import { bytesEqual } from "../../base/bytes.ts";
@@ -87,6 +87,9 @@ export class PlacementChecker {
     if (first.members.some((member) => member.node !== NOBODY && isUnrest(member))) return;
     if (views.some((view) => standings(view) !== standings(first))) return;
     if (views.some((view) => view.members.length !== first.members.length || !sameClaims(view, first))) return;
+    // A node that crashed now would restart from its stored view, and might give away tokens again.
+    const stored = living.map((node) => this.#simulator.diskOf(node).meta?.view);
+    if (stored.some((view) => view === undefined || !sameClaims(view, first))) return;
     const uneven =
       first.parameters.placement === 3 &&
       (claimsAfterDepartures(first) !== first.claims ||
