@@ -22,6 +22,9 @@ const alone = (sibling: Sibling): DvvSet => ({
   siblings: [sibling],
 });
 
+const nonEmptySubsets = <T>(all: readonly T[]): T[][] =>
+  all.reduce<T[][]>((subsets, each) => [...subsets, [each], ...subsets.map((subset) => [...subset, each])], []);
+
 export class ForkLedger {
   /** The distinct siblings that have had each dot of a key. */
   readonly #copies = new Map<string, Map<string, Sibling>>();
@@ -45,7 +48,10 @@ export class ForkLedger {
     const seen = [...this.#copies].flatMap(([dot, copies]) => (dot.startsWith(`${key} `) ? [...copies.values()] : []));
     for (const a of new Set(seen))
       for (const b of new Set(seen))
-        if (a !== b && a.operation === b.operation) this.onRecord(key, sync(alone(a), alone(b)));
+        if (a !== b && a.operation === b.operation)
+          for (const merged of sync(alone(a), alone(b)).siblings)
+            // The rest of a record may cover some of the dots, which the merge then leaves out.
+            for (const dots of nonEmptySubsets(merged.dots)) this.onRecord(key, alone({ ...merged, dots }));
   }
 
   /** Call this only for records that have passed the checks. */
