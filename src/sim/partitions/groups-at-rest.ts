@@ -2,8 +2,9 @@
 
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { END } from "../../core/tables/rows/address.ts";
-import { CATALOG, type Catalog, NO_CATALOG } from "../../core/tables/partitions/catalog.ts";
+import { CATALOG, type Catalog, NO_CATALOG, isRetired } from "../../core/tables/partitions/catalog.ts";
 import { DESCRIPTOR, type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";
+import { firstIndexOf } from "../../core/tables/raft/era.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
 import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
@@ -84,12 +85,17 @@ function* wrongRows({ tables }: Catalog, leaders: ReadonlyMap<number, Replica>):
 function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
   const listed = [0, ...catalog.tables.flatMap(({ partitions }) => partitions.map(({ group }) => group))];
   const handedIn = (catalog.abandoned ?? []).flatMap((each) => (each.handedIn === undefined ? [] : each.group));
+  const isRecovered = firstIndexOf(leaders.get(0)!.era) > 0;
   for (const node of simulator.running) {
     const [name, tables] = [simulator.nameOf(node), simulator.tablesOf(node)];
     // Release 0.3.0 cannot retire one era of a group, so the catalog lets it keep that copy (`withHandedIn`).
     const kept = simulator.configOf(node).protocolMax === RECORDED_VERSION ? [...listed, ...handedIn] : listed;
-    for (const key of simulator.diskOf(node).tables.keys())
-      if (!kept.includes(Number(key.split("/")[1]))) yield `${name} still stores ${key} of an unlisted group`;
+    for (const key of simulator.diskOf(node).tables.keys()) {
+      const group = Number(key.split("/")[1]);
+      // If only a lost history of the catalog has retired a group, a node that merely heard of it keeps one state row.
+      const isHearsay = isRecovered && key.endsWith("/state") && !isRetired(catalog, group, undefined);
+      if (!kept.includes(group) && !isHearsay) yield `${name} still stores ${key} of an unlisted group`;
+    }
     for (const [group, { replica, wakeAt }] of tables?.groups ?? []) {
       if (wakeAt < Infinity) yield `group ${group} is not idle at ${name}`;
       if (replica.left.length > 0) yield `${name} has not handed in the left-behind items of group ${group}`;
