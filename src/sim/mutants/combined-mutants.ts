@@ -21,6 +21,14 @@ export const combinedMutants = mutantsIn<Mutant>({
       scenario: "table-voter-with-an-older-configuration",
       find: " || lacksQuorum",
     },
+    "outdated-voter-can-lead": {
+      trap: "No leader is ever elected after a restore, and the plan says that the tables need no recovery.",
+      bug: "A voter counts as a possible leader although its log lacks a committed configuration.",
+      caughtBy: ["scenario", "served"],
+      scenario: "table-restored-voters-lack-a-configuration",
+      find: "!candidates.every(isOutdated)",
+      replace: "candidates.length > 0",
+    },
     "outsider-can-lead": {
       trap: "The tables stay unavailable after a restore, and the plan says that they need no recovery.",
       bug: "A copy counts as a possible leader although its own log gives it no vote.",
@@ -33,7 +41,7 @@ export const combinedMutants = mutantsIn<Mutant>({
       bug: "Any copy counts as a possible leader, even one without a vote.",
       caughtBy: ["scenario"],
       scenario: "split-group-lost-with-a-restored-disk",
-      find: "hasCandidate = candidates.length > 0;",
+      find: "hasCandidate = !candidates.every(isOutdated);",
       replace: "hasCandidate = sound.length > 0;",
     },
   },

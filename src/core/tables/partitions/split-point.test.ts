@@ -7,7 +7,7 @@ const ADDRESSES = ["accounts\u00001000aaaasa\0", "accounts\u0000f000aaaasb\0"];
 function afterBurst() {
   const host = { now: 0, random: () => 0 };
   const sampler = new LoadSampler(host);
-  for (let i = 0; i < 90; i++, host.now += 100) sampler.record(ADDRESSES[i % 2], 1);
+  for (let i = 0; i < 90; i++, host.now += 100) sampler.record(ADDRESSES[i % 2]!, 1);
   return { host, sampler };
 }
 
@@ -23,7 +23,7 @@ describe("a split by load", () => {
     const { host, sampler } = afterBurst();
     host.now = 25_000;
     expect(sampler.takePoint(1)).toBeUndefined();
-    sampler.record(ADDRESSES[0], 1);
+    sampler.record(ADDRESSES[0]!, 1);
     expect(sampler.takePoint(1)).toBe("f000aaaa");
   });
 });
