@@ -148,6 +148,13 @@ export const splitMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/partitions/splitter.ts": {
+    "idle-partition-retries-its-split": {
+      trap: "An idle cluster copies a partition at an arbitrary later time.",
+      bug: "A failed split is tried again at any wake-up of the leader.",
+      caughtBy: ["scenario", "quiet"],
+      scenario: "split-retry-waits-for-a-request",
+      find: " || this.sampler.isIdle",
+    },
     "split-moves-locked-items": {
       trap: "A prepared write stays in the parent.",
       bug: "A split does not wait for open intents.",

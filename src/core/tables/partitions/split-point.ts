@@ -71,6 +71,10 @@ export class LoadSampler {
     this.#host = host;
   }
 
+  get isIdle(): boolean {
+    return this.#host.now - this.#recordedAt > IDLE_MS;
+  }
+
   record(address: string, weight: number): void {
     if (this.#seen++ === 0) this.#startedAt = this.#host.now;
     this.#recordedAt = this.#host.now;
@@ -88,7 +92,7 @@ export class LoadSampler {
   /** Ends the window if it is over, and returns a split point if a split would relieve the partition. */
   takePoint(writesPerSecond: number): string | undefined {
     const [elapsedMs, load, samples] = [this.#host.now - this.#startedAt, this.#load, this.#samples];
-    if (this.#seen === 0 || elapsedMs < WINDOW_MS || this.#host.now - this.#recordedAt > IDLE_MS) return undefined;
+    if (this.#seen === 0 || elapsedMs < WINDOW_MS || this.isIdle) return undefined;
     this.reset();
     if ((1_000 * load) / elapsedMs < writesPerSecond) return undefined;
     // Sequential keys are not requested again, so the sample says nothing about where the load will be.

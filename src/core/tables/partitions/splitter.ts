@@ -56,7 +56,8 @@ export class Splitter {
   #settings: (TableSettings & { readonly version: number }) | undefined;
   #trimmedUpTo = Infinity;
   #examinedBytes = 0;
-  #nextSplitAt: Millis = 0;
+  /** When a failed split may be tried again. */
+  #retryAt: Millis | undefined;
 
   constructor(replica: Replica, pending: PendingEntries, open: OpenTransactions) {
     this.#replica = replica;
@@ -111,7 +112,9 @@ export class Splitter {
     if (log.rows.get(settingsAddress(descriptor.table)) === undefined) return undefined;
     const { splitAtBytes, splitAtWrites, max } = this.#limits(descriptor);
     const point = this.sampler.takePoint(splitAtWrites);
-    if (descriptor.count >= max || host.now < this.#nextSplitAt) return undefined;
+    // A retry waits for a request, because an idle partition does not grow, and the split may keep failing.
+    const isPaused = this.#retryAt !== undefined && (host.now < this.#retryAt || this.sampler.isIdle);
+    if (descriptor.count >= max || isPaused) return undefined;
     this.#examinedBytes = Math.min(this.#examinedBytes, log.rows.bytes);
     const isLarge = log.rows.bytes > Math.max(splitAtBytes, GROWTH * this.#examinedBytes);
     if ((point === undefined && !isLarge) || !hasRoom(routes.catalog)) return undefined;
@@ -135,7 +138,7 @@ export class Splitter {
     this.#examinedBytes = 0;
     this.sampler.reset();
     // A split that fails slowly must not keep the partition's writes waiting for most of the time.
-    if (!isDone) this.#nextSplitAt = host.now + SPLIT_RETRY_MS + 4 * (host.now - startedAt);
+    this.#retryAt = isDone ? undefined : host.now + SPLIT_RETRY_MS + 4 * (host.now - startedAt);
   }
 
   *#move(parent: Descriptor, from: string, group: number, slot: number): Task<boolean> {
