@@ -96,7 +96,7 @@ export class GroupChecker {
   #hasOlderBuild = false;
   /** The recovery plans that operators have committed. */
   readonly #plans: RecoveryPlan[] = [];
-  readonly #committedAt = new Map<Logged, Millis>();
+  readonly #commits = new Map<Logged, { readonly at: Millis; readonly term: number }>();
   /** The range of each wall clock's offset from virtual time so far. */
   readonly #skews = new Map<NodeId, { readonly least: Millis; readonly most: Millis }>();
   /** The number of events left in the current batch, and the effects of those already seen. */
@@ -243,7 +243,7 @@ export class GroupChecker {
     const last = this.tree.at(era, place)!;
     this.#seen.set(node, { era, rows, hasRows: log.hasRows, last, committed });
     const fresh = this.tree.commit(era, momentAt(last, committed)!, this.#name(node));
-    for (const entry of fresh) this.#committedAt.set(entry, now);
+    for (const entry of fresh) this.#commits.set(entry, { at: now, term: replica.term });
     if (fresh.length > 0) this.#checkCommit(node, era, fresh, last);
     if (seen?.rows === rows) {
       if (!contains(last, seen.last)) this.#count("table entries replaced");
@@ -487,9 +487,11 @@ export class GroupChecker {
     while (named !== undefined && named.entry?.wall !== plan.lastWallMs) named = named.before;
     for (let at = this.tree.committed.get(seen.era)!; !contains(seen.last, at); at = at.before!) {
       if (at.operation === undefined) continue;
-      if (this.#committedAt.get(at)! < (named?.madeAt ?? (plan.lastWallMs > 0 ? Infinity : 0)))
+      const commit = this.#commits.get(at)!;
+      if (commit.at < (named?.madeAt ?? (plan.lastWallMs > 0 ? Infinity : 0)))
         return `without ${placeText(at)}, which was committed before the time that the plan named`;
-      if (plan.isLastLeader && at.term <= seen.last.term) return `as the last leader without ${placeText(at)}`;
+      // A successor may commit an entry that the leader had sent but not stored. The plan warns of such later writes.
+      if (plan.isLastLeader && commit.term <= seen.last.term) return `as the last leader without ${placeText(at)}`;
       this.#count("table write lost by a recovery");
     }
     return undefined;
