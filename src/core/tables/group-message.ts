@@ -194,6 +194,8 @@ export type Body =
       readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
       /** Protocol 5: the position after which a log replica has entries. */
       readonly logBase?: LogPosition | undefined;
+      /** Protocol 5: the sender has no replica any more, and votes only for a log that has reached this position. */
+      readonly dismissedAt?: LogPosition | undefined;
       /** Protocol 5: `seats` lists the sender, but it cannot win under the older configuration in its own log. */
       readonly isOutsider?: boolean | undefined;
       readonly seats: IndexedConfiguration;
@@ -630,6 +632,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     hasServed: flag,
     last: maybe(object({ index: count, term: count, wall: finite })),
     logBase: maybe(logPosition),
+    dismissedAt: maybe(logPosition),
     isOutsider: maybe(flag),
     seats: knownSeats,
     promised: maybe(node),

@@ -29,6 +29,13 @@ export const combinedMutants = mutantsIn<Mutant>({
       find: "!candidates.every(isOutdated)",
       replace: "candidates.length > 0",
     },
+    "dismissed-voter-votes-for-any-log": {
+      trap: "No leader is ever elected after a restore, and the plan says that the tables need no recovery.",
+      bug: "The plan counts the vote of a dismissed voter that is ahead of every candidate.",
+      caughtBy: ["scenario", "recovery"],
+      scenario: "table-dismissed-voter-refuses-its-vote",
+      find: " ?? reply.dismissedAt",
+    },
     "outsider-can-lead": {
       trap: "The tables stay unavailable after a restore, and the plan says that they need no recovery.",
       bug: "A copy counts as a possible leader although its own log gives it no vote.",

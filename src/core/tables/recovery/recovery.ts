@@ -63,7 +63,9 @@ export class Recovery {
     // A campaign counts the votes of the log's own configuration, even if peers have reported a later one.
     const lacksQuorum = log.config.index < seats.index && !isQuorum(log.config, (node) => this.#replica.canVote(node));
     const isOutsider = log.hasRows && (!isVoter || lacksQuorum) && votersOf(seats).includes(host.self);
-    this.#replica.send(from, { type: "survey-reply", request, ...facts, ...(isOutsider && { isOutsider }) });
+    const isDismissed = !log.takesEntries && log.last.index > 0;
+    const obstacles = { ...(isOutsider && { isOutsider }), ...(isDismissed && { dismissedAt: log.last }) };
+    this.#replica.send(from, { type: "survey-reply", request, ...facts, ...obstacles });
   }
 
   onReply(from: NodeId, reply: Reply): void {
@@ -102,7 +104,7 @@ export class Recovery {
     // A node does not vote for a log that ends before its own. A log replica can pass its entries on, but cannot fill a
     // gap before them.
     const isAhead = (reply: Reply): boolean => {
-      const own = reply.logBase ?? reply.last;
+      const own = reply.logBase ?? reply.last ?? reply.dismissedAt;
       return own !== undefined && candidates.length > 0 && candidates.every(({ last }) => isNewer(own, last!));
     };
     const logReplicas = replies.flatMap(({ node, logBase }) => (logBase && votersOf(seats).includes(node) ? node : []));
