@@ -48,6 +48,8 @@ export interface HostWorld {
   readonly prng: Prng;
   readonly queue: EventQueue;
   readonly network: VirtualNetwork;
+  /** Whether the node has a link limit, and a ring that exceeds it. */
+  readonly isRoutingTab: (node: NodeId) => boolean;
   /** How many steps all nodes have taken so far. */
   steps: number;
   /** Whether some node is taking a step now. */
@@ -213,11 +215,13 @@ export class Host {
   #dialSeeds(node: SimulatedNode): void {
     const { seeds } = this.#options;
     if (this.#node !== node || seeds.length === 0) return;
-    const { network } = this.#world;
+    const { network, isRoutingTab } = this.#world;
     // A seed that is a tab has a link limit, so a real transport dials it only while it has no link at all.
     // That matters in a large ring, and for a departed node, which a full seed may have asked to make room.
     const own = node.view && memberOf(node.view, this.id);
-    const mayCrowd = node.isRouting === true || (own !== undefined && hasDeparted(own));
+    // A light client never routes, so only its seed shows that the ring is large.
+    const isLarge = node.isRouting === true || (this.#options.light === true && seeds.every(isRoutingTab));
+    const mayCrowd = isLarge || (own !== undefined && hasDeparted(own));
     if (!mayCrowd || network.linksOf(this.id) === 0) for (const seed of seeds) network.connect(this.id, seed);
     this.#world.queue.after(SEED_REDIAL_MS, () => this.#dialSeeds(node));
   }

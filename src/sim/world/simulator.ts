@@ -81,7 +81,9 @@ export class Simulator extends EventQueue {
       },
       options.codec,
     );
-    this.#world = { options, prng, queue: this, network: this.network, steps: 0, isStepping: false, usesAccess: false };
+    const isRoutingTab = (node: NodeId): boolean => this.isRouting(node) && !isServer(this.configOf(node));
+    const state = { steps: 0, isStepping: false, usesAccess: false };
+    this.#world = { options, prng, queue: this, network: this.network, isRoutingTab, ...state };
   }
 
   /** How many steps all nodes have taken so far. */
