@@ -71,7 +71,10 @@ export class BackupChecker {
   readonly #exports = new Map<NodeId, Export>();
   /** Whether nodes keep the history of the bucket `carts`. */
   readonly #keepsPast: boolean;
-  /** Time ranges that a node wrongly considers covered, because its clock was behind when it began to keep history. */
+  /**
+   * Time ranges that are wrongly considered covered, because a node's clock was behind when it began to keep history,
+   * or when it declared a member dormant.
+   */
   readonly #misdated: { readonly from: Millis; readonly until: Millis }[] = [];
   readonly #older = new Set<NodeId>();
   partEndedAt: Millis = 0;
@@ -128,9 +131,16 @@ export class BackupChecker {
       this.#misdated.push({ from: this.#simulator.wallAt(node) - WALL_START, until: now });
   }
 
+  /** The range is empty unless the declaring node's clock is behind. */
+  #noteDormant(declarer: NodeId, silentMs: Millis): void {
+    const from = this.#simulator.wallAt(declarer) - WALL_START - silentMs;
+    this.#misdated.push({ from, until: this.#simulator.now - silentMs });
+  }
+
   onStep(node: NodeId, effects: readonly Effect[]): void {
     const own = this.#exports.get(node);
     for (const effect of effects) {
+      if (effect.kind === "note" && effect.note.what === "dormant") this.#noteDormant(node, effect.note.silentMs);
       if (effect.kind !== "note" || effect.note.what !== "gather-began" || effect.note.partition !== own?.part)
         continue;
       own.due = this.#acknowledgedIn(own.part, node);
