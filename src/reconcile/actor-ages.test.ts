@@ -137,3 +137,29 @@ test("removed items that an older build has merged back in are dropped again", (
   expect(sets.itemsOf(union)).toContain(0);
   expect(sets.itemsOf(sets.setFromJson(sets.setToJson(union))!)).toEqual(sets.itemsOf(aged));
 });
+
+test.each(Object.entries(KINDS))("a %s that has an actor under its old and its new name counts it once", (_, kind) => {
+  const choices = fc.array(fc.nat(27), { minLength: 1, maxLength: 4 });
+  const property = fc.property(choices, choices, (sent, unsent) => {
+    const actors = new OwnActors(() => "id");
+    const own = { actor: "0.id", after: 0, sum: 0 };
+    let tokens = 0;
+    const after = (state: unknown, all: number[]) =>
+      all.reduce(
+        (last, choice) =>
+          actors.newRuns()(() => kind.change(last, choice, ++tokens, actors), undefined, { generation: 0, floor: 0 }),
+        state,
+      );
+    const redated = (state: unknown) => {
+      const json: unknown = JSON.parse(JSON.stringify(kind.toJson(state)));
+      redate(json, own, 5);
+      return kind.fromJson(json);
+    };
+    // The first and last changes add something, so that both copies have the actor and the second is ahead.
+    const earlier = after(kind.empty, [1, ...sent]);
+    // A record's shown write stays even if its field was removed, so its later changes only write.
+    const later = after(earlier, [...unsent.map((each) => (kind === KINDS["record"] ? 4 * each + 1 : each)), 1]);
+    expect(kind.toJson(redated(kind.merge(later, redated(earlier))))).toEqual(kind.toJson(redated(later)));
+  });
+  fc.assert(property, { numRuns: 200 });
+});

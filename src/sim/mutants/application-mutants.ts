@@ -66,6 +66,13 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "Object.assign(entry, moved);",
       replace: "stored[1].push(moved);",
     },
+    "redated-actor-listed-twice": {
+      trap: "A record that two tabs edited before their first link can no longer be read.",
+      bug: "An actor gets its new name although the value already has an entry of that name.",
+      ...by(3_981_169_917, "schemas"),
+      find: "stored[1].find(([other]) => other === next);",
+      replace: "undefined;",
+    },
   },
   "store/buckets/update.ts": {
     "unknown-key-counts-as-empty": {
