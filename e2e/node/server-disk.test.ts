@@ -54,7 +54,7 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
     const ada = await tab(first.invite, {}, 1);
     await holdsAll(ada);
     await first.store.setTable("seats", { partition: "seat" }, PATIENT);
-    await first.store.table("seats").put({ seat: "A1", by: "ada" }, { if: "absent", ...PATIENT });
+    await first.store.table("seats").put({ seat: "A1", by: "the first buyer" }, { if: "absent", ...PATIENT });
     const hasCopy = async () => {
       const { item, report } = await ada.table("seats").get({ seat: "A1" }, { reads: "eventual", ...PATIENT });
       return item !== undefined && report.by === ada.status.node;
@@ -64,7 +64,8 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
     first.store.faults.cut([ada.status.node]);
     await first.close();
     const bytes = await readFile(file, "latin1");
-    const lost = loss === "its last sale" ? "ada" : "table/";
+    // The text must not be able to occur in a hexadecimal id, or the server would lose its membership too.
+    const lost = loss === "its last sale" ? "the first buyer" : "table/";
     await writeFile(file, bytes.replaceAll(lost, "?".repeat(lost.length)), "latin1");
 
     const again = await server("data", { port: portOf(first), salvage: true });
@@ -77,7 +78,7 @@ test.concurrent.for(["its last sale", "all rows of tables"])(
     const plan = await again.store.plan({ kind: "recover" }, PATIENT);
     expect(plan).toMatchObject({ isNeeded: true, source: ada.status.node });
     await again.store.commit(plan, { accept: "loss", ...PATIENT });
-    expect(await sell(60_000)).toMatchObject({ written: false, item: { by: "ada" } });
+    expect(await sell(60_000)).toMatchObject({ written: false, item: { by: "the first buyer" } });
   },
 );
 
