@@ -49,8 +49,14 @@ function SignOut({ user }: { user: string }) {
 
   /** Deletes the user's data from this browser, and signs out in all its tabs. */
   async function signOut() {
+    let hasEnded = false;
+    const endSessionOnce = () => {
+      if (hasEnded || !store.status.signedOut) return;
+      hasEnded = true;
+      endSession();
+    };
     // The page looks signed out as soon as the store closes, so the session must not wait for the deletion.
-    const stop = store.on("status", ({ signedOut }) => signedOut && endSession());
+    const stop = store.on("status", endSessionOnce);
     try {
       await store.signOut();
     } catch (error) {
@@ -59,6 +65,8 @@ function SignOut({ user }: { user: string }) {
       await store.signOut({ discardUnsent: true });
     } finally {
       stop();
+      // A quick deletion ends before the event arrives.
+      endSessionOnce();
     }
   }
 
