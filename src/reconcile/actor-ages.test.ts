@@ -157,8 +157,7 @@ test.each(Object.entries(KINDS))("a %s that has an actor under its old and its n
     };
     // The first and last changes add something, so that both copies have the actor and the second is ahead.
     const earlier = after(kind.empty, [1, ...sent]);
-    // A record's shown write stays even if its field was removed, so its later changes only write.
-    const later = after(earlier, [...unsent.map((each) => (kind === KINDS["record"] ? 4 * each + 1 : each)), 1]);
+    const later = after(earlier, [...unsent, 1]);
     expect(kind.toJson(redated(kind.merge(later, redated(earlier))))).toEqual(kind.toJson(redated(later)));
   });
   fc.assert(property, { numRuns: 200 });

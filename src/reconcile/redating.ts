@@ -46,7 +46,10 @@ export function redate(json: unknown, { actor, after, sum }: OwnSteps, generatio
     if (!isRenamed && !writesIn(stored).some(isOwn)) continue;
     const next = name.slice(0, -actor.length) + successor;
     const twin = stored[1].find(([other]) => other === next);
-    if (twin !== undefined) dropReplaced(stored, isOwn, last, twin);
+    if (twin !== undefined) {
+      dropReplaced(stored, isOwn, last, twin);
+      dropEmptyFields(json, stored);
+    }
     const own = writesIn(stored).filter(isOwn);
     const target = twin ?? (isRenamed ? entry : ([next, last] as Pair<number>));
     if (!stored[1].includes(target)) stored[1].push(target);
@@ -74,11 +77,18 @@ function dropReplaced(stored: SetOrRecord, isOwn: (write: Write) => boolean, las
   for (const field of stored[2]) {
     const writes: Write[] = field[1];
     const hasLaterCopy = (i: number) => writes.slice(i + 1).some((each) => isShared(each) && each[1] === writes[i]![1]);
-    // The first write of a record's field has its value outside the history, so it has to stay.
-    const isShown = (i: number) => i === 0 && stored[0] === "record/1";
-    (field[1] as Write[]) = writes.filter((write, i) => !isShared(write) || hasLaterCopy(i) || isShown(i));
+    const kept = writes.filter((write, i) => !isShared(write) || hasLaterCopy(i));
+    // The first write of a record's field has its value outside the history, so no other write can take its place.
+    if (stored[0] === "record/1" && kept.length > 0 && kept[0] !== writes[0]) kept.unshift(writes[0]!);
+    (field[1] as Write[]) = kept;
   }
-  if (stored[0] === "set/1") stored[2] = stored[2].filter(([, writes]) => writes.length > 0);
+}
+
+/** Removes the items of a set, or the fields of a record, that have no write left. */
+function dropEmptyFields(json: unknown, stored: SetOrRecord): void {
+  if (stored[0] === "record/1")
+    for (const [name, writes] of stored[2]) if (writes.length === 0) Reflect.deleteProperty(json as object, name);
+  stored[2] = stored[2].filter(([, writes]) => writes.length > 0) as SetOrRecord[2];
 }
 
 function removeEntry(stored: SetOrRecord, entry: Pair<number>): void {

@@ -89,7 +89,7 @@ export class QuorumChecker {
       if (holders.length > 0 && this.#areUnaware(answered, holders)) return false;
       // A restored node that had left the quorum counts itself again until it receives a newer view.
       if (holders.length > 0 && this.#areUnaware(holders, answered, key)) return false;
-      // So does one that crashed before it had stored its leaving. That matters only if it is a quorum by itself.
+      // A former owner that crashed before storing its hand-over also counts itself, and can be a quorum alone.
       const isFormerOwnerAlone = needed === 1 && ownersAnswered === 0 && counted <= this.#n;
       if (isFormerOwnerAlone && strict !== undefined && this.#areUnaware(strict.answered, answered, key)) return false;
       const ofHolders =

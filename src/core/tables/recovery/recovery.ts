@@ -112,7 +112,7 @@ export class Recovery {
       replies.some((reply) => reply.node === node && !reply.isDoubtful && !isAhead(reply));
     const count = era === "" ? this.#bootstrap.count : weakestCount(seats, canVote);
     // A voter that was restored from before the group existed answers surveys, but has no log with which it could lead.
-    // One that lacks a committed configuration campaigns under an older one, whose voters refuse it if they are ahead.
+    // A voter whose log lacks a committed configuration campaigns under an older one, and newer logs refuse it.
     const isOutdated = ({ last, seats: committed }: Reply): boolean =>
       logReplicas.length === 0 && last!.index < committed.index && committed.index <= source!.last!.index;
     const hasCandidate = !candidates.every(isOutdated);
