@@ -35,7 +35,7 @@ const REFUSALS_PER_SECOND = 20;
 const SECOND_MS: Millis = 1_000;
 
 class Account {
-  /** A lower bound on the slices that the node's messages have cost. */
+  /** A lower bound on what the node's messages have cost, in hundredths of a slice so that the sum is exact. */
   spent = 0;
   granted = 0;
   perSecond = 0;
@@ -93,7 +93,7 @@ export class ThrottlingChecker {
           account.ownStores.set(effect.ticket, now - account.refusedAt < SECOND_MS);
       } else if (effect.kind === "send") {
         if (effect.message.kind === "probe") account.probed.set(effect.message.target, now);
-        else if (effect.lane === "background") account.spent += slicesOf(effect.message);
+        else if (effect.lane === "background") account.spent += Math.round(100 * slicesOf(effect.message));
       } else if (effect.kind === "note") {
         const { note } = effect;
         // Nodes do not probe through light clients.
@@ -114,7 +114,7 @@ export class ThrottlingChecker {
     const account = this.#accounts.get(node);
     const status = this.#simulator.inspect(node)?.background;
     if (account === undefined || status === undefined) return;
-    const { spent } = account;
+    const spent = account.spent / 100;
     const name = this.#simulator.nameOf(node);
     if (spent > status.granted + status.grantedIdle)
       throw new InvariantViolation(
