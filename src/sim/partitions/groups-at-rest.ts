@@ -44,14 +44,18 @@ export function uncommittedSplits(simulator: Simulator, node: NodeId, group: num
   return after.filter(({ to }) => to < before.to).map(({ to }) => ({ ...before, from: to }));
 }
 
-/** Describes what is unfinished, misplaced or left over; undefined if nothing is. */
-export function unrestIn(simulator: Simulator): string | undefined {
+/**
+ * Describes what is unfinished, misplaced or left over; undefined if nothing is. With `mayHaveMixedHistories`, the rows
+ * of group 0 need not match its catalog once it has begun a new era.
+ */
+export function unrestIn(simulator: Simulator, mayHaveMixedHistories = false): string | undefined {
   const leaders = leadersIn(simulator);
   if (!leaders.has(0)) return "group 0 has no leader";
   const catalog = catalogOf(leaders.get(0)!);
+  const isMixed = mayHaveMixedHistories && firstIndexOf(leaders.get(0)!.era) > 0;
   const [first] = [
     ...wrongRanges(catalog, leaders),
-    ...wrongRows(catalog, leaders),
+    ...wrongRows(catalog, new Map([...leaders].filter(([group]) => group !== 0 || !isMixed))),
     ...leftovers(simulator, catalog, leaders),
   ];
   return first;

@@ -49,7 +49,7 @@ export class SplitWorkload implements Workload {
     this.#teller = plan.hasTeller ? new Teller(testbed, BANK_TABLES) : undefined;
     this.#bank = this.#first = new Bank(testbed, plan, "a", this.#teller);
     this.#ambushes = new SplitAmbushes(testbed, this.#first);
-    this.#losses = new BankLosses(this.#first);
+    this.#losses = new BankLosses(this.#first, testbed.plan.versions);
   }
 
   get acknowledged(): number {
@@ -190,9 +190,10 @@ export class SplitWorkload implements Workload {
 
   *#rest(): Phase {
     const { simulator, count } = this.#testbed;
-    yield* waitFor(simulator, "convergence", REST_MS_MAX, () => unrestIn(simulator));
+    const unrest = () => unrestIn(simulator, this.#losses.mayHaveMixedHistories);
+    yield* waitFor(simulator, "convergence", REST_MS_MAX, unrest);
     yield* waitFor(simulator, "quiet", REST_MS_MAX, () =>
-      simulator.now - this.#activeAt >= QUIET_MS ? unrestIn(simulator) : "the groups still send messages",
+      simulator.now - this.#activeAt >= QUIET_MS ? unrest() : "the groups still send messages",
     );
     if (!this.#plan.hasDrops && catalogOf(leadersIn(simulator).get(0)!).retired.length > 0) count("split abandoned");
   }
