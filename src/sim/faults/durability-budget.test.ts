@@ -67,6 +67,19 @@ test("a put that was not acknowledged may lose all copies but one", () => {
   }
 });
 
+test("neither a restore nor a lost disk may leave only corrupt copies of a record", () => {
+  const { simulator, operation, nodes, before, budget } = cluster(["a", "b"]);
+  operation.acknowledged = undefined;
+  const [a, b] = [nodes[0]!, nodes[1]!];
+  for (const node of nodes) simulator.crash(node);
+  simulator.diskOf(a).damage("records", address);
+  expect(budget.loseDisk(b)).toBeUndefined();
+  expect(budget.turnBack(b, before[1]!)).toBe(false);
+  expect(simulator.diskOf(b).get("records", address)).toBeDefined();
+  expect(budget.turnBack(a, before[0]!)).toBe(true);
+  expect(budget.turnBack(b, before[1]!)).toBe(true);
+});
+
 test("the last intact owner must keep its record, even if a former owner still has a copy", () => {
   const { simulator, copies, operation, nodes, budget } = cluster(["a", "b", "c", "d"]);
   operation.acknowledged = undefined;

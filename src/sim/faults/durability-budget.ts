@@ -8,6 +8,7 @@
  * is only as durable as that disk: if the disk is wiped, the put may be lost and is marked `forgiven`.
  *
  * The silent loss of a record must also spare one of the key's owners, because no other node keeps its copy for long.
+ * No loss may leave only corrupt copies of a record, because its key then cannot be read (docs/guarantees.md).
  */
 
 import { keyOfRecord } from "../../core/ring/address.ts";
@@ -44,7 +45,7 @@ export class Budget {
   loseDisk(node: NodeId): number | undefined {
     for (const { history, operation } of this.#promisedAt(node))
       if (operation.acknowledged!.needed > 1 && !this.#mayLose(history, operation)) return undefined;
-    return this.everythingHeld(node) ? this.#durability.onWipe(node) : undefined;
+    return this.everythingHeld(node) && this.#canRepairAll(node) ? this.#durability.onWipe(node) : undefined;
   }
 
   /** Accounts for the loss or corruption of one record. Returns false if that would exceed the budget. */
@@ -77,6 +78,15 @@ export class Budget {
     return owners.some((owner) => owner !== node && isIntact(owner));
   }
 
+  /** Whether every corrupt record is intact on another disk, leaving out the disk of `but`. */
+  #canRepairAll(but?: NodeId): boolean {
+    const disks = this.#simulator.nodes
+      .filter((node) => node !== but && this.#simulator.stateOf(node) !== "wiped")
+      .map((node) => this.#simulator.diskOf(node));
+    const isIntact = (address: string): boolean => disks.some((disk) => disk.get("records", address) !== undefined);
+    return disks.every((disk) => [...disk.damaged("records")].every(isIntact));
+  }
+
   /** Restores an earlier snapshot of a stopped node's disk. False, with the disk unchanged, if that is not allowed. */
   turnBack(node: NodeId, picture: DiskPicture): boolean {
     const disk = this.#simulator.diskOf(node);
@@ -90,7 +100,7 @@ export class Budget {
     const undoesReaping = [...this.#history.keys].some(([key, history]) =>
       setsOnDisk(disk, key).some((set) => history.backFromTheDead(set) !== undefined),
     );
-    if (lost || undoesReaping || !this.everythingHeld()) {
+    if (lost || undoesReaping || !this.everythingHeld() || !this.#canRepairAll()) {
       disk.goBackTo(now);
       return false;
     }

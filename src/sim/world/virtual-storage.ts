@@ -311,6 +311,11 @@ export class VirtualStorage {
     this.hasLostTablePage ||= key.includes("/page/");
   }
 
+  /** The addresses of the corrupt records. */
+  damaged(store: RecordStore): ReadonlySet<string> {
+    return this.#corrupt[store];
+  }
+
   isDamaged(store: RecordStore, address: string): boolean {
     return this.#corrupt[store].has(address);
   }
