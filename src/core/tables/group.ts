@@ -9,7 +9,7 @@ import { TABLES } from "./application.ts";
 import { Bootstrap } from "./recovery/bootstrap.ts";
 import { Divergence } from "./recovery/divergence.ts";
 import { Election } from "./raft/election.ts";
-import { sharedUpTo } from "./raft/era.ts";
+import { continuesParent } from "./raft/era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
 import { type GroupMessage, tableRequest } from "./group-message.ts";
 import { InternalRequests } from "./serving/internal-requests.ts";
@@ -306,9 +306,8 @@ export class Group {
     else replica.suspended.delete(from);
     if (message.era > replica.era) {
       // Only a status message says which branch the new era continues. Sending our status from the earlier era makes
-      // the peer reply with its own.
-      const needsOrigin =
-        replica.log.takesEntries && sharedUpTo(replica.era, message.era) > 0 && !this.#host.isOlder(from);
+      // the peer reply with its own. A node without a log needs it too, because others may learn of the era from it.
+      const needsOrigin = continuesParent(message.era) && !this.#host.isOlder(from);
       if (needsOrigin && message.type !== "news") return replica.sendStatus(from);
       replica.enterEra(message.era, message.type === "news" ? message.origin : undefined);
     }

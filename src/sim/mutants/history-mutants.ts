@@ -71,6 +71,13 @@ export const historyMutants = mutantsIn<Mutant>({
       ...by("restored-server-meets-a-newer-copy"),
       find: "leader.isDisputed || ",
     },
+    "era-entered-without-its-origin": {
+      trap: VANISHES,
+      bug: "A node without a log enters an era without its origin, and so cannot tell the origin to others.",
+      ...by("era-reported-by-a-node-without-a-copy"),
+      find: "continuesParent(message.era) &&",
+      replace: "replica.log.takesEntries && continuesParent(message.era) &&",
+    },
     "serves-after-going-back": {
       trap: SOLD_TWICE,
       bug: "The only voter keeps serving although gossip has shown that its disk was rolled back.",

@@ -30,6 +30,9 @@ export function sharedUpTo(earlier: string, era: string): number {
   return parent === markOf(earlier) ? Number(from) : 0;
 }
 
+/** Whether the era contains any entries of its parent. */
+export const continuesParent = (era: string): boolean => Number(era.split(".")[4]) > 0;
+
 export function isBegunBy(era: string, parent: string, founder: NodeId): boolean {
   const [, , by, mark] = era.split(".");
   return by === founder && mark === markOf(parent);
