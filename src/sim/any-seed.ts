@@ -56,7 +56,7 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
         ...(guests ? [new GuestWorkload(testbed, guests)] : []),
         ...(buckets ? [new BucketWorkload(testbed, buckets)] : []),
         ...(splits ? [new SplitWorkload(testbed, splits)] : []),
-        ...(tables ? [new TableWorkload(testbed, tables, otherTables)] : []),
+        ...(tables ? [new TableWorkload(testbed, tables, otherTables, splits?.recovery !== undefined)] : []),
       ],
     };
   };

@@ -49,6 +49,8 @@ export class TableCallers {
   sent = 0;
   /** False once builds may disagree about the versions, which the model cannot foresee. */
   usesVersions = (): boolean => true;
+  /** False if a recovery or a restore may lose the first write with an id. A second one is then correctly applied. */
+  mayReuseIds = true;
   readonly scores: ScoresWorkload;
   readonly #simulator: Simulator;
   #plan: TablePlan;
@@ -207,7 +209,7 @@ export class TableCallers {
       } else if (failure?.code === "no-table") {
         const { table } = failure;
         this.#call(node, SCORE_TABLES.includes(table) ? this.scores.define(table) : this.define(table));
-      } else if (ask.kind === "write" && result?.outcome === "written" && this.#mayReuse() && prng.chance(0.03))
+      } else if (ask.kind === "write" && result?.outcome === "written" && this.mayReuseIds && prng.chance(0.03))
         this.#reuse(node, ask);
       else if (ask.kind === "batch" && result?.outcome === "written" && this.scores.isBulk(ask))
         this.#call(node, this.scores.drop("scores"));
@@ -217,11 +219,6 @@ export class TableCallers {
         this.#call(prng.chance(0.2) ? prng.pick(this.#nodes()) : node, { ...ask, after: result.next });
       } else this.#think(node, failure === undefined || failure.code === "invalid" ? 0 : PAUSE_MS);
     });
-  }
-
-  /** A recovery may lose the first write with an id, and the second write is then correctly applied. */
-  #mayReuse(): boolean {
-    return !this.#plan.hasRashOperator && !this.#plan.classes.has("restored-table-disks");
   }
 
   /** Sends a different write with the operation id of an acknowledged one. */

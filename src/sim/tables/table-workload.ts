@@ -62,8 +62,8 @@ export class TableWorkload implements Workload {
   /** The number of requests that must be served and are still waiting. */
   #owed = 0;
 
-  /** `otherTables` are those of other workloads. The model ignores them. */
-  constructor(testbed: Testbed, plan: TablePlan, otherTables: readonly string[]) {
+  /** The model ignores `otherTables`, which other workloads use. Set `othersRecover` if they plan a recovery. */
+  constructor(testbed: Testbed, plan: TablePlan, otherTables: readonly string[], othersRecover: boolean) {
     const { simulator, injector, count } = testbed;
     const prng = Prng.fromNumber(plan.seed);
     this.#testbed = testbed;
@@ -77,6 +77,7 @@ export class TableWorkload implements Workload {
     const hasStream = plan.hasStream && !testbed.plan.versions.isMixed && !this.#isShared;
     const callers = (this.#callers = new TableCallers(simulator, { ...plan, hasStream }, prng.fork(), count));
     callers.usesVersions = () => !(testbed.plan.versions.isMixed && this.#checker.bumps.exist);
+    callers.mayReuseIds = !plan.hasRashOperator && !othersRecover && testbed.plan.restoresTables !== true;
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
     this.#loader = new EngineLoader(simulator, this.#faults.loading);
   }
