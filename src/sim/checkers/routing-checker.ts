@@ -273,5 +273,7 @@ function listOf(node: NodeView | undefined, key: Key): PreferenceList | undefine
 }
 
 function reaches(view: NodeView | undefined, node: NodeId): boolean {
-  return view?.peers.some((peer) => peer.node === node && peer.reachability === "up") === true;
+  const up = view?.peers.filter(({ reachability }) => reachability === "up") ?? [];
+  // A node that has just started can hear of live members before any link is ready to carry its own messages.
+  return up.some((peer) => peer.node === node) && up.some(({ linked }) => linked);
 }
