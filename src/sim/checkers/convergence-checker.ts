@@ -61,6 +61,8 @@ export class ConvergenceChecker {
           return `${name} owes ${count} hints to ${world.nameOf(target)}`;
       }
       if (world.diskOf(node).commitsWaiting > 0) return `${name} still writes`;
+      // A put that has timed out while its record was being read is still written afterwards.
+      if ((view.sizes.loads ?? 0) > 0) return `${name} still reads`;
     }
     if (ring === undefined) return undefined;
     for (const light of world.lights ?? []) {
