@@ -91,7 +91,9 @@ export class LogReplicaChecker {
   #checkDrop(node: NodeId, { era, term, log }: Replica, leader: NodeId): void {
     const leaders = this.#simulator.tablesOf(leader)?.group?.replica;
     if (leaders?.leads !== true || leaders.term !== term || !votersOf(leaders.log.config).includes(node)) return;
-    for (const voter of leaders.log.config.now.map((seat) => seat.node)) {
+    // A log replica that is being replaced acknowledges only beside the old voters.
+    const { now, old = [] } = leaders.log.config;
+    for (const { node: voter } of now.some((seat) => seat.node === node) ? now : old) {
       const { isVoid, hasRows, last, era: its } = this.#ballots.flushed(voter);
       if (hasRows && !isVoid && its === era && last.index < log.base.index)
         this.#fail(node, `drops entry ${log.base.index}, which ${this.#simulator.nameOf(voter)} lacks`);
