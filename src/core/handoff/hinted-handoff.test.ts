@@ -330,6 +330,20 @@ test("a hint that went to the only owner is delivered again if the key has gaine
   expect(keeper.dropped).toHaveLength(1);
 });
 
+test("a hint that goes to owners who are still copying is also passed on to the former owners", () => {
+  const copying = viewOf({ nodes: NODES, n: 3, r: 2, w: W, partitions: PARTITIONS, holds: (n) => n === 4 || n === 6 });
+  const keeper = new Keeper({}, copying);
+  const set = keeper.keep(KEY, FIVE);
+  keeper.up(FIVE);
+  const asked = keeper.deliver();
+  expect(asked.map(({ to }) => to)).toEqual([ONE, TWO, THREE]);
+  for (const each of asked) keeper.answer(each);
+  keeper.completeKeep();
+  expect([keeper.kept(KEY, FOUR), keeper.dropped]).toEqual([set, []]);
+  expect(keeper.completeMerge().set).toEqual(set);
+  expect(keeper.dropped).toEqual([{ key: KEY, target: FIVE, set }]);
+});
+
 test("a former owner that is still a quorum member gets its hints", () => {
   const keeper = new Keeper({}, withFormerOwner);
   keeper.keep(KEY, FOUR);

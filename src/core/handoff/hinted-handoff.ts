@@ -6,7 +6,8 @@
  *   reading     the target is reachable again, and the hint is being read
  *   offering    only a large hint: the target is asked whether it has the record already (`hint-offer`)
  *   delivering  a `replica-put` is in flight, as background work
- *   passing on  only if the target no longer owns the key: each current owner that did not acknowledge gets a hint
+ *   passing on  only if the target no longer owns the key: each current owner that did not acknowledge gets a hint,
+ *               and so do the former owners while a new one is still copying
  *   dropped     acknowledged as durable, and unchanged since it was sent
  *
  * After a failed delivery the hint is kept. Delivery is retried when a peer comes up, and every `hintScanMs`. Limits:
@@ -331,13 +332,28 @@ export class HintedHandoff {
     // client may have been promised more than W copies.
     if (!tally.complete()) return;
     const without = delivery.recipients.filter((node) => tally.was(node) !== "answered");
-    if (without.length === 0) {
+    const former = this.#formerOwnersInNeed(delivery);
+    if (without.length + former.length === 0) {
       this.#drop(delivery, set);
       return;
     }
     delivery.passing = true;
-    delivery.waiting += without.length;
-    for (const node of without) this.#replica.keepHint(key, node, set, { kind: "handoff", target, key });
+    delivery.waiting += without.length + former.length;
+    const origin = { kind: "handoff", target, key } as const;
+    for (const node of without) this.#replica.keepHint(key, node, set, origin);
+    for (const node of former)
+      if (node === this.#env.self) this.#replica.merge(key, set, "hint", origin);
+      else this.#replica.keepHint(key, node, set, origin);
+  }
+
+  /**
+   * While a new owner is copying the partition, reads and exports ask the former owners in its place. They would miss a
+   * record that went only to the owners.
+   */
+  #formerOwnersInNeed({ key, isRerouted, recipients }: Delivery): NodeId[] {
+    const list = this.#env.listOf(key);
+    if (!isRerouted || list === undefined || list.joining.length === 0) return [];
+    return list.counted.filter((node) => !recipients.includes(node) && !list.owners.includes(node));
   }
 
   #passed(delivery: Delivery, stored: boolean): void {
