@@ -527,10 +527,10 @@ export class LightClient {
   }
 
   #candidates(): NodeId[] {
-    const members = this.#refresh.ring?.view.members;
-    return members === undefined
-      ? this.#detector.up()
-      : members.map(({ node }) => node).filter((node) => this.#detector.reachable(node));
+    const members = this.#refresh.ring?.view.members ?? [];
+    const reached = members.map(({ node }) => node).filter((node) => this.#detector.reachable(node));
+    // A stale view may lack the only member that this client is linked to, and only that member can correct it.
+    return reached.length > 0 ? reached : this.#detector.up();
   }
 
   #onView(): void {

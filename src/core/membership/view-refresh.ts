@@ -42,7 +42,7 @@ const LOST_ANSWERS = 3;
 const LOST_MEMBERS = 8;
 
 export interface ViewRefreshActions {
-  /** Members that can be reached now; before there is a view, all linked peers. */
+  /** The members of the view that can be reached now or, if there are none, all linked peers. */
   candidates(): readonly NodeId[];
   /** The view has changed. */
   changed(): void;

@@ -1845,6 +1845,14 @@ export const mutants = mutantsIn<Mutant>({
       find: "message.result);\n        this.#refresh.onAnswered(from, message.ring);",
       replace: "message.result);",
     },
+    "light-client-asks-only-known-members": {
+      trap: "A light client keeps a view of members that have all left.",
+      bug: "A light client asks for the view only among the members that its own view lists.",
+      caughtBy: ["scenario"],
+      scenario: "light-client-linked-to-an-unknown-member",
+      find: "reached.length > 0 ?",
+      replace: "members.length > 0 ?",
+    },
     "light-client-waits-for-ever": {
       trap: "A client waits forever.",
       bug: "A light client does not repeat a request whose link was lost.",
