@@ -8,7 +8,7 @@
  * is only as durable as that disk: if the disk is wiped, the put may be lost and is marked `forgiven`.
  *
  * The silent loss of a record must also spare one of the key's owners, because no other node keeps its copy for long.
- * No loss may leave only corrupt copies of a record, because its key then cannot be read (docs/guarantees.md).
+ * A restore or a lost disk must not leave only corrupt copies of a record, because its key could then not be read.
  */
 
 import { keyOfRecord } from "../../core/ring/address.ts";

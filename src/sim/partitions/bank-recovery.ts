@@ -6,7 +6,7 @@ import { type Descriptor, covers, partitionIn } from "../../core/tables/partitio
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { LeftItem, RecoveryPlan } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import type { VersionPlan } from "../faults/mixed-versions.ts";
+import { RECORDED_VERSION, type VersionPlan } from "../faults/mixed-versions.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
 import { type Bank, type Caller, addressOfAccount } from "./bank.ts";
@@ -122,9 +122,10 @@ export class BankLosses {
     // A corrupt page loses items, but not the operation ids that an audit looks for, which the manual admits too.
     if (this.#hasRecovery && simulator.running.some((node) => simulator.diskOf(node).hasLostTablePage)) return;
     // A leader of release 0.3.0 makes no audit, and may give a range away without a listing. The manual says both.
-    // The plan is asked, because the node may have been upgraded or lost since it led.
-    const { recorded, older } = this.#versions;
-    if (this.#hasRecovery && recorded.some((isRecorded, i) => isRecorded && older[i] !== true)) return;
+    const hasRelease = simulator.running.some((node) => simulator.configOf(node).protocolMax === RECORDED_VERSION);
+    // A wiped node of that release no longer runs, but its transactions have left no receipts.
+    const mayHaveLostRelease = plan.recovery?.kind === "wiped" && this.#versions.recorded.includes(true);
+    if (this.#hasRecovery && (hasRelease || mayHaveLostRelease)) return;
     const named = left.map(({ table, key }) => addressOf(table, key));
     for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {
       const written = legs.filter(
