@@ -4,10 +4,11 @@
  * them a second time.
  *
  * The electorate therefore grows like a Raft configuration (Raft thesis, 4.1). A newcomer cannot vote until it is
- * "acquainted", which means that it has been linked to a majority of the current electors. If tables exist, one of
- * those electors tells it so. If none exist, every later majority includes a member that knows of the newcomer.
- * An elector that has promised a founder, but has not heard the outcome, passes on its promise
- * (`tables/recovery/bootstrap.ts`).
+ * "acquainted", which means that a majority of the current electors have confirmed it: each has shown in gossip that it
+ * lists the newcomer, and that the newcomer has its current entry. A link is not enough, because it may fail before it
+ * has carried either. If tables exist, one of those electors has said so. If none exist, every later majority includes
+ * a member that knows of the newcomer. An elector that has promised a founder, but has not heard the outcome, passes on
+ * its promise (`tables/recovery/bootstrap.ts`).
  *
  * A member that knows of tables publishes this in its entry, because a message on a link can be lost but gossip is
  * repeated. No node bootstraps tables while such a member belongs to the cluster.
@@ -45,10 +46,13 @@ export function nextAcquaintance(
   before: Acquaintance,
   knowsTables: boolean | undefined,
   view: View,
-  reachable: (node: NodeId) => boolean,
+  confirmedBy: ReadonlySet<NodeId>,
 ): Acquaintance {
   if (knowsTables ?? before === "knows-tables") return "knows-tables";
-  return before !== "newcomer" || reachesElectors(view, reachable) ? "acquainted" : "newcomer";
+  if (before !== "newcomer") return "acquainted";
+  const electors = electorsIn(view);
+  const confirmed = electors.filter((node) => confirmedBy.has(node)).length;
+  return electors.length === 0 || 2 * confirmed > electors.length ? "acquainted" : "newcomer";
 }
 
 /** The servers among these members, or all of them if there is no server. */
@@ -56,8 +60,8 @@ export function electorsAmong<M>(members: readonly M[], isServer: (member: M) =>
   return members.some(isServer) ? members.filter(isServer) : members;
 }
 
-function reachesElectors(view: View, reachable: (node: NodeId) => boolean): boolean {
+/** The members whose confirmation counts for a newcomer. */
+export function electorsIn(view: View): NodeId[] {
   const members = view.members.filter((member) => !hasDeparted(member) && acquaintanceOf(member) !== "newcomer");
-  const electors = electorsAmong(members, isServer);
-  return electors.length === 0 || 2 * electors.filter(({ node }) => reachable(node)).length > electors.length;
+  return electorsAmong(members, isServer).map(({ node }) => node);
 }

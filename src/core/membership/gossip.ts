@@ -54,7 +54,7 @@ export interface GossipActions {
   seeds(): readonly NodeId[];
 }
 
-type Membership = Pick<LocalMembership, "learn" | "learnInMemory" | "storeNow">;
+type Membership = Pick<LocalMembership, "learn" | "learnInMemory" | "storeNow" | "awaitedElectors" | "onConfirmed">;
 type Detector = Pick<FailureDetector, "up">;
 
 export class Gossip {
@@ -118,9 +118,25 @@ export class Gossip {
     if (overdue.length > 0) this.greet(this.#env.random.pick(overdue)!);
   }
 
+  /** A newcomer needs the versions of the electors (`acquaintance.ts`). It sends no digest, so that they must reply. */
+  #askElectors(): void {
+    const electors = this.#membership.awaitedElectors.filter((node) => this.#env.reachable(node));
+    for (const node of this.#env.random.shuffled(electors).slice(0, EAGER_PEERS))
+      this.#env.send(node, { kind: "gossip-digest", ring: undefined }, "foreground");
+  }
+
+  /** Reports a member whose versions list this node, unless this node lacks the member's own latest entry. */
+  #checkConfirmation(from: NodeId, versions: GossipVersions["members"]): void {
+    const known = this.#env.ring && memberOf(this.#env.ring.view, from);
+    const own = versions.find(({ node }) => node === from);
+    if (known === undefined || own === undefined || newer(own, known)) return;
+    if (versions.some(({ node }) => node === this.#env.self)) this.#membership.onConfirmed(from);
+  }
+
   onTimer(): void {
     this.#env.timers.set("gossip", this.#env.now + this.#env.config.gossipMs);
     this.#greetUnidentified();
+    this.#askElectors();
     const seeds = this.#node.seeds();
     const peer =
       seeds.length > 0 && this.#env.random.chance(SEED_CHANCE)
@@ -201,6 +217,7 @@ export class Gossip {
     if (!hasRest) this.#sendVersions(from);
     else if (holdsMore || !isUpdate(old, member)) this.#membership.learn(undefined, [member], undefined, []);
     else this.#membership.learnInMemory(member);
+    this.#checkConfirmation(from, known.members);
   }
 
   /**
@@ -262,8 +279,8 @@ export class Gossip {
   onDigest(from: NodeId, message: GossipDigest): void {
     this.#onGossipFrom(from);
     const { ring } = this.#env;
-    if (ring?.digest === message.ring) return;
-    this.#sendVersions(from);
+    if (ring?.digest !== message.ring) this.#sendVersions(from);
+    else if (this.#isInView(from)) this.#membership.onConfirmed(from);
   }
 
   onVersions(from: NodeId, message: GossipVersions): void {
@@ -273,6 +290,7 @@ export class Gossip {
       if (message.claims !== undefined) this.#sendVersions(from);
       return;
     }
+    this.#checkConfirmation(from, message.members);
     const { view } = ring;
     const wanted = message.members.flatMap((entry) => {
       const known = memberOf(view, entry.node);

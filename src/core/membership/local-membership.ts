@@ -15,7 +15,7 @@
 import { assert, unreachable } from "../../base/assert.ts";
 import { horizonOf } from "../forgetting/horizon.ts";
 import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../forgetting/settings.ts";
-import { type Acquaintance, acquaintanceOf, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
+import { type Acquaintance, acquaintanceOf, electorsIn, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
   BUCKET_VERSION_MAX,
@@ -140,6 +140,8 @@ export class LocalMembership {
   #mayHaveLost: boolean;
   /** The version of the latest dormant entry about this node that it has handled. */
   #knownVerdict = 0;
+  /** The members that have confirmed this node while it is a newcomer; see `acquaintance.ts`. */
+  readonly #confirmedBy = new Set<NodeId>();
 
   constructor(env: Environment, meta: NodeMeta | undefined, actions: LocalMembershipActions) {
     this.#env = env;
@@ -243,6 +245,7 @@ export class LocalMembership {
       settingBuckets: this.#settingBuckets,
       buffering: this.#buffering,
       knownVerdict: this.#knownVerdict,
+      ...(this.#isNewcomer && { confirmedBy: this.#confirmedBy }),
     };
   }
 
@@ -552,6 +555,21 @@ export class LocalMembership {
     if (this.#nextAcquaintance(own, knowsTables) !== acquaintanceOf(own)) this.#updateSelf({}, knowsTables);
   }
 
+  /** The electors that have not confirmed this node. Empty once it is acquainted. */
+  get awaitedElectors(): NodeId[] {
+    return this.#isNewcomer ? electorsIn(this.#ring!.view).filter((node) => !this.#confirmedBy.has(node)) : [];
+  }
+
+  /** The member lists this node, and this node has the member's current entry. */
+  onConfirmed(member: NodeId): void {
+    if (this.#isNewcomer) this.#confirmedBy.add(member);
+  }
+
+  get #isNewcomer(): boolean {
+    const own = this.self;
+    return own !== undefined && own.protocolMax >= 4 && acquaintanceOf(own) === "newcomer";
+  }
+
   onPersistTimer(): void {
     this.#changed = true;
   }
@@ -693,7 +711,7 @@ export class LocalMembership {
   }
 
   #nextAcquaintance(own: Member, knowsTables: boolean | undefined): Acquaintance {
-    return nextAcquaintance(acquaintanceOf(own), knowsTables, this.#ring!.view, (node) => this.#env.reachable(node));
+    return nextAcquaintance(acquaintanceOf(own), knowsTables, this.#ring!.view, this.#confirmedBy);
   }
 
   #setHolders(partitions: readonly Partition[], held: boolean): void {

@@ -126,10 +126,26 @@ export const historyMutants = mutantsIn<Mutant>({
   "core/membership/acquaintance.ts": {
     "acquainted-by-one-member": {
       trap: SOLD_TWICE,
-      bug: "A newcomer is acquainted as soon as it reaches any elector.",
+      bug: "A newcomer is acquainted as soon as any elector has confirmed it.",
       ...by("new-server-founds-no-second-group"),
-      find: ".length > electors.length",
-      replace: ".length > 0",
+      find: "confirmed > electors.length",
+      replace: "confirmed > 0",
+    },
+  },
+  "core/membership/gossip.ts": {
+    "confirmed-without-being-listed": {
+      trap: SOLD_TWICE,
+      bug: "An elector that does not know of a newcomer counts as having confirmed it.",
+      ...by("server-unknown-to-the-founder"),
+      find: "versions.some(({ node }) => node === this.#env.self)",
+      replace: "true",
+    },
+    "confirmed-by-an-outdated-entry": {
+      trap: SOLD_TWICE,
+      bug: "A newcomer counts an elector whose current entry it has not received.",
+      ...by("newcomers-lack-the-news-of-an-elector"),
+      find: " || newer(own, known)",
+      replace: "",
     },
   },
   "core/tables/serving/serving.ts": {

@@ -12,8 +12,9 @@
  *
  * Limits: one attempt at a time, and one reply per member.
  *
- * One gap remains. If the group is founded just as a server or a majority of newcomers joins, and the link between the
- * two sides fails right then, both can found a group. When they meet, one side's writes are left behind.
+ * One gap remains. If the group is founded just as a server or a majority of newcomers joins, the electors may confirm
+ * them before the founder knows of them, or before the group is announced. If the link between the two sides fails
+ * right then, both can found a group. When they meet, one side's writes are left behind.
  */
 
 import { electorsAmong } from "../../membership/acquaintance.ts";
