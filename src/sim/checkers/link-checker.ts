@@ -24,6 +24,8 @@ export class LinkChecker {
   readonly #simulator: Simulator;
   /** The epochs that each node announced before its latest restart, and its current epoch. */
   readonly #starts = new Map<NodeId, { readonly earlier: Set<Epoch>; present: Epoch | undefined }>();
+  /** The nodes that have not reported the end of their start. `inspect` shows only the end of a batch of events. */
+  readonly #starting = new Set<NodeId>();
   readonly #fullChecks = new Map<NodeId, number>();
 
   constructor(simulator: Simulator) {
@@ -37,12 +39,14 @@ export class LinkChecker {
       const earlier = starts?.earlier ?? new Set<Epoch>();
       if (starts?.present !== undefined) earlier.add(starts.present);
       this.#starts.set(node, { earlier, present: undefined });
+      if (this.#simulator.inspect(node)?.phase === "starting") this.#starting.add(node);
     } else if (event.kind === "message-received" && event.message.kind === "routed") {
       const { to, epoch, message } = event.message;
       const isStale = to === node && starts?.earlier.has(epoch) === true && epoch !== starts.present;
-      if (isStale && !noted(effects, "late-dropped") && this.#simulator.inspect(node)?.phase !== "starting")
+      if (isStale && !noted(effects, "late-dropped") && !this.#starting.has(node))
         this.#complain(node, `accepted a routed ${message.kind} addressed to an epoch from before its restart`);
     }
+    if (noted(effects, "phase")) this.#starting.delete(node);
     for (const effect of effects) {
       if (effect.kind !== "send") continue;
       const { message } = effect;
