@@ -177,7 +177,12 @@ describe("buckets", () => {
     const membership: Pick<LocalMembership, "learn"> = {
       learn: (_view, _members, _claims, buckets) => learned.push(buckets),
     };
-    const unused = { learnInMemory: () => undefined, storeNow: () => undefined };
+    const unused = {
+      learnInMemory: () => undefined,
+      storeNow: () => undefined,
+      awaitedElectors: [],
+      onConfirmed: () => undefined,
+    };
     const gossip = new Gossip(env, { ...membership, ...unused }, { up: () => [B, C, D] }, { seeds: () => [] });
     const { parameters } = viewOf(SHAPE);
     const empty = { members: [], claims: undefined, wanted: [], wantsClaims: false, wantsBuckets: false } as const;

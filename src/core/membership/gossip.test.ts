@@ -30,7 +30,13 @@ const view = (members: readonly Member[], owner: number): View => ({
   buckets: [],
 });
 
-const deaf = { learn: () => undefined, learnInMemory: () => undefined, storeNow: () => undefined };
+const deaf = {
+  learn: () => undefined,
+  learnInMemory: () => undefined,
+  storeNow: () => undefined,
+  awaitedElectors: [],
+  onConfirmed: () => undefined,
+};
 
 class Talk {
   readonly views: (View | undefined)[];

@@ -17,7 +17,7 @@ function lived(): { readonly of: SimulatedWorld; readonly nameOf: (node: NodeId)
   of.runUntil(1_000);
   of.act({ do: "crash", node: "b" });
   of.act({ do: "get", node: "e", key: "carts/ada" });
-  of.runUntil(4_000);
+  of.runUntil(5_000);
   return { of, nameOf: (node) => of.nodes.find(({ id }) => id === node)!.name };
 }
 
