@@ -57,6 +57,12 @@ export const tableMutants = mutantsIn<Mutant>({
       ...by("refuser-stands-itself"),
       find: "if (isBehind && !hasLeader) this.schedule(insists);",
     },
+    "late-vote-ignored": {
+      trap: "Voters with slow disks go through many terms without a leader.",
+      bug: "A candidate ignores the votes that arrive after its next pre-vote has begun.",
+      ...by("vote-arrives-during-the-next-pre-vote"),
+      find: " && !isStillCandidate",
+    },
     "old-disk-votes": {
       trap: LOST,
       bug: "A voter votes although it knows that its disk was rolled back.",

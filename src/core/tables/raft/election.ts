@@ -34,6 +34,9 @@ export class Election {
   readonly #replica: Replica;
   /** The voters that granted their vote, with the latest local time at which each may have acknowledged a leader. */
   readonly #votes = new Map<NodeId, Millis>();
+  readonly #preVotes = new Set<NodeId>();
+  /** The term in which this node has asked for `#votes`, until it wins or gives up. */
+  #candidateTerm: number | undefined;
   /**
    * `#attempts` counts the pre-votes since the last call of `schedule`. `#failures` counts those since there last was a
    * leader or no need for one, and sets the backoff.
@@ -55,6 +58,8 @@ export class Election {
   get memory(): unknown {
     return [
       this.#votes,
+      this.#preVotes,
+      this.#candidateTerm,
       this.#attempts,
       this.#failures,
       this.#insists,
@@ -87,6 +92,7 @@ export class Election {
     if (this.#shouldCampaign() && !isSettled && this.#attempts++ < ATTEMPTS_MAX) return this.#campaign("asking");
     if (replica.role === "asking" || replica.role === "standing") replica.role = "following";
     this.wakeAt = Infinity;
+    this.#closeBallot();
     this.#failures = 0;
     this.#insists = false;
   }
@@ -101,6 +107,8 @@ export class Election {
     replica.enterTerm(replica.term + 1);
     replica.vote = replica.host.self;
     this.#isTransfer = isTransfer;
+    this.#closeBallot();
+    this.#candidateTerm = replica.term;
     this.#campaign("standing");
   }
 
@@ -113,6 +121,7 @@ export class Election {
     const { disk, leads, isDoubtful } = replica;
     if (!disk.isFailing || leads || isDoubtful || !disk.lacksOnlyState || !isOnlyVoter(replica)) return false;
     this.becomeCandidate();
+    this.#closeBallot();
     this.oldLeaseEndsAt = replica.ackedAt + LEASES_WAITED * replica.host.leaseMs;
     return true;
   }
@@ -147,23 +156,37 @@ export class Election {
     const replica = this.#replica;
     const { host } = replica;
     if (hasLeader) this.via = from;
-    if (!isGranted || term !== replica.term || replica.role !== (isPreVote ? "asking" : "standing")) return false;
-    this.#votes.set(from, host.now - quietMs);
-    if (!isQuorum(replica.log.config, (node) => this.#votes.has(node))) return false;
+    if (!isGranted || term !== replica.term) return false;
     if (isPreVote) {
-      this.becomeCandidate();
+      if (replica.role !== "asking") return false;
+      this.#preVotes.add(from);
+      if (isQuorum(replica.log.config, (node) => this.#preVotes.has(node))) this.becomeCandidate();
       return false;
     }
+    // A vote still counts after the next pre-vote has begun, because that leaves the term as it is. Otherwise voters
+    // whose flushes take longer than the retry delay would go through several terms without a leader.
+    const isStillCandidate = replica.role === "asking" && term === this.#candidateTerm;
+    if (replica.role !== "standing" && !isStillCandidate) return false;
+    this.#votes.set(from, host.now - quietMs);
+    if (!isQuorum(replica.log.config, (node) => this.#votes.has(node))) return false;
     const ackedAt = this.#isTransfer ? -Infinity : Math.max(...this.#votes.values());
     this.oldLeaseEndsAt = ackedAt + LEASES_WAITED * host.leaseMs;
+    this.#closeBallot();
+    replica.role = "standing";
     return true;
+  }
+
+  #closeBallot(): void {
+    this.#votes.clear();
+    this.#preVotes.clear();
+    this.#candidateTerm = undefined;
   }
 
   #campaign(role: "asking" | "standing"): void {
     const replica = this.#replica;
     const { host, log } = replica;
     replica.role = role;
-    this.#votes.clear();
+    this.#preVotes.clear();
     // Back off after each failure, because slow links and disks need more time.
     if (role === "asking") this.#failures = Math.min(ATTEMPTS_MAX, this.#failures + 1);
     this.wakeAt = host.now + RETRY_MS * Math.max(1, this.#failures) + host.random(RETRY_MS);
