@@ -187,6 +187,19 @@ describe("a record that the device does not know", () => {
     expect((await during(cards(server).get("a"))).value).toEqual({ ...CARD, urgent: true });
   });
 
+  test("keeps its fields if a reloaded page puts the guess that it shows just as the link returns", async () => {
+    const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
+    await during(rename(phone));
+    await cluster.reload(phone);
+    const shown = (await during(cards(phone).get("a"))).value!;
+    await cluster.setOffline(phone, false, 0);
+    await during(cards(phone).put("a", { ...shown, title: "Lamp" }));
+    await reconnect();
+    const { value } = await during(cards(server).get("a"));
+    expect(value).toEqual({ ...CARD, title: "Lamp" });
+    expect(conflictsOf(value).title).toContain("Tent");
+  });
+
   test("keeps the fields that a put on top of a guess had not seen", async () => {
     const { during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
     await during(cards(phone).create("a", { title: "Untitled" } as typeof CARD));

@@ -8,14 +8,22 @@ import { LatestMap } from "../../base/bounded-map.ts";
 import { type Seen, isBelow, lineOf, lineageOf } from "../../reconcile/actor-ages.ts";
 import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isWriter } from "./record-upgrade.ts";
-import { type View, viewOf } from "./record-values.ts";
+import { IMPLIED, type View, viewOf } from "./record-values.ts";
 
 const RECORDS_MAX = 20_000;
 
 interface Last {
   readonly view: View;
   readonly seen: Seen;
+  /** Whether a field was computed without knowing the record; see `guessRank`. */
+  readonly isGuess: boolean;
 }
+
+const lastOf = ({ seen, fields }: FieldRecord, view: View): Last => ({
+  view,
+  seen,
+  isGuess: [...fields.values()].some(([shown]) => shown!.at < IMPLIED),
+});
 
 interface Started {
   readonly before: Last | undefined;
@@ -43,8 +51,8 @@ export class LastViews {
   /** The calls in flight whose change has run, oldest first. */
   readonly #calls = new Map<string, Started[]>();
 
-  add(address: string, { seen }: FieldRecord, view: View): void {
-    this.#byAddress.set(address.normalize(), { view, seen });
+  add(address: string, record: FieldRecord, view: View): void {
+    this.#byAddress.set(address.normalize(), lastOf(record, view));
   }
 
   has(address: string): boolean {
@@ -73,12 +81,14 @@ export class LastViews {
         const isRelated = [...(own.before?.seen.keys() ?? [])].some(
           (actor) => isWriter(actor) && (lineages.has(lineageOf(actor)) || isBelow(actor, lineOf(record.seen))),
         );
-        return isRelated ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
+        // A guess shares no history with the real record either, but the caller has seen none of that record's writes.
+        const wasUnknown = own.before?.isGuess === true && record.fields.size > 0;
+        return isRelated || wasUnknown ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },
-      wrote: ({ seen }, view) => {
+      wrote: (record, view) => {
         // A later run must not undo what the page has shown or written since the first.
         if (written === undefined || this.#byAddress.get(name) === written)
-          this.#byAddress.set(name, (written = { view, seen }));
+          this.#byAddress.set(name, (written = lastOf(record, view)));
       },
       end: (hasFailed) => {
         const calls = callsOf();
