@@ -39,7 +39,7 @@ export class DurabilityChecker {
   readonly #givenToDisk = new WeakSet<DvvSet>();
   /** The unanswered replica puts of each node, indexed by sender and request id, newest last. */
   readonly #pendingPuts = new Map<NodeId, Map<string, ReplicaPut>>();
-  /** For puts that a non-owner left to fewer than N owners before their reply arrived: the number of owners. */
+  /** For puts that a non-owner left to fewer than N owners: the number of owners. */
   readonly #copiesMax = new WeakMap<Operation, number>();
   /** For puts whose record a former owner released before their reply arrived: the number of remaining owners. */
   readonly #recordsMax = new WeakMap<Operation, number>();
@@ -216,7 +216,7 @@ export class DurabilityChecker {
     }
   }
 
-  /** Records the unacknowledged puts that a node has released to the owners, or keeps as hints for them. */
+  /** Records the puts that a node has released to the owners, or keeps as hints for them before their reply. */
   #onLeftToOwners(node: NodeId, history: KeyHistory, set: DvvSet, isRelease = false): void {
     const view = this.#world.viewOf(node);
     if (view === undefined) return;
@@ -224,7 +224,8 @@ export class DurabilityChecker {
     const areFew = owners.length < view.parameters.n;
     if (owners.length === 0 || owners.includes(node) || !(areFew || isRelease)) return;
     for (const operation of history.operations) {
-      if (operation.acknowledged !== undefined || !history.shows(set, operation)) continue;
+      // A cluster that shrinks also reduces the copies of puts that were acknowledged earlier.
+      if ((operation.acknowledged !== undefined && !isRelease) || !history.shows(set, operation)) continue;
       if (areFew) this.#copiesMax.set(operation, owners.length);
       if (isRelease) this.#recordsMax.set(operation, owners.length);
     }
