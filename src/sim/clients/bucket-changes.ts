@@ -8,7 +8,13 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import { type BucketEntry, type BucketProperties, bucketNamed, bucketsDigest } from "../../core/membership/buckets.ts";
+import {
+  type BucketEntry,
+  type BucketProperties,
+  bucketNamed,
+  bucketsDigest,
+  sameProperties,
+} from "../../core/membership/buckets.ts";
 import type { ClusterParameters } from "../../core/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
@@ -101,19 +107,17 @@ export class BucketChanges {
     // An older build does not know about buffered buckets, so it would not reject them.
     const mayBuffer = (simulator.inspect(node)?.protocol ?? 0) >= BUFFERS_SINCE;
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
-    simulator.setBucket(
-      node,
-      name,
-      { ...none, policy: "siblings", ...changes, ...(mayBuffer ? {} : { buffered: false }) },
-      (refusal) => {
-        if (refusal?.code === "invalid")
-          throw new InvariantViolation("answered", `a bucket was refused: ${refusal.fault}`);
-        const entry = bucketNamed(simulator.viewOf(node)?.buckets ?? [], name);
-        const known = this.#acknowledged.get(name)?.version ?? 0;
-        if (refusal === undefined && entry !== undefined && entry.version > known)
-          this.#acknowledged.set(name, { version: entry.version, by: node });
-      },
-    );
+    const properties = { ...none, policy: "siblings" as const, ...changes, ...(mayBuffer ? {} : { buffered: false }) };
+    simulator.setBucket(node, name, properties, (refusal) => {
+      if (refusal?.code === "invalid")
+        throw new InvariantViolation("answered", `a bucket was refused: ${refusal.fault}`);
+      const entry = bucketNamed(simulator.viewOf(node)?.buckets ?? [], name);
+      const known = this.#acknowledged.get(name)?.version ?? 0;
+      // The view may already show a later change, which has not been acknowledged.
+      const isOwn = entry !== undefined && sameProperties(entry.properties, properties);
+      if (refusal === undefined && isOwn && entry.version > known)
+        this.#acknowledged.set(name, { version: entry.version, by: node });
+    });
   }
 
   #disagreeing(): string | undefined {
