@@ -3,13 +3,13 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
-import { add, conflictsOf, edited, including } from "../crdt.ts";
+import { add, conflictsOf, edited, including, record } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { birthOf } from "../reconcile/actor-ages.ts";
 import { writersIn } from "../reconcile/stored-writers.ts";
 import { VISITS, aged, backlog, bucketsOf, change, world } from "./testing/aging-values.ts";
-import { OfflineCluster } from "./testing/offline-cluster.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 test("old writers are dropped, and the values stay", async () => {
   const { age, shown, writers } = await world();
@@ -314,4 +314,30 @@ test("a crashed draft takes the place of a change below it that has got new acto
   onTestFinished(server.store.on("trace", ({ note }) => void (writes += Number(note.what === "minted"))));
   await cluster.pass(40_000);
   expect([(await shown())[0], writes, backlog(tab)]).toEqual([VISITS + 11, 1, [0, 0]]);
+});
+
+test("an edit on top of a crashed page's guess gets new actors while a live list watches", async () => {
+  const { cluster, server, tab, during } = await world();
+  const cards = ({ store }: Tab) => store.bucket("unread", record<{ title: string; column?: string }>());
+  await cluster.setOffline(tab, true);
+  await during(cards(server).put("a", { title: "Tent" }));
+  await cluster.reload(tab);
+  const { value: guess } = await during(cards(tab).update("a", () => ({ title: "Stove" })));
+  actors.forget();
+  await cluster.crash(tab);
+  cards(tab)
+    .update("a", edited(guess, { ...guess, column: "done" }))
+    .catch(() => undefined);
+  await cluster.reload(tab);
+  onTestFinished(
+    cards(tab)
+      .live()
+      .subscribe(() => undefined),
+  );
+  // A read settles the edit while the crashed page's lease still holds the guess.
+  await cluster.setOffline(tab, false, 1_000);
+  await during(cards(tab).get("a"));
+  await cluster.pass(40_000);
+  const { value } = await during(cards(server).get("a"));
+  expect([value, backlog(tab)]).toEqual([{ title: "Tent", column: "done" }, [0, 0]]);
 });

@@ -67,6 +67,8 @@ export class Device {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
+  /** The keys whose entries are getting new actors right now. */
+  readonly #redating = new Set<Key>();
   /** Announcements to and from other tabs, deferred while `ClusterContact.playsDevice`. Keeps the latest per name. */
   readonly #deferredOutgoing = new Map<string, unknown>();
   readonly #deferredIncoming = new Map<string, unknown>();
@@ -273,6 +275,17 @@ export class Device {
 
   /** Gives new actors to the key's entries that need them; see `dated-rows.ts`. `isNew` means never sent. */
   redate(key: Key, isNew = (row: Row) => row.since === UNSENT): void {
+    // Each change of the outbox makes the live lists read the key. They would find the work half done, and repeat it.
+    if (this.#redating.has(key)) return;
+    this.#redating.add(key);
+    try {
+      this.#redateRows(key, isNew);
+    } finally {
+      this.#redating.delete(key);
+    }
+  }
+
+  #redateRows(key: Key, isNew: (row: Row) => boolean): void {
     const { outbox, stamps } = this;
     const rows = outbox.rowsOf(key).filter((row) => row.steps !== undefined && !outbox.holds.isInCall(row));
     if (!rows.some((row) => hasOldActors(row, stamps.era))) return;
