@@ -139,7 +139,8 @@ const staleRead: Lesson = {
   takeaway:
     "R + W > N finds the last confirmed write only if reads and writes count the same N owners. Dynamo also counts " +
     "fallbacks, so it stays available in a network partition, but a read can be stale.",
-  options: optionsWith({ nodes: nodesNamed(5) }),
+  // With jitter, chance would decide whether the owner D or the fallback E confirms the write.
+  options: optionsWith({ nodes: nodesNamed(5), jitterMs: 0 }),
   before: [
     put("a", KEY, "old", "none", { w: 3 }),
     wait(1_000),
