@@ -15,7 +15,8 @@
  *
  * Any message may be lost, duplicated or delayed. Merging tolerates this, and the next round starts afresh. Limits:
  * MEMBERS_MAX and BUCKETS_MAX entries; one round every `gossipMs`, and one more with an unidentified peer; one burst
- * per EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring.
+ * per EAGER_MS after changes; one round per EAGER_MS with peers whose messages show a different ring; for a newcomer,
+ * EAGER_PEERS more rounds every `gossipMs`, until the electors have confirmed it.
  */
 
 import { type BucketEntry, isReservedEntry, mergeBuckets, nextMergeMark } from "./buckets.ts";
@@ -118,14 +119,14 @@ export class Gossip {
     if (overdue.length > 0) this.greet(this.#env.random.pick(overdue)!);
   }
 
-  /** A newcomer needs the versions of the electors (`acquaintance.ts`). It sends no digest, so that they must reply. */
+  /** A newcomer needs the electors' versions (`acquaintance.ts`). An empty digest never matches, so they reply. */
   #askElectors(): void {
     const electors = this.#membership.awaitedElectors.filter((node) => this.#env.reachable(node));
     for (const node of this.#env.random.shuffled(electors).slice(0, EAGER_PEERS))
       this.#env.send(node, { kind: "gossip-digest", ring: undefined }, "foreground");
   }
 
-  /** Reports a member whose versions list this node, unless this node lacks the member's own latest entry. */
+  /** A member confirms this node if its versions list this node, and this node has the member's latest entry. */
   #checkConfirmation(from: NodeId, versions: GossipVersions["members"]): void {
     const known = this.#env.ring && memberOf(this.#env.ring.view, from);
     const own = versions.find(({ node }) => node === from);

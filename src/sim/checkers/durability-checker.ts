@@ -227,7 +227,7 @@ export class DurabilityChecker {
       // A cluster that shrinks also reduces the copies of puts that were acknowledged earlier.
       if ((operation.acknowledged !== undefined && !isRelease) || !history.shows(set, operation)) continue;
       if (areFew) this.#copiesMax.set(operation, owners.length);
-      if (isRelease) this.#recordsMax.set(operation, owners.length);
+      if (isRelease && operation.acknowledged === undefined) this.#recordsMax.set(operation, owners.length);
     }
   }
 
