@@ -350,3 +350,19 @@ describe("a change of a member's own entry", () => {
     expect(env.takeSent().map(({ to }) => to)).toEqual([id(4)]);
   });
 });
+
+test("a newcomer gets the electors' confirmation by asking, even if its view already equals theirs", () => {
+  const shared = view([member(1, 1), member(2, 1), member(3, 1)], 1);
+  const [newcomerEnv, electorEnv] = [3, 1].map((n) => new StubEnvironment(id(n), shared));
+  const confirmedBy: string[] = [];
+  const membership = { ...deaf, awaitedElectors: [id(1)], onConfirmed: (node: string) => void confirmedBy.push(node) };
+  const noSeeds = { seeds: () => [] };
+  const newcomer = new Gossip(newcomerEnv!, membership, { up: () => [id(1)] }, noSeeds);
+  const elector = new Gossip(electorEnv!, deaf, { up: () => [id(3)] }, noSeeds);
+  newcomer.onTimer();
+  for (const { message } of newcomerEnv!.takeSent())
+    if (message.kind === "gossip-digest") elector.onDigest(id(3), message);
+  for (const { message } of electorEnv!.takeSent())
+    if (message.kind === "gossip-versions") newcomer.onVersions(id(1), message);
+  expect(confirmedBy).toEqual([id(1)]);
+});

@@ -151,3 +151,35 @@ test.each([
   if (passes) expect(acknowledge).not.toThrow();
   else expect(acknowledge).toThrow(/by 4 owners/);
 });
+
+test.each([
+  { copies: 2, passes: true },
+  { copies: 1, passes: false },
+])(
+  "a cluster that shrank to two and grew again may drop a hint and leave $copies of 3: $passes",
+  ({ copies, passes }) => {
+    const viewWith = (names: string[]) => {
+      const { simulator, nodes } = calmCluster(names);
+      simulator.runUntil(30_000);
+      return simulator.viewOf(nodes[0]!)!;
+    };
+    let view = viewWith(["a", "b"]);
+    const keepers = [...ringOf(view).listOf(key).owners];
+    const world = {
+      nodes: keepers,
+      nameOf: (name: NodeId) => name,
+      stateOf: () => "running",
+      viewOf: () => view,
+      diskOf: () => ({ get: () => stored, count: () => 0 }),
+    } as unknown as Watched;
+    const { history, operation } = twoPuts();
+    const checker = new DurabilityChecker(world, history);
+    Object.assign(operation, { acknowledged: { needed: 3 } });
+    checker.onApplied(node, "records", record, stored, null);
+    view = viewWith(["a", "b", "c"]);
+    keepers.length = copies;
+    const drop = () => checker.onApplied(node, "hints", hintAddress(key, positionOf(key), keepers[0]!), stored, null);
+    if (passes) expect(drop).not.toThrow();
+    else expect(drop).toThrow(/copies-kept/);
+  },
+);

@@ -1161,7 +1161,8 @@ export const mutants = mutantsIn<Mutant>({
       bug:
         "A former owner leaves the quorum because its own view says that all owners hold the partition, " +
         "without asking them.",
-      caughtBy: ["strict-quorum", "placement", "copies-kept"],
+      caughtBy: ["scenario"],
+      scenario: "former-owner-stays-in-the-quorum",
       find: "    const claims = placementDigest(ring.view);\n    const question",
       replace:
         "    this.#membership.leaveQuorum(partitions);\n    const claims = " +

@@ -174,8 +174,10 @@ function row({ name, scenario, caught, isUnsettled, seeds, seed, invariant, mess
     invariant === undefined || (mutantNamed(name).caughtBy as readonly string[]).includes(invariant)
       ? ""
       : " (unexpected)";
+  // A process that is stopped does not report how many seeds it has run.
+  const count = isUnsettled ? "?" : String(seeds);
   return (
-    `${caught ? "caught" : isUnsettled ? "open  " : "MISSED"}  ${name.padEnd(40)} ${String(seeds).padStart(5)} seeds ` +
+    `${caught ? "caught" : isUnsettled ? "open  " : "MISSED"}  ${name.padEnd(40)} ${count.padStart(5)} seeds ` +
     `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`
   );
 }
