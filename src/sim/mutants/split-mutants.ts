@@ -62,6 +62,14 @@ export const splitMutants = mutantsIn<Mutant>({
       scenario: "commit-lost-before-a-late-audit",
       find: "this.#recordGap();",
     },
+    "audit-is-throttled": {
+      trap: "A half-applied transaction in a table with a small capacity is never listed.",
+      bug: "The audit's reads use the table's capacity.",
+      caughtBy: ["scenario"],
+      scenario: "commit-lost-in-a-throttled-table",
+      find: "get, { isFree: true });",
+      replace: "get);",
+    },
   },
   "core/tables/partitions/gate.ts": {
     "split-freezes-nothing": {

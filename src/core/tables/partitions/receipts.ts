@@ -24,7 +24,7 @@ import { ownerOf } from "./catalog.ts";
 import { partitionIn } from "./descriptor.ts";
 import { JsonRow } from "./json-row.ts";
 import type { LoggedStep, PartitionStep } from "./partition-request.ts";
-import { MAIN, Routes } from "./routes.ts";
+import { MAIN, Routes, routed } from "./routes.ts";
 import { type Task, type Tasks, call, callAll, isFailed, randomId } from "./tasks.ts";
 import { RECEIPTS, operationOf } from "./transaction-rows.ts";
 
@@ -164,7 +164,8 @@ export class Receipts {
         });
         for (const group of new Set(receipts.map(({ step }) => step.group))) {
           if (done.has(group) || this.#replica.host.partitions!.isRetired(group)) continue;
-          if (yield* this.#compare(receipts.filter(({ step }) => step.group === group))) done.add(group);
+          const ofGroup = receipts.filter(({ step }) => step.group === group);
+          if (yield* this.#compare(ofGroup, routes)) done.add(group);
           else isOpen = true;
         }
       }
@@ -173,21 +174,24 @@ export class Receipts {
   }
 
   /** Names the items of the transactions whose steps their group has lost. Returns false if that must be repeated. */
-  *#compare(receipts: readonly { row: Row; step: LoggedStep; addresses: readonly string[] }[]): Task<boolean> {
+  *#compare(
+    receipts: readonly { row: Row; step: LoggedStep; addresses: readonly string[] }[],
+    routes: Routes,
+  ): Task<boolean> {
     for (const run of batchesOf(receipts, () => 1, BATCH_ITEMS_MAX)) {
       const request = this.#tick({ sought: run.map(({ step }) => step) });
       const reply = yield* call<"written">(this.#replica.host, run[0]!.step.group, request);
       if (isFailed(reply)) return false;
       const torn = (shapes.parsed(positions, reply.items[0]?.text) ?? []).flatMap((position) => run[position] ?? []);
       if (torn.length === 0) continue;
-      if (!(yield* this.#handIn(new Set(torn.flatMap(({ addresses }) => addresses))))) return false;
+      if (!(yield* this.#handIn(new Set(torn.flatMap(({ addresses }) => addresses)), routes))) return false;
       this.#delete(torn.map(({ row }) => row));
     }
     return true;
   }
 
   /** Nobody has the lost states, so the items are listed as they are now. */
-  *#handIn(addresses: ReadonlySet<string>): Task<boolean> {
+  *#handIn(addresses: ReadonlySet<string>, routes: Routes): Task<boolean> {
     const { host } = this.#replica;
     const listed = yield* call<"tables">(host, 0, { kind: "tables", isEventual: false });
     if (isFailed(listed)) return false;
@@ -195,11 +199,17 @@ export class Receipts {
       const settings = listed.tables.find(({ name, typed }) => name === table && !typed)?.settings;
       return settings === undefined ? [] : { table, key, item: keyItem(settings, key) };
     });
+    // A table that has just been created again has no partition yet.
+    if (keys.some(({ table }) => routes.of(table).length === 0)) return false;
     let hasNamed = false;
     for (const run of batchesOf(keys, () => 1, TRANSACTION_ITEMS_MAX)) {
       const reads = yield* callAll<"read">(
         host,
-        run.map(({ table, item }) => [0, { kind: "get", keys: [{ table, key: item }], isEventual: false }]),
+        run.map(({ table, item }) => {
+          const get = { kind: "get", keys: [{ table, key: item }], isEventual: false } as const;
+          // A table with a small capacity would throttle some of these reads in every attempt.
+          return routed(routes.owner(table, item), get, { isFree: true });
+        }),
       );
       const items: LeftItem[] = [];
       for (const [i, read] of reads.entries()) {
