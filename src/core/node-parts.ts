@@ -303,6 +303,7 @@ export class NodeParts {
       up: (peer) => this.#peerUp(peer),
       down: (peer) => this.overlay.onLinkDown(peer, () => this.#peerDown(peer)),
       renewed: () => this.reapWatch.onRenewed(),
+      isStarting: () => host.phase() === "starting",
       wanted: () => [
         ...this.overlay.wanted(),
         ...(env.ring === undefined ? [] : dormantToSeek(env.ring.view, (node) => env.reachable(node))),

@@ -96,6 +96,8 @@ export interface DetectorActions {
   renewed(): void;
   /** Members to which this node wants a link. */
   wanted(): readonly NodeId[];
+  /** True while the node still reads its disk, and drops all messages. */
+  isStarting?(): boolean;
 }
 
 export class FailureDetector {
@@ -512,6 +514,9 @@ export class FailureDetector {
   }
 
   #ping(peer: Peer): void {
+    // The peer would take this node to be up, and what it sends only once on each link would be lost. The first tick
+    // after the start pings every peer that has not announced its epoch.
+    if (this.#node.isStarting?.() === true) return;
     peer.overdueSince ??= this.#env.now;
     peer.pingedAt = this.#env.now;
     this.#emit(peer, { kind: "ping", sequence: ++this.#sequence, epoch: peer.ourEpoch });

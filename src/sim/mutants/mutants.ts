@@ -818,6 +818,13 @@ export const mutants = mutantsIn<Mutant>({
     },
   },
   "core/membership/failure-detector.ts": {
+    "up-before-it-has-started": {
+      trap: "After a slow start, a member does not know the tables' leader, and keeps its left-behind items to itself.",
+      bug: "A node announces its epoch while it still drops all messages.",
+      caughtBy: ["scenario"],
+      scenario: "table-slow-start-learns-the-leader",
+      find: "if (this.#node.isStarting?.() === true) return;",
+    },
     "late-frame-accepted": {
       trap: "An acknowledgement from before a crash is taken for that of another request.",
       bug: "Epochs are ignored and request ids start from 1 at each start.",
