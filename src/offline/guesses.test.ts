@@ -200,6 +200,24 @@ describe("a record that the device does not know", () => {
     expect(conflictsOf(value).title).toContain("Tent");
   });
 
+  test.each(["has resolved", "is in flight"])(
+    "a put replaces one that a slow get missed, and that %s",
+    async (state) => {
+      const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
+      await reconnect();
+      const reading = cards(phone).get("a");
+      const first = cards(phone).put("a", { ...CARD, title: "Stove", urgent: true });
+      const second = (state === "has resolved" ? Promise.all([reading, first]) : reading).then(() =>
+        cards(phone).put("a", { ...CARD, title: "Lamp" }),
+      );
+      expect((await during(reading)).value).toEqual(CARD);
+      await during(Promise.all([first, second]));
+      await cluster.pass(5_000);
+      const { value } = await during(cards(server).get("a"));
+      expect([value, conflictsOf(value)]).toEqual([{ ...CARD, title: "Lamp" }, {}]);
+    },
+  );
+
   test("keeps the fields that a put on top of a guess had not seen", async () => {
     const { during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
     await during(cards(phone).create("a", { title: "Untitled" } as typeof CARD));

@@ -5,7 +5,7 @@
  */
 
 import { LatestMap } from "../../base/bounded-map.ts";
-import { type Seen, isBelow, lineOf, lineageOf } from "../../reconcile/actor-ages.ts";
+import { type Seen, hasShown, isBelow, lineOf, lineageOf } from "../../reconcile/actor-ages.ts";
 import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isWriter } from "./record-upgrade.ts";
 import { IMPLIED, type View, viewOf } from "./record-values.ts";
@@ -17,6 +17,8 @@ interface Last {
   readonly seen: Seen;
   /** Whether a field was computed without knowing the record; see `guessRank`. */
   readonly isGuess: boolean;
+  /** The writes in flight that this read did not include, because it was called before them. */
+  readonly missed?: readonly Started[];
 }
 
 const lastOf = ({ seen, fields }: FieldRecord, view: View): Last => ({
@@ -29,6 +31,8 @@ interface Started {
   readonly before: Last | undefined;
   /** The view to go back to, which includes neither this write nor earlier ones that have failed. */
   ifFailed: Last | undefined;
+  /** The record before and after the latest run of the change. Undefined once the write has failed. */
+  run?: readonly [from: FieldRecord, to: FieldRecord] | undefined;
 }
 
 /** One write of a record. Its change may run several times, and the page shows its first result in the meantime. */
@@ -52,7 +56,9 @@ export class LastViews {
   readonly #calls = new Map<string, Started[]>();
 
   add(address: string, record: FieldRecord, view: View): void {
-    this.#byAddress.set(address.normalize(), lastOf(record, view));
+    const name = address.normalize();
+    const missed = this.#calls.get(name)?.filter(({ run }) => run !== undefined && !includesRun(record, run)) ?? [];
+    this.#byAddress.set(name, { ...lastOf(record, view), ...(missed.length > 0 && { missed }) });
   }
 
   has(address: string): boolean {
@@ -68,14 +74,16 @@ export class LastViews {
     let own: Started | undefined;
     let earlier: View[] = [];
     let written: Last | undefined;
+    let from: FieldRecord | undefined;
     const callsOf = () => this.#calls.get(name) ?? [];
     return {
       isOver: () => own !== undefined && !callsOf().includes(own),
       viewBefore: (record) => {
+        from = record;
         if (own === undefined) {
           earlier = callsOf().flatMap(({ before }) => before?.view ?? []);
-          const before = this.#byAddress.get(name);
-          this.#calls.set(name, [...callsOf(), (own = { before, ifFailed: before })]);
+          const last = this.#byAddress.get(name);
+          this.#calls.set(name, [...callsOf(), (own = { before: last && withMissedWrites(last), ifFailed: last })]);
         }
         const lineages = new Set([...record.seen.keys()].map(lineageOf));
         const isRelated = [...(own.before?.seen.keys() ?? [])].some(
@@ -86,6 +94,7 @@ export class LastViews {
         return isRelated || wasUnknown ? withoutFailedWrites(own.before!.view, earlier, record) : undefined;
       },
       wrote: (record, view) => {
+        if (own !== undefined) own.run = [from!, record];
         // A later run must not undo what the page has shown or written since the first.
         if (written === undefined || this.#byAddress.get(name) === written)
           this.#byAddress.set(name, (written = lastOf(record, view)));
@@ -93,6 +102,7 @@ export class LastViews {
       end: (hasFailed) => {
         const calls = callsOf();
         if (own === undefined) return;
+        if (hasFailed) own.run = undefined;
         // The fields of a write that has failed must count as changed when they are put again.
         const next = calls[calls.indexOf(own) + 1];
         if (hasFailed && next !== undefined) next.ifFailed = own.ifFailed;
@@ -106,6 +116,26 @@ export class LastViews {
       },
     };
   }
+}
+
+function includesRun({ seen }: FieldRecord, [from, to]: NonNullable<Started["run"]>): boolean {
+  return [...to.seen].every((step) => from.seen.get(step[0]) === step[1] || hasShown(seen, step));
+}
+
+/** A put replaces this page's earlier writes, even if a slower read has shown the record without them since. */
+function withMissedWrites({ missed = [], ...last }: Last): Last {
+  const runs = missed.flatMap(({ run }) => (run === undefined ? [] : [run]));
+  if (runs.length === 0) return last;
+  const [digests, own] = [new Map(last.view.digests), new Set(last.view.own)];
+  for (const [from, to] of runs.map((run) => run.map((record) => viewOf(record).digests))) {
+    for (const name of from!.keys()) if (!to!.has(name)) digests.delete(name);
+    for (const [name, digest] of to!) {
+      if (from!.get(name) === digest) continue;
+      digests.set(name, digest);
+      own.add(name);
+    }
+  }
+  return { ...last, view: { ...last.view, digests, own } };
 }
 
 /**
