@@ -206,7 +206,7 @@ describe("a record that the device does not know", () => {
       const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
       await reconnect();
       const reading = cards(phone).get("a");
-      const first = cards(phone).put("a", { ...CARD, title: "Stove", urgent: true });
+      const first = cards(phone).put("a", { ...CARD, title: "Stove", urgent: true } as typeof CARD);
       const second = (state === "has resolved" ? Promise.all([reading, first]) : reading).then(() =>
         cards(phone).put("a", { ...CARD, title: "Lamp" }),
       );

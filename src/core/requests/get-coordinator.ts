@@ -249,6 +249,9 @@ export class GetCoordinator {
     const known = get.fetch?.got ?? get.had;
     const isNews = known !== undefined && known.digest !== asked;
     if (!isNews) get.fetch ??= { node, at: this.#env.now, isOver: false };
+    // The link reports progress only after this further round trip. By then, a client would have turned to a second
+    // coordinator, and would get the record twice.
+    if (!get.answered) get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
     // Only `onSlow` gives up on that node.
     if (!get.answered && get.timer?.name === "get-timeout")
       this.#wake(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);

@@ -111,6 +111,12 @@ export const slowRequestMutants = mutantsIn<Mutant>({
     },
   },
   "core/requests/get-coordinator.ts": {
+    "fetch-is-not-announced": {
+      trap: "A client on a slow line downloads a large value twice.",
+      bug: "A coordinator that asks again for a large record does not tell its client to keep waiting.",
+      ...by("slow-line-get-announces-its-fetch"),
+      find: "if (!get.answered) get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;",
+    },
     "holder-downloads-its-own-copy": {
       trap: "After a reload, a member downloads every large value that it reads, although its disk has it.",
       bug: "A coordinator that is still reading its copy does not ask the others to hold back a large record.",
