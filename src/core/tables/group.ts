@@ -11,7 +11,7 @@ import { Divergence } from "./recovery/divergence.ts";
 import { Election } from "./raft/election.ts";
 import { continuesParent } from "./raft/era.ts";
 import type { GroupHost, GroupSeed } from "./group-host.ts";
-import { type GroupMessage, tableRequest } from "./group-message.ts";
+import { type GroupMessage, type MessageOf, tableRequest } from "./group-message.ts";
 import { InternalRequests } from "./serving/internal-requests.ts";
 import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
@@ -30,6 +30,8 @@ import { ruleIn } from "./raft/vote-rule.ts";
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
 const UNHEARD_MS = 10_000;
 const TERMS_SHOWN = 32;
+/** By this time after a leader has stepped down, its status has normally reached the voters. */
+const STEP_DOWN_KNOWN_MS = 1_500;
 
 /** The components that exist only while this node is the leader. */
 interface Leadership {
@@ -293,7 +295,7 @@ export class Group {
     if (this.#host.isLight) return;
     // Requests and replies are sent without waiting for a flush, so their era and term may not survive a crash and must
     // not be adopted.
-    if (message.type === "request") return this.#requests.onRequest(from, message);
+    if (message.type === "request") return this.#onRequest(from, message);
     if (replica.spares.has(from) !== (message.isSpare === true)) {
       if (!replica.spares.delete(from)) replica.spares.add(from);
       this.#leadership?.reconfiguration.onChange();
@@ -327,6 +329,16 @@ export class Group {
     if (message.era < replica.era) return from === this.#host.self ? undefined : replica.sendStatus(from);
     this.#dispatch(from, message);
     this.#dropLeadershipIfLost();
+  }
+
+  #onRequest(from: NodeId, message: MessageOf<"request">): void {
+    const { replica } = this;
+    // A delayed message from this node's time as the leader can make a voter follow it again. That voter would forward
+    // its peers' requests here, and never campaign.
+    const isFormerLeader = replica.leader === undefined && this.#ledUntil > -Infinity && message.term === replica.term;
+    const isOverdue = isFormerLeader && this.#host.now - this.#ledUntil >= STEP_DOWN_KNOWN_MS;
+    if (isOverdue && votersOf(replica.knownSeats).includes(from)) replica.sendStatus(from);
+    this.#requests.onRequest(from, message);
   }
 
   #dispatch(from: NodeId, message: GroupMessage): void {

@@ -285,6 +285,13 @@ export const tableMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/group.ts": {
+    "former-leader-is-followed": {
+      trap: STUCK,
+      bug: "A former leader does not correct a voter that still forwards requests to it.",
+      caughtBy: ["scenario"],
+      scenario: "split-follower-of-a-former-leader",
+      find: "if (isOverdue && votersOf(replica.knownSeats).includes(from)) replica.sendStatus(from);",
+    },
     "trial-keeps-lower-term": {
       trap: STUCK,
       bug: "Pre-votes and their replies do not propagate a higher term.",
