@@ -7,7 +7,8 @@
  * The log, the rows and the disk keep plain indexes, so older builds replicate a bump like any other row. They report
  * plain indexes, though, so the first bump waits until every member speaks protocol 5.
  *
- * Limits: a group keeps one row for each such term. It must commit fewer than PER_MS entries per millisecond.
+ * Limits: a group keeps one row for each such term. It must commit fewer than PER_MS entries per millisecond. Two
+ * histories that run side by side share versions once the earlier has PER_MS entries for each millisecond between them.
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
@@ -51,10 +52,16 @@ export function bumpRows({ log, host }: Replica): Row[] {
   const index = log.last.index + 1;
   let latest = bumpAt(log.rows, index);
   for (let at = log.commitIndex + 1; at < index; at++) latest = log.entry(at)!.rows.find(isBump) ?? latest;
-  const isServer = host.members().some((member) => member.node === host.self && member.isServer);
+  const servers = host.members().flatMap(({ node, isServer }) => (isServer ? [node] : []));
+  const isServer = servers.includes(host.self);
   if (latest === undefined && !(isServer && host.incarnation > 1 && host.allKnowBumps?.() === true)) return [];
+  // Servers that start together can lead rival histories from the same millisecond on, so each takes a part of it.
+  const offset = isServer
+    ? Math.floor((servers.filter((node) => node < host.self).length * PER_MS) / servers.length)
+    : 0;
   const [next, ofClock] = [counted(index, latest), host.wall * PER_MS];
-  const version = ofClock > next && host.wall < WALL_MAX ? ofClock : next + (host.wall % PERIOD_MS) * PER_MS;
+  const start = ofClock > next && host.wall < WALL_MAX ? ofClock : next + (host.wall % PERIOD_MS) * PER_MS;
+  const version = start + offset;
   return [[PREFIX + encodePart(index), String(version), index, 0]];
 }
 
