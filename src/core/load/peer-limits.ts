@@ -9,7 +9,8 @@
  *   figures      statistics and sizes. These are never retried, so a transfer must not use up their tokens
  *   views        membership requests from light clients. An additional bucket limits all light clients together
  *
- * The defaults are several times a tab's normal rate. Limits: four buckets for each of PEERS_MAX peers.
+ * The defaults are several times a tab's normal rate. Limits: four buckets for each of PEERS_MAX peers. The shared
+ * bucket is not fair: if it is set below the light clients' regular polls, one of them can be refused for a long time.
  */
 
 import { TokenBucket } from "../../base/token-bucket.ts";

@@ -90,6 +90,8 @@ interface LightBook {
   answers: RingDigest[];
   /** The latest view request. The light client ignores late replies to earlier ones. */
   request?: RequestId;
+  /** The member that has replied to the latest view request, if it replied "busy". */
+  refusedBy?: NodeId | undefined;
   view: View | undefined;
   questions: number;
   at: Millis;
@@ -125,7 +127,12 @@ export class RoutingChecker {
 
   /** Checks that each light client has refreshed its view recently. Call this once the cluster has settled. */
   checkFreshness(): void {
-    for (const light of this.#simulator.trustedLights) {
+    const lights = [...this.#simulator.trustedLights];
+    const pollsPerSecond = lights.reduce((sum, each) => sum + 1_000 / this.#simulator.configOf(each).viewRefreshMs, 0);
+    for (const light of lights) {
+      // A member whose limit is below the clients' regular polls must refuse some, and does not take turns among them.
+      const refusedBy = this.#books.get(light)?.refusedBy;
+      if (refusedBy !== undefined && this.#simulator.configOf(refusedBy).viewsPerSecond < pollsPerSecond) continue;
       const { viewRefreshMs } = this.#simulator.configOf(light);
       const ageMs = this.#simulator.inspect(light)?.light?.viewAgeMs;
       // Allow for a clock drift of 10%, late timers and one retry.
@@ -158,6 +165,7 @@ export class RoutingChecker {
     const { message } = event;
     if (message.kind === "view-reply") book.digests.add(message.digest);
     if (message.kind === "view-reply" && message.request === awaited) {
+      book.refusedBy = message.outcome === "busy" ? event.from : undefined;
       if (message.outcome === "news") book.answers = [...book.answers, message.digest].slice(-LOST_ANSWERS);
       else if (message.outcome === "same") book.answers = [];
     }
