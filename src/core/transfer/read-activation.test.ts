@@ -745,3 +745,27 @@ test("a holder that served no reads and then became unreachable is waited for, a
   compare();
   expect(fixture.opened).toEqual([0]);
 });
+
+test("a holder's word that it serves no reads does not count if it is from before this node held the partition", () => {
+  const fixture = new Fixture({ ...three, others: 2 });
+  const [serving, other] = fixture.others;
+  const round = (unopenedAtOther: readonly Partition[]): void => {
+    fixture.tick();
+    for (const { to, request } of fixture.questions())
+      fixture.answer(to, request, true, to === serving ? [] : unopenedAtOther);
+    fixture.tick();
+    for (const { peer, serial } of fixture.begun()) fixture.activation.onExchanged(peer, serial, true);
+  };
+  fixture.tell(5, [0]);
+  round([1]);
+  fixture.env.down.add(other!);
+  fixture.activation.onPeerDown(other!);
+  fixture.tell(6, [1]);
+  round([]);
+  fixture.tick();
+  expect(fixture.opened).toEqual([0]);
+  fixture.env.down.clear();
+  round([]);
+  fixture.tick();
+  expect(fixture.opened).toEqual([0, 1]);
+});

@@ -231,12 +231,19 @@ export class ReadActivation {
     // before it was compared with.
     const isMissed = (node: NodeId): boolean =>
       this.#mayHaveOldHolders && !this.#env.reachable(node) && !this.#isCompared(node, partition);
-    const alreadyOpen = others.filter(
-      (node) => this.#peers.get(node)?.unopened.has(partition) !== true || isMissed(node),
-    );
+    const alreadyOpen = others.filter((node) => !this.#isUnopenedAt(node, partition) || isMissed(node));
     const missed = n - Math.min(r, w, n);
     const needed = others.length === 0 ? 0 : Math.max(1, Math.min(missed + 1, alreadyOpen.length));
     return { others, alreadyOpen, needed };
+  }
+
+  /**
+   * Whether the peer has said that it serves no reads of the partition, while it knew that this node holds it. After an
+   * earlier reply it may have begun to serve, and acknowledged writes without telling the writers about this node.
+   */
+  #isUnopenedAt(node: NodeId, partition: Partition): boolean {
+    const peer = this.#peers.get(node);
+    return peer?.unopened.has(partition) === true && this.#membership.unopened.get(partition)! <= peer.known;
   }
 
   #isCompared(node: NodeId, partition: Partition): boolean {

@@ -1291,7 +1291,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A new holder starts to serve reads after comparing only with holders that do not serve reads themselves.",
       caughtBy: ["scenario"],
       scenario: "forgotten-newcomers",
-      find: "this.#peers.get(node)?.unopened.has(partition) !== true || isMissed(node)",
+      find: "!this.#isUnopenedAt(node, partition) || isMissed(node)",
       replace: "true",
     },
     "opens-unknown": {
