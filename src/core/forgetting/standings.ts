@@ -113,7 +113,8 @@ export class Standings {
     const reading = this.#readings.get(from);
     if (reading?.asked.request !== request || read.kind !== "read") return;
     const { asked, found } = reading;
-    const siblings = read.set.siblings.map((sibling) => ({ ...sibling, value: null, checksum: 0 }));
+    // The verdict needs no values, but must tell them from tombstones.
+    const siblings = read.set.siblings.map((one) => ({ ...one, value: one.value && new Uint8Array(), checksum: 0 }));
     found.set(read.key, { clock: read.set.clock, siblings });
     // A record that cannot be read must never look like one that was deleted.
     const hasFailed = read.outcome === "failed";

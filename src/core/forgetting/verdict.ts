@@ -15,13 +15,15 @@ export interface Verdict {
   readonly setAside: readonly Sibling[];
 }
 
-/** `theirs` is a keeper's record of the key; its values are not needed. */
+/** `theirs` is a keeper's record of the key; its values may be empty. */
 export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling) => Past): Verdict {
   const isLive = (sibling: Sibling) => has(theirs, sibling);
   const strangers = own.siblings.filter((one) => !isLive(one) && !one.dots.some((dot) => covers(theirs.clock, dot)));
   // Had the keeper ever seen the version that replaced one of its own, its own would be gone. So one of the strangers
-  // is new. A tombstone may be kept on suspicion, because it removes only what its writer had read.
-  const isAhead = replacedBy(own, theirs).length > 0;
+  // is new. That does not hold for the keeper's tombstones, because a delete may be repeated after everything that
+  // followed it has been forgotten (`old-writes.ts`).
+  const isAhead = replacedBy(own, theirs).some(({ value }) => value !== null);
+  // A tombstone may be kept on suspicion, because it removes only what its writer had read.
   const isNew = (one: Sibling) => pastOf(one) === "unsent" || (isAhead && (strangers.length < 2 || one.value === null));
   const removed = strangers.filter((one) => !isNew(one));
   const values = removed.filter(({ value }) => value !== null);

@@ -457,7 +457,7 @@ export interface SyncReply {
   readonly begun: number;
   /** Whether the sender still has everything that it had at the witnessed positions. */
   readonly remembers: boolean;
-  /** The sender's record of each key, without values. Empty if it does not hold or cannot read one of them. */
+  /** The sender's record of each key, with empty values. None if it does not hold or cannot read one of them. */
   readonly sets: readonly DvvSet[];
 }
 
