@@ -107,6 +107,8 @@ export class LastViews {
         const next = calls[calls.indexOf(own) + 1];
         if (hasFailed && next !== undefined) next.ifFailed = own.ifFailed;
         else if (hasFailed && this.#byAddress.get(name) === written) this.#byAddress.set(name, own.ifFailed);
+        // A view's `missed` can outlive this call, and must not keep the chain of all earlier views in memory.
+        own.ifFailed = undefined;
         if (calls.length > 1)
           this.#calls.set(
             name,

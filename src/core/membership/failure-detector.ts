@@ -514,8 +514,8 @@ export class FailureDetector {
   }
 
   #ping(peer: Peer): void {
-    // The peer would take this node to be up, and what it sends only once on each link would be lost. The first tick
-    // after the start pings every peer that has not announced its epoch.
+    // A ping would make the peer consider this node up, and send messages that it never repeats and that this node
+    // would drop. The first tick after the start pings every peer that has not announced its epoch.
     if (this.#node.isStarting?.() === true) return;
     peer.overdueSince ??= this.#env.now;
     peer.pingedAt = this.#env.now;

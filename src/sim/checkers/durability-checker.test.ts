@@ -100,17 +100,19 @@ test.each([
 });
 
 test.each([
-  { owners: 2, copies: 2, passes: true },
-  { owners: 2, copies: 1, passes: false },
-  { owners: 3, copies: 2, passes: false },
-])("hints kept for $owners owners may leave $copies of 3 copies: $passes", ({ owners, copies, passes }) => {
+  { by: "hints", owners: 2, copies: 2, passes: true },
+  { by: "hints", owners: 2, copies: 1, passes: false },
+  { by: "hints", owners: 3, copies: 2, passes: false },
+  { by: "a release", owners: 2, copies: 2, passes: true },
+  { by: "a release", owners: 2, copies: 1, passes: false },
+])("a put left to $owners owners by $by may keep $copies of 3 copies: $passes", ({ by, owners, copies, passes }) => {
   const viewWith = (count: number) => {
     const { simulator, nodes } = calmCluster(["a", "b", "c"].slice(0, count));
     simulator.runUntil(30_000);
     return simulator.viewOf(nodes[0]!)!;
   };
   let view = viewWith(owners);
-  const keepers = ringOf(view).listOf(key).owners.slice(0, copies);
+  const keepers = [...ringOf(view).listOf(key).owners];
   const world = {
     nodes: keepers,
     nameOf: (name: NodeId) => name,
@@ -121,8 +123,11 @@ test.each([
   const { history, operation } = twoPuts();
   const checker = new DurabilityChecker(world, history);
   const message = { kind: "replica-put", purpose: "write", key, set: one };
-  checker.onStep(node, { kind: "message-received", from: keepers[0], message } as unknown as NodeEvent, []);
+  const received = { kind: "message-received", from: keepers[0], message } as unknown as NodeEvent;
+  if (by === "hints") checker.onStep(node, received, []);
   Object.assign(operation, { acknowledged: { needed: 3 } });
+  if (by === "a release") checker.onApplied(node, "records", record, stored, null);
+  keepers.length = copies;
   view = viewWith(3);
   const drop = () => checker.onApplied(node, "hints", hintAddress(key, positionOf(key), keepers[0]!), stored, null);
   if (passes) expect(drop).not.toThrow();
@@ -151,35 +156,3 @@ test.each([
   if (passes) expect(acknowledge).not.toThrow();
   else expect(acknowledge).toThrow(/by 4 owners/);
 });
-
-test.each([
-  { copies: 2, passes: true },
-  { copies: 1, passes: false },
-])(
-  "a cluster that shrank to two and grew again may drop a hint and leave $copies of 3: $passes",
-  ({ copies, passes }) => {
-    const viewWith = (names: string[]) => {
-      const { simulator, nodes } = calmCluster(names);
-      simulator.runUntil(30_000);
-      return simulator.viewOf(nodes[0]!)!;
-    };
-    let view = viewWith(["a", "b"]);
-    const keepers = [...ringOf(view).listOf(key).owners];
-    const world = {
-      nodes: keepers,
-      nameOf: (name: NodeId) => name,
-      stateOf: () => "running",
-      viewOf: () => view,
-      diskOf: () => ({ get: () => stored, count: () => 0 }),
-    } as unknown as Watched;
-    const { history, operation } = twoPuts();
-    const checker = new DurabilityChecker(world, history);
-    Object.assign(operation, { acknowledged: { needed: 3 } });
-    checker.onApplied(node, "records", record, stored, null);
-    view = viewWith(["a", "b", "c"]);
-    keepers.length = copies;
-    const drop = () => checker.onApplied(node, "hints", hintAddress(key, positionOf(key), keepers[0]!), stored, null);
-    if (passes) expect(drop).not.toThrow();
-    else expect(drop).toThrow(/copies-kept/);
-  },
-);

@@ -8,7 +8,8 @@
  * plain indexes, though, so the first bump waits until every member speaks protocol 5.
  *
  * Limits: a group keeps one row for each such term. It must commit fewer than PER_MS entries per millisecond. Two
- * histories that run side by side share versions once the earlier has PER_MS entries for each millisecond between them.
+ * concurrent histories share versions once the earlier has PER_MS entries for each millisecond between their bumps. If
+ * the bumps are of the same millisecond, that takes PER_MS entries divided by the number of servers.
  */
 
 import type { Millis } from "../../protocol/identifiers.ts";
