@@ -30,9 +30,13 @@ test("a session survives a restart of the server, and signing out offline ends i
   await expect(page.getByRole("alert")).toHaveText("Wrong name or password.");
 
   // The next user of this browser sees nothing of the first.
-  await sendCredentials(phone, "Create account", "bob");
+  await sendCredentials(phone, "Create account", "bob-with-a-very-long-user-name");
   await expectSaved(phone);
   await expect(items(phone, "Groups")).toHaveCount(0);
+
+  // On a phone, the header fits on one line even with that name.
+  await page.setViewportSize({ width: 360, height: 640 });
+  expect((await page.getByRole("banner").boundingBox())?.height).toBeLessThan(60);
   await press(phone, "Sign out");
   await sendCredentials(phone, "Sign in", "ada");
   await expect(items(phone, "Expenses")).toHaveText(["Tent ada €100.00"]);
