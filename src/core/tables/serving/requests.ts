@@ -191,16 +191,15 @@ export class Requests {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(pending);
       return this.#end(pending, failed({ ...failure, mayTakeEffect }));
     }
+    const isThroughOlder = failure?.code === "invalid" && failure.fault === THROUGH_OLDER;
     // An older build rejects a partitioned table without knowing what another attempt has written to it.
-    const isUnreliable =
-      failure?.code === "invalid"
-        ? failure.fault === THROUGH_OLDER
-        : failure?.code === "no-table" && this.#mayTakeEffect(pending);
+    const isUnreliable = isThroughOlder || (failure?.code === "no-table" && this.#mayTakeEffect(pending));
     if (isUnreliable && this.#replica.host.isOlder(from)) {
       pending.avoidsOlder = true;
       if (failure?.code === "no-table") pending.noTable = result;
       return this.#wake(pending, this.#replica.host.now);
     }
+    if (isThroughOlder) return this.#rejectAsThroughOlder(pending);
     if (failure?.code === "older-node") return this.#refuseAsOlder(pending, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
       if ("report" in result && result.report.proof !== "copy") this.#lastResponder = result.report.by;
@@ -385,8 +384,7 @@ export class Requests {
     // Older builds send no `since`, which still shows after a member without the catalog has forwarded the write.
     const isFromOlder = pending.hops > 1 && writesItems(request) && request.since === undefined;
     // An older build would mistake a partition's log index for one of group 0.
-    if (isFromOlder || this.#isOlder(caller))
-      return this.#end(pending, failed({ code: "invalid", fault: THROUGH_OLDER }));
+    if (isFromOlder || this.#isOlder(caller)) return this.#rejectAsThroughOlder(pending);
     const isInDoubt = this.#mayTakeEffect(pending);
     this.#forget(pending);
     this.#routed.add(pending);
@@ -394,6 +392,12 @@ export class Requests {
       if (!this.#routed.delete(pending)) return;
       this.#end(pending, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result);
     });
+  }
+
+  #rejectAsThroughOlder(pending: Pending): void {
+    // "invalid" promises that nothing was written, but this node may have sent the write on before the table was split.
+    if (this.#mayTakeEffect(pending)) this.#wake(pending, this.#replica.host.now + RETRY_MS);
+    else this.#end(pending, failed({ code: "invalid", fault: THROUGH_OLDER }));
   }
 
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
