@@ -552,8 +552,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "table-reply-outlives-its-right": {
       trap: "A guest reads an item after losing the right.",
       bug: "A table request is checked only before it runs.",
-      caughtBy: ["no-leak"],
-      guestSeed: 25,
+      caughtBy: ["no-leak", "scenario"],
+      scenario: "guest-loses-a-right-during-a-read",
       find: "current === rights || (current !== undefined && isStillAuthorized(request, current))",
       replace: "true",
     },

@@ -45,8 +45,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
     "refused-record-resent": {
       trap: "A former owner fills its slow line with a record that the peer no longer wants.",
       bug: "A hand-over resends a large record after each refusal.",
-      caughtBy: ["traffic"],
-      combination: { workloads: "lines", seed: 3_763_336_961 },
+      ...by("slow-line-refused-hand-over"),
       find: "(isRoutine(exchange) || isSlowLink(this.#env, from))",
       replace: "isRoutine(exchange)",
     },

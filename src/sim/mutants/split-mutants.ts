@@ -3,6 +3,16 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const splitMutants = mutantsIn<Mutant>({
+  "core/tables/serving/requests.ts": {
+    "forwarded-write-called-invalid": {
+      trap: "An older tab is told that nothing was written, and its write is applied later.",
+      bug: "A member that learns of a table's partitions forgets that it has already forwarded the write.",
+      caughtBy: ["scenario"],
+      scenario: "split-beside-an-older-tabs-write",
+      find: "the table was split.\n    if (this.#mayTakeEffect(pending))",
+      replace: "the table was split.\n    if (false)",
+    },
+  },
   "core/tables/partitions/catalog-sync.ts": {
     "lost-reservation-stays": {
       trap: "A partition that was recovered from nothing never splits again.",
