@@ -17,7 +17,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "stale-index-entry": {
       trap: WRONG_PAGE,
       bug: "An item that moves within an index also stays at its old position.",
-      ...bySeed(6, "pages"),
+      ...bySeed(17, "pages"),
       find: "before !== undefined && before !== position",
       replace: "before !== undefined && position === undefined",
     },
@@ -52,7 +52,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "index-misses-deletes": {
       trap: SURVIVES,
       bug: "Deletes are not applied to indexes.",
-      ...bySeed(6, "pages"),
+      ...bySeed(15, "pages"),
       find: "if (this.#indexes.size > 0)",
       replace: "if (this.#indexes.size > 0 && row[1] !== null)",
     },
@@ -167,7 +167,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "expires-minutes-early": {
       trap: EARLY,
       bug: "The expiry times are compared in units of 1,000 seconds.",
-      ...bySeed(6, "expiry"),
+      ...bySeed(22, "expiry"),
       find: "String(Math.floor(ms))",
       replace: "String(Math.floor(ms / 1e6))",
     },

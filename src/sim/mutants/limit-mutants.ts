@@ -197,7 +197,7 @@ export const limitMutants = mutantsIn<Mutant>({
       trap: "A read across groups sees half of a transaction.",
       bug: "The first round of reads is taken as a snapshot.",
       caughtBy: ["serializable"],
-      combination: { workloads: "splits", seed: 2 },
+      combination: { workloads: "splits", seed: 4 },
       find: "const snapshot = snapshotIn(rounds);",
       replace: "const snapshot = round;",
     },

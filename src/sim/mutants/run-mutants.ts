@@ -1,6 +1,6 @@
 /**
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
- * `[--tables] [--guests] [--splits] [--archive] [--application] [--budget SECONDS] [--changed-since REF]`
+ * `[--tables] [--guests] [--splits] [--archive] [--application] [--pinned] [--budget SECONDS] [--changed-since REF]`
  *
  * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
  * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
@@ -8,6 +8,9 @@
  * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
  * `--tables`, `--guests`, `--splits`, `--archive` and `--application` run only that topic's mutants. Each names its
  * scenario or seed.
+ *
+ * A mutant that names a seed runs with that seed first. A change to the core changes the course of a seed, so it may
+ * stop catching the mutant. The output then calls it stale, and the search continues. `--pinned` runs only those.
  *
  * `--budget` stops after that time, and gives no mutant more than a tenth of it or a minute, whichever is longer. A
  * mutant whose time runs out is reported as unsettled, which is not a failure. `--changed-since` runs the mutants of
@@ -45,6 +48,8 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
   readonly caught: boolean;
   /** The budget ended the search. */
   readonly isUnsettled?: boolean;
+  /** The seed that the mutant names, if it no longer catches the mutant. */
+  readonly staleSeed: number | undefined;
   /** The first seed that failed. */
   readonly seed: number | undefined;
   /** The number of seeds that ran. */
@@ -56,10 +61,10 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
 
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
-    "[--tables] [--guests] [--splits] [--archive] [--application] [--budget SECONDS] [--changed-since REF]",
+    "[--tables] [--guests] [--splits] [--archive] [--application] [--pinned] [--budget SECONDS] [--changed-since REF]",
   process.argv.slice(2),
   {
-    flags: ["json", "tables", "guests", "splits", "archive", "application"],
+    flags: ["json", "tables", "guests", "splits", "archive", "application", "pinned"],
     values: ["first", "seeds-max", "jobs", "control", "only", "budget", "changed-since"],
   },
 );
@@ -109,12 +114,14 @@ async function hunt(mutant: Mutant): Promise<Finding> {
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
   const until = Math.min(budgetMs, startedAt + Math.max(budgetMs / 10, 60_000));
+  let staleSeed: number | undefined;
   const finding = (seeds: number, failed: FailedSeed | undefined, message: string | undefined): Finding => ({
     name,
     trap,
     theme,
     scenario,
     caught: failed !== undefined,
+    staleSeed,
     seed: failed?.seed,
     seeds,
     invariant: failed?.invariant,
@@ -141,13 +148,13 @@ async function hunt(mutant: Mutant): Promise<Finding> {
         : Array.from({ length: seedsMax }, (_, i) => first + i);
     const order = pin === undefined ? usual : [pin.seed, ...usual].slice(0, seedsMax);
     while (seeds < seedsMax) {
-      const report = await runSeeds(
-        mutantNamed(name),
-        [...order.slice(seeds).map(String), ...flags],
-        until - performance.now(),
-      );
+      // The pinned seed runs alone, so that its result is known even if the budget ends the search that follows.
+      const isPinned = pin !== undefined && seeds === 0;
+      const batch = isPinned ? [pin.seed] : order.slice(seeds);
+      const report = await runSeeds(mutantNamed(name), [...batch.map(String), ...flags], until - performance.now());
       seeds += report.seeds;
       const [failed] = report.failed;
+      if (isPinned && failed === undefined) staleSeed = pin.seed;
       if (failed !== undefined && (await passesAnyway(failed.seed, flags)))
         return finding(seeds, failed, firstLine(failed.message));
     }
@@ -166,7 +173,8 @@ function firstLine(text: string): string {
   return text.split("\n")[0] ?? "";
 }
 
-function row({ name, scenario, caught, isUnsettled, seeds, seed, invariant, message, seconds }: Finding): string {
+function row(finding: Finding): string {
+  const { name, scenario, caught, isUnsettled, staleSeed, seeds, seed, invariant, message, seconds } = finding;
   const what = caught
     ? `${scenario === undefined ? `seed ${seed}` : `scenario ${scenario}`}: ${message}`
     : (message ?? "no invariant failed");
@@ -174,11 +182,12 @@ function row({ name, scenario, caught, isUnsettled, seeds, seed, invariant, mess
     invariant === undefined || (mutantNamed(name).caughtBy as readonly string[]).includes(invariant)
       ? ""
       : " (unexpected)";
+  const stale = staleSeed === undefined ? "" : ` (its seed ${staleSeed} is stale)`;
   // A process that is stopped does not report how many seeds it has run.
   const count = isUnsettled ? "?" : String(seeds);
   return (
     `${caught ? "caught" : isUnsettled ? "open  " : "MISSED"}  ${name.padEnd(40)} ${count.padStart(5)} seeds ` +
-    `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`
+    `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}${stale}\n`
   );
 }
 
@@ -199,13 +208,16 @@ const ofTopics = [
   ...(line.has("splits") ? splitMutants : []),
   ...(line.has("archive") ? archiveMutants : []),
   ...(line.has("application") ? applicationMutants : []),
+  ...(line.has("pinned")
+    ? mutants.filter((mutant) => mutant.scenario === undefined && pinOf(mutant) !== undefined)
+    : []),
 ];
 // Each seed that catches a mutant is run on the unchanged source anyway, so a short run saves the time of these.
 const control = ofTopics.length > 0 || budgetMs < Infinity ? [] : quickFirst(firstSeed, controlSeeds);
 const unfit = (await runSeeds(undefined, ["--each", ...control.map(String)])).failed;
 for (const { seed, message } of unfit) noteUnfit(seed, message);
 if (unfit.length > 0) process.exit(1);
-const selected = chosen.length > 0 ? chosen : ofTopics.length > 0 ? ofTopics : mutants;
+const selected = chosen.length > 0 ? chosen : ofTopics.length > 0 ? [...new Set(ofTopics)] : mutants;
 const hunted = changedSince === undefined ? selected : changedFirst(selected, changedSince, line);
 const findings: Finding[] = [];
 // All workers take the next mutant from one queue.

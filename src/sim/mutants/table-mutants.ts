@@ -201,7 +201,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: "A change stream silently skips a change.",
       bug: "A cursor is read as pointing to the last row seen instead of the next one.",
       caughtBy: ["changes"],
-      tableSeed: 5,
+      tableSeed: 17,
       find: "i < Number(skipped)",
       replace: "i <= Number(skipped)",
     },
