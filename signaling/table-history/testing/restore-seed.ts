@@ -11,6 +11,7 @@
 import type { Store } from "../../../src/api.ts";
 import { NoTableError, TableRestoreError } from "../../../src/base/errors.ts";
 import { Prng } from "../../../src/base/prng.ts";
+import { defaultConfig } from "../../../src/core/protocol/config.ts";
 import type { Millis } from "../../../src/core/protocol/identifiers.ts";
 import { MemoryCluster, nodeId } from "../../../src/memory-cluster.ts";
 import type { SeedOrder, SeedReport } from "../../../src/sim/seed-order.ts";
@@ -33,6 +34,12 @@ const FAULTS = [...INTERRUPTIONS, "torn-writes", "snapshot-install"] as const;
 type Fault = (typeof FAULTS)[number];
 
 const TIMELINE_LINES = 50;
+/** The shortest pause between faults. */
+const CALM_MS = 20_000;
+/** The longest backoff between dials, with its jitter, and time to find the leader. */
+const RETURN_MS_MAX = 2 * defaultConfig.redialMaxMs + 10_000;
+/** The time that a server gets to abort its interrupted restore, once it knows the leader. */
+const ABORT_MS = 5_000;
 
 export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
   const outcome = await new RestoreSeed(seed, options).run();
@@ -181,8 +188,16 @@ class RestoreSeed {
     files.isFull = false;
     hub.heal();
     if (fault === "crash") await this.#start(server);
-    await clock.pass(20_000);
+    await this.#awaitReturn(victim);
     this.#victim = undefined;
+  }
+
+  /** After a long partition, the victim's next dial can be later than CALM_MS. */
+  async #awaitReturn(victim: number): Promise<void> {
+    let waitedMs = 0;
+    for (; waitedMs < RETURN_MS_MAX && this.#stores.get(victim)!.status.tables?.leader === undefined; waitedMs += 1_000)
+      await this.#clock.pass(1_000);
+    await this.#clock.pass(Math.max(ABORT_MS, CALM_MS - waitedMs));
   }
 
   async #outrunLog(): Promise<void> {
