@@ -35,7 +35,7 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-writes-to-replicas": {
       trap: "A guest stores any record under any author.",
       bug: "The gate passes `replica-put`.",
-      caughtBy: ["guest-rights"],
+      caughtBy: ["guest-rights", "no-fabrication"],
       guestSeed: 4,
       ...passing("replica-put"),
     },
@@ -50,14 +50,14 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-gossips": {
       trap: "A guest removes members or becomes one.",
       bug: "The gate passes `gossip-news`.",
-      caughtBy: ["members-only"],
+      caughtBy: ["members-only", "no-leak"],
       guestSeed: 3,
       ...passing("gossip-news"),
     },
     "guest-routes-as-a-member": {
       trap: "A guest sends any message in a member's name.",
       bug: "The gate unwraps `routed`, and so also skips the overlay's own check.",
-      caughtBy: ["guest-rights"],
+      caughtBy: ["guest-rights", "no-fabrication"],
       guestSeed: 4,
       ...passing("routed", "message.sender.node, message.message"),
     },

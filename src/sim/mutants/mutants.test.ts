@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -91,6 +92,13 @@ test("a scenario catches its mutant and passes without it", async () => {
   const words = ["--scenario", mutant.scenario!];
   expect((await runSeeds(mutant, words)).failed).toMatchObject([{ invariant: "scenario" }]);
   expect(await runSeeds(undefined, words)).toEqual({ seeds: 1, failed: [] });
+});
+
+test("the runner rejects --only together with a flag that selects other mutants", () => {
+  const args = ["--import", "tsx", "src/sim/mutants/run-mutants.ts", "--only", QUICK, "--pinned"];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  expect(stderr).toContain("--only and --pinned both select mutants");
+  expect(status).toBe(2);
 });
 
 test.each(exploredTableMutants)(

@@ -59,12 +59,15 @@ interface Finding extends Pick<Mutant, "name" | "trap"> {
   readonly seconds: number;
 }
 
+/** The flags that select a group of mutants. */
+const GROUP_FLAGS = ["tables", "guests", "splits", "archive", "application", "pinned"];
+
 const line = new CommandLine(
   "npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10] " +
     "[--tables] [--guests] [--splits] [--archive] [--application] [--pinned] [--budget SECONDS] [--changed-since REF]",
   process.argv.slice(2),
   {
-    flags: ["json", "tables", "guests", "splits", "archive", "application", "pinned"],
+    flags: ["json", ...GROUP_FLAGS],
     values: ["first", "seeds-max", "jobs", "control", "only", "budget", "changed-since"],
   },
 );
@@ -82,6 +85,8 @@ const chosen = line.list("only").map((name) => {
     return line.fail((error as Error).message);
   }
 });
+for (const flag of GROUP_FLAGS)
+  if (chosen.length > 0 && line.has(flag)) line.fail(`--only and --${flag} both select mutants. Give one of them.`);
 
 /** Seeds that ran with the unchanged source, and whether they passed. */
 const controls = new Map<string, Promise<boolean>>();
