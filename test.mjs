@@ -33,7 +33,12 @@ import {
   vitest,
 } from "./tool/test-steps.mjs";
 
-const BACKGROUND = { background: true };
+let endForeground;
+/**
+ * A background step gets almost no CPU time while the foreground steps keep every core busy, so its time limit starts
+ * when they have ended.
+ */
+const BACKGROUND = { background: true, timedFrom: new Promise((resolve) => (endForeground = resolve)) };
 
 /** Two background steps run at a time, so that both cores of a small machine stay busy to the end. */
 const BACKGROUND_LANES = 2;
@@ -54,8 +59,7 @@ const REMARKS = {
 };
 
 const check = (script, args, env = {}) => tool(script, args, { ...BACKGROUND, env });
-const seeds = (first, count, ...flags) =>
-  simulator(first, count, [...flags, "--jobs", "1"], { ...BACKGROUND, minutes: 45 });
+const seeds = (first, count, ...flags) => simulator(first, count, [...flags, "--jobs", "1"], BACKGROUND);
 
 function checkComponentTypes() {
   // The cache would still contain components that have been deleted.
@@ -70,19 +74,14 @@ function lintComponents() {
   return check("eslint/bin/eslint.js", ["--max-warnings", "0", "."], env);
 }
 
-let installation;
-/** Installs the package outside the repository and builds sample projects with it. Runs only once. */
-const installPackage = () => (installation ??= program(["e2e/package/run.ts"], BACKGROUND));
-
-async function starterTests() {
-  await installPackage();
-  return program(["e2e/package/run-starter.ts"]);
-}
-
 async function unitTests(command) {
   if (command !== "quick") await fetchProxies();
   // With TABRING_OMIT_SLOW, some tests check only a sample of their seeds.
-  return vitest([], { env: { TABRING_SUITE: command, TABRING_OMIT_SLOW: "1" }, report: `unit-${command}` });
+  return vitest([], {
+    env: { TABRING_SUITE: command, TABRING_OMIT_SLOW: "1" },
+    report: `unit-${command}`,
+    minutes: 60,
+  });
 }
 
 /** `npm run test:rest` usually follows `npm test`, which has built the demo. */
@@ -91,11 +90,9 @@ function demo(command) {
 }
 
 async function browserTests(command) {
-  const needsPackage = command !== "quick";
-  if (needsPackage) await installPackage();
   const projects = ["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`);
   const result = await playwright([...projects, ...BROWSER_FILTERS[command]]);
-  if (needsPackage) await program(["e2e/package/run.ts", "--clean"]);
+  if (command !== "quick") await program(["e2e/package/run.ts", "--clean"]);
   return result;
 }
 
@@ -104,16 +101,18 @@ const FOREGROUND_STEPS = [
   ["both", "unit", "unit, property and contract tests", unitTests],
   ["both", "e2e", "build of the demo", demo],
   ["rest", "e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
-  ["rest", "e2e", "the starter's own tests, with the installed package", starterTests],
+  // The next two steps use the projects that this step builds outside the repository.
+  ["rest", "e2e", "the package installs and builds", () => program(["e2e/package/run.ts"])],
+  ["rest", "e2e", "the starter's own tests, with the installed package", () => program(["e2e/package/run-starter.ts"])],
   ["both", "e2e", "tests in real tabs", browserTests],
 ];
 
 /**
  * Tests often wait for timers. These steps only compute, so they run at low priority and use the idle time. The longest
- * steps come first. Each workload has a few seeds in "quick", and the neighbouring seeds in "rest".
+ * steps come first. Each workload has a few seeds in "quick", and the neighbouring seeds in "rest". A step does not
+ * belong here if another step needs its result, or if it has timeouts of its own.
  */
 const BACKGROUND_STEPS = [
-  ["rest", "e2e", "the package installs and builds", installPackage],
   ["quick", "check", "lint of the Svelte components", lintComponents],
   ["quick", "sim", "simulator, 8 fixed seeds with splits", () => seeds(1, 8, "--splits")],
   // The range includes seed 100, which runs twice to check that the simulator is deterministic.
@@ -165,7 +164,10 @@ async function runChecks(command, args) {
   await installPackages();
   if (names.length === 0 || names.some((part) => part !== "check"))
     await requireChromium().catch((error) => exitWithError(error.message));
-  const queues = [runSteps(foreground.filter(isSelected)), runSteps(background.filter(isSelected), BACKGROUND_LANES)];
+  const queues = [
+    runSteps(foreground.filter(isSelected)).finally(endForeground),
+    runSteps(background.filter(isSelected), BACKGROUND_LANES),
+  ];
   const isOnlyStatic = names.length > 0 && names.every((part) => part === "check");
   printSummary((await Promise.all(queues)).flat(), isOnlyStatic ? [] : REMARKS[command]);
 }

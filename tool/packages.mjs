@@ -29,12 +29,13 @@ export function requireNode() {
  * - `capture` also returns the program's standard output as `output`.
  * - `background` runs the program at low priority, and prints its output only when it has exited, so that the output
  *   does not mix with that of other programs. It implies `capture`.
- * - A program that is still running after `timeoutMs` is killed, and counts as failed.
+ * - A program that is still running after `timeoutMs` is killed, and counts as failed. With the promise `timedFrom`,
+ *   that time starts when the promise resolves.
  */
 export function run(
   command,
   args,
-  { env = {}, background = false, capture = false, timeoutMs = 0, shell = false } = {},
+  { env = {}, background = false, capture = false, timeoutMs = 0, timedFrom = Promise.resolve(), shell = false } = {},
 ) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
@@ -42,9 +43,13 @@ export function run(
       env: { ...process.env, ...env },
       shell,
       stdio: ["ignore", background || capture ? "pipe" : "inherit", background ? "pipe" : "inherit"],
-      timeout: timeoutMs,
-      killSignal: "SIGKILL",
     });
+    const name = `${basename(command)} ${args.join(" ")}`;
+    const onTimeout = () => {
+      // `kill` returns false if the program has already exited.
+      if (child.kill("SIGKILL")) console.error(`${name} exceeded its time limit of ${timeoutMs / 60_000} minutes.`);
+    };
+    if (timeoutMs > 0) void timedFrom.then(() => setTimeout(onTimeout, timeoutMs).unref());
     if (background && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
     const stop = () => child.kill();
     process.once("exit", stop);
@@ -58,7 +63,7 @@ export function run(
     child.on("close", (code, signal) => {
       process.off("exit", stop);
       process.stdout.write(errors + output);
-      if (signal !== null) console.error(`${basename(command)} ${args.join(" ")} was stopped by ${signal}.`);
+      if (signal !== null) console.error(`${name} was stopped by ${signal}.`);
       resolve({ code: code ?? 1, output });
     });
   });

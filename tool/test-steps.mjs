@@ -2,9 +2,9 @@
  * The building blocks of the test commands (`test.mjs` and `long-checks.mjs`).
  *
  * A step is `[part, title, run]`. `part` is the name that selects the step on the command line, and `run` resolves with
- * `{ passed, failed }`. The result may also have a `note` for the summary, and `files`, which lists the time of each
- * test file. A failed step does not stop the others. A step that ran no tests counts as failed, unless it ran out of a
- * time budget, in which case it counts as not run.
+ * `{ passed, failed }`. The result may also have a `note` for the summary, `failures`, which names the failed tests,
+ * and `files`, which lists the time of each test file. A failed step does not stop the others. A step that ran no tests
+ * counts as failed, unless it ran out of a time budget, in which case it counts as not run.
  */
 
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
@@ -17,6 +17,8 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 /** A seed that runs longer than this has failed. The remaining seeds still run. */
 const SEED_MINUTES = 10;
+/** A seed at low priority may wait for a core for any length of time, so only its step's limit should end it. */
+const BACKGROUND_SEED_MINUTES = DAY_MS / MINUTE_MS;
 const FEW_SEEDS = 10;
 const SLOWEST_FILES = 10;
 
@@ -77,13 +79,24 @@ export async function vitest(args, { report: name = "unit", ...options } = {}) {
   const { testResults, numPassedTests, numTotalTests } = report;
   const unloaded = testResults.filter((file) => file.status === "failed" && file.assertionResults.length === 0);
   const files = testResults.map((file) => ({ path: relative(root, file.name), ms: file.endTime - file.startTime }));
-  return { ...withExitCode(count(numPassedTests, numTotalTests - numPassedTests + unloaded.length), code), files };
+  const failures = testResults.flatMap(({ name: file, status, assertionResults }) => {
+    const titles = assertionResults.filter((test) => test.status !== "passed").map(({ fullName }) => fullName);
+    if (status === "failed" && titles.length === 0) titles.push("failed outside of its tests");
+    return titles.map((title) => `${relative(root, file)}: ${title}`);
+  });
+  const counts = withExitCode(count(numPassedTests, numTotalTests - numPassedTests + unloaded.length), code);
+  return { ...counts, files, failures };
 }
 
-/** The total duration of the tests in a suite of Playwright's report, including its nested suites. */
-function durationMs({ specs, suites = [] }) {
-  const own = specs.flatMap(({ tests }) => tests).flatMap(({ results }) => results.map(({ duration }) => duration));
-  return [...own, ...suites.map(durationMs)].reduce((sum, ms) => sum + ms, 0);
+/** The tests in a suite of Playwright's report, including those of its nested suites. */
+function testsOf({ specs = [], suites = [] }) {
+  const own = specs.flatMap(({ file, title, tests }) => tests.map((test) => ({ ...test, file, title })));
+  return [...own, ...suites.flatMap(testsOf)];
+}
+
+function durationMs(suite) {
+  const results = testsOf(suite).flatMap((test) => test.results);
+  return results.reduce((sum, { duration }) => sum + duration, 0);
 }
 
 /** Runs Playwright. A skipped or flaky test counts as failed. */
@@ -96,7 +109,10 @@ export async function playwright(args, { minutes = 45, ...options } = {}) {
   if (report === undefined) return count(0, 1);
   const { expected, unexpected, flaky, skipped } = report.stats;
   const files = report.suites.map((suite) => ({ path: `e2e/${suite.file}`, ms: durationMs(suite) }));
-  return { ...withExitCode(count(expected, unexpected + flaky + skipped), code), files };
+  const failures = testsOf(report)
+    .filter(({ status }) => status !== "expected")
+    .map(({ file, title }) => `e2e/${file}: ${title}`);
+  return { ...withExitCode(count(expected, unexpected + flaky + skipped), code), files, failures };
 }
 
 /**
@@ -111,7 +127,8 @@ export async function simulator(first, seeds, flags, { seconds, ...options }) {
   const budget = seconds === undefined ? [] : ["--budget", String(seconds)];
   if (seconds === undefined) repeat(seeds);
   else console.log(`Starting at seed ${first}`);
-  const command = ["src/sim/run.ts", ...argsFor(seeds), ...budget, "--minutes", String(SEED_MINUTES), "--json"];
+  const minutes = options.background ? BACKGROUND_SEED_MINUTES : SEED_MINUTES;
+  const command = ["src/sim/run.ts", ...argsFor(seeds), ...budget, "--minutes", String(minutes), "--json"];
   const { code, output } = await runTypeScript(command, { ...options, capture: true });
   const line = output.split("\n").findLast((text) => text.startsWith("{"));
   if (line === undefined) return count(0, 1);
@@ -183,8 +200,8 @@ export async function runSteps(steps, lanes = 1) {
 }
 
 /**
- * Prints one line per step, the slowest test files, the `remarks`, the total time and `N passed, N failed`. Sets the
- * exit code, which is 1 if a test failed or none passed.
+ * Prints one line per step, the slowest test files, the failed tests, the `remarks`, the total time and
+ * `N passed, N failed`. Sets the exit code, which is 1 if a test failed or none passed.
  */
 export function printSummary(results, remarks) {
   console.log(`\n${results.map(({ line }) => line).join("\n")}\n`);
@@ -192,6 +209,9 @@ export function printSummary(results, remarks) {
   if (slowest.length > 0) console.log("The slowest test files:");
   for (const { path, ms } of slowest.slice(0, SLOWEST_FILES))
     console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
+  // A CI system may keep only the end of a long log.
+  const failures = results.flatMap((result) => result.failures ?? []);
+  if (failures.length > 0) console.log(`The failed tests:\n  ${failures.join("\n  ")}`);
   for (const remark of remarks) console.log(remark);
   const seconds = Math.round(process.uptime());
   console.log(`Total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);

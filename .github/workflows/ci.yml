@@ -9,7 +9,7 @@ jobs:
   test:
     name: ${{ matrix.script }} (Node ${{ matrix.node }})
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
