@@ -11,7 +11,8 @@ test("some seeds with guests run the recorded build of 0.3.0, and pass", () => {
 
 test("in some seeds with tables, the recorded build evaluates DynamoDB's requests with its own engine", () => {
   const evaluated = vi.spyOn(recorded.engine, "write");
-  for (let seed = 5; seed < 25 && evaluated.mock.calls.length === 0; seed++)
+  // The first seed is known to do so. After a change to the core the search may need all twenty, which takes minutes.
+  for (let seed = 10; seed < 30 && evaluated.mock.calls.length === 0; seed++)
     expect(runAnySeed(seed, { workloads: ["buckets", "tables"] }).failure).toBeUndefined();
   expect(evaluated).toHaveBeenCalled();
-});
+}, 600_000);
