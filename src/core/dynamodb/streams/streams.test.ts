@@ -173,6 +173,16 @@ describe("iterators", () => {
       expect(eventsIn(read(each))).toEqual(["INSERT c"]);
   });
 
+  test("a record does not expire before an earlier one if the clock was set back between them", () => {
+    const { db, read, put } = users();
+    put("a");
+    db.wall -= 2 * HOUR_MS;
+    put("b");
+    db.wall += 25 * HOUR_MS;
+    put("c");
+    expect(eventsIn(read())).toEqual(["INSERT a", "INSERT b", "INSERT c"]);
+  });
+
   test("the oldest records give way to the size limit, and take no room from the tables", () => {
     const { db, iterator, read, put } = users();
     const early = iterator();
