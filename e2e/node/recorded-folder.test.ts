@@ -1,46 +1,17 @@
 /** Runs the current server on data folders written by protocol versions 3 to 5 (`tool/record/record-server.mjs`). */
 
-import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { expect, onTestFinished, test } from "vitest";
-import { startServer } from "../../signaling/store-server.ts";
+import { dynamodbConfig } from "../../src/dynamodb.ts";
 import { openStore } from "../../src/node/index.ts";
 import {
   expectRecordedBuckets,
   expectRecordedTableKinds,
   expectRecordedTables,
   recordedPartitions,
-  resumeWallClockAfter,
 } from "../../src/testing/recorded-contents.ts";
-
-/** Version 3 has only the strings. */
-interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string> {
-  readonly grants: Record<"valid" | "revokedLink" | "revokedUser" | "closedLink", string>;
-  readonly moments: readonly number[];
-  readonly closedAt?: number;
-}
-
-/** Copies the recorded folder. `start` runs a server on the copy, and checks its identity. */
-async function recordedFolder(version: number) {
-  const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-server`, import.meta.url));
-  const facts = JSON.parse(await readFile(`${recorded}.json`, "utf8")) as Facts;
-  if (facts.closedAt !== undefined) resumeWallClockAfter(facts.closedAt);
-  const dataFolder = await mkdtemp(join(tmpdir(), "tabring-recorded-"));
-  onTestFinished(() => rm(dataFolder, { recursive: true }));
-  await cp(recorded, dataFolder, { recursive: true });
-
-  const start = async () => {
-    const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder });
-    onTestFinished(() => server.close());
-    await server.store.ready();
-    expect(server.invite).toMatchObject({ cluster: facts.cluster, secret: facts.secret });
-    expect(server.store.status).toMatchObject({ node: facts.node, members: 1 });
-    return server;
-  };
-  return { ...facts, start };
-}
+import { recordedFolder } from "../support/recorded-folder.ts";
 
 test.each([3, 4, 5])("a folder of version %i keeps its identity and data across a restart", async (version) => {
   const { start, cursor } = await recordedFolder(version);
@@ -86,4 +57,50 @@ test.each([4, 5])("the table history in a folder of version %i restores a droppe
     states.push(Object.fromEntries(items.map(({ pupil, grade }) => [pupil, grade])));
   }
   expect(states).toEqual([{ ada: 2 }, { ada: 1, bob: 1 }, { bob: 1 }]);
+});
+
+test("the scopes, the ended session and the quota in a folder of version 5 apply to their user", async () => {
+  const { start, user } = await recordedFolder(5);
+  const { store, invite } = await start();
+  const { cluster, seeds } = invite;
+  await expect(openStore({ cluster, seeds, grant: user.endedGrant })).rejects.toMatchObject({ reason: "expired" });
+  expect(await store.scopes("bob")).toEqual(["flat"]);
+  await expect
+    .poll(() => store.usage({ user: "bob" }), { timeout: 60_000 })
+    .toMatchObject({ bytes: user.storedBytes, complete: true });
+
+  const guest = await openStore({ cluster, seeds, grant: user.grant });
+  onTestFinished(() => guest.close());
+  const [expenses, large] = [guest.bucket("expenses"), "x".repeat(6_000)];
+  expect((await expenses.get("flat/rent")).value).toBe(large);
+  await expect(expenses.put("trip/hotel", "")).rejects.toMatchObject({ reason: "rights" });
+  await expect(expenses.put("flat/power", large)).rejects.toMatchObject({ reason: "quota" });
+  await expenses.delete("flat/rent");
+  expect(await expenses.put("flat/power", large)).toMatchObject({ reached: true });
+});
+
+test("a folder of version 5 keeps its period of forgetting, and a further purge drops only tombstones", async () => {
+  const { store } = await (await recordedFolder(5)).start();
+  expect(store.status.forgetting.afterMs).toBe(7 * 86_400_000);
+  expect((await store.get("purged/forgotten")).siblings).toEqual([]);
+  expect((await store.get("notes/gone")).siblings).toHaveLength(1);
+  await store.purge();
+  expect((await store.get("notes/gone")).siblings).toEqual([]);
+  expect(await store.bucket("purged").list()).toMatchObject([{ key: "kept", value: "from before the purge" }]);
+  expect(await store.setAside()).toEqual([]);
+});
+
+test("a consumer of the stream in a folder of version 5 continues from its position without a gap", async () => {
+  const { start, stream } = await recordedFolder(5);
+  const config = dynamodbConfig((await start()).store);
+  const streams = new DynamoDBStreams(config);
+  await new DynamoDB(config).putItem({ TableName: "orders", Item: { id: { S: "second" }, state: { S: "new" } } });
+  const { NextShardIterator, ...position } = stream;
+  const renewed = await streams.getShardIterator({ ...position, ShardIteratorType: "AFTER_SEQUENCE_NUMBER" });
+  for (const ShardIterator of [NextShardIterator, renewed.ShardIterator])
+    expect((await streams.getRecords({ ShardIterator })).Records).toMatchObject([
+      { eventName: "MODIFY", dynamodb: { OldImage: { state: { S: "open" } }, NewImage: { state: { S: "paid" } } } },
+      { eventName: "REMOVE", dynamodb: { OldImage: { state: { S: "paid" } } } },
+      { eventName: "INSERT", dynamodb: { NewImage: { state: { S: "new" } } } },
+    ]);
 });

@@ -1,7 +1,7 @@
 /**
- * Tests pages of the recorded builds of 0.2.0 ("old") and 0.3.0 ("released") together with pages of the current build,
- * on one origin and with the current server. A tab is upgraded as it would be for a user: it loads the new page, which
- * opens the database that the old page left.
+ * Tests pages of the recorded builds of 0.2.0 ("old"), 0.3.0 and 0.4.0 together with pages of the current build, on one
+ * origin and with the current server. A tab is upgraded as it would be for a user: it loads the new page, which opens
+ * the database that the old page left.
  */
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -17,7 +17,8 @@ import { Tab } from "../support/tabs.ts";
 
 const BUILDS = {
   old: "../../src/sim/older-builds/version-3.js",
-  released: "../../src/sim/older-builds/version-4.js",
+  "0.3.0": "../../src/sim/older-builds/version-4.js",
+  "0.4.0": "../../src/sim/older-builds/version-5.js",
   new: "../../src/index.ts",
 };
 type Build = keyof typeof BUILDS;
@@ -117,14 +118,18 @@ test("an old and a new tab share buckets and tables with today's server, and the
   expect(await buy(upgraded, "A2", "late")).toBe("new");
 });
 
-test("a tab of 0.3.0 shares its data with a new tab, and is upgraded as the same node", async ({ context }) => {
-  const [released, current] = [await open(context, invited("released")), await open(context, invited("new"))];
-  await expectBothWays(released, current, 4);
-  const node = await released.node();
-  const upgraded = await load(released, invited("new"));
-  expect(await upgraded.node()).toBe(node);
-  expect([await notesAt(upgraded), await buy(upgraded, "A2", "late")]).toEqual([["from new", "from old"], "new"]);
-});
+for (const [release, protocol] of [
+  ["0.3.0", 4],
+  ["0.4.0", 5],
+] as const)
+  test(`a tab of ${release} shares its data with a new tab, and is upgraded as the same node`, async ({ context }) => {
+    const [released, current] = [await open(context, invited(release)), await open(context, invited("new"))];
+    await expectBothWays(released, current, protocol);
+    const node = await released.node();
+    const upgraded = await load(released, invited("new"));
+    expect(await upgraded.node()).toBe(node);
+    expect([await notesAt(upgraded), await buy(upgraded, "A2", "late")]).toEqual([["from new", "from old"], "new"]);
+  });
 
 for (const founder of ["old", "new"] as const)
   test(`without a server, a tab of the other build joins the ${founder} one and shares its data`, async ({

@@ -1,6 +1,6 @@
 /**
- * The current build on a database of schema 5, including its journal, as written by versions 3 and 4, and on the cache
- * and outbox of version 4 (`tool/record/record-database.mjs`).
+ * The current build on a database of schema 5, including its journal, as written by versions 3 to 5, and on the cache
+ * and outbox of versions 4 and 5 (`tool/record/record-database.mjs`).
  */
 
 import "fake-indexeddb/auto";
@@ -25,6 +25,7 @@ import {
   recordedPartitions,
   resumeWallClockAfter,
 } from "../testing/recorded-contents.ts";
+import { parseValue } from "../testing/recorded-values.ts";
 import { TabringStore } from "../store.ts";
 import type { StoreParts } from "./parts.ts";
 
@@ -33,8 +34,6 @@ const deviceName = "tabring/recorded/device";
 const STORES_OF_SCHEMA_5 = ["records", "hints", "history", "leaves", "meta", "journal", "bodies", "identity"];
 
 const bytesOf = (base64: string) => new Uint8Array(Buffer.from(base64, "base64"));
-const withBytes = (_: string, value: { $bytes?: string } | null) =>
-  value?.$bytes === undefined ? value : bytesOf(value.$bytes);
 
 /**
  * Creates the databases without the current code, whose schemas may be newer, and sets the wall clock to shortly after
@@ -51,7 +50,7 @@ async function createDatabases(version: number): Promise<string> {
   const text = readFileSync(new URL(`../sim/older-builds/version-${version}-database.tsv`, import.meta.url), "utf8");
   for (const line of text.trim().split("\n")) {
     const [store = "", key = "", bytes = "", json] = line.split("\t");
-    const value: unknown = json === undefined ? bytesOf(bytes) : JSON.parse(json, withBytes);
+    const value: unknown = json === undefined ? bytesOf(bytes) : parseValue(json);
     if (store === "cursor") cursor = JSON.parse(key) as string;
     else if (store === "closedAt") resumeWallClockAfter(Number(key));
     else await (store === "values" ? device : database).put(store, value, JSON.parse(key) as IDBValidKey);
@@ -92,7 +91,7 @@ async function rowsInJournal(): Promise<number> {
   return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
 }
 
-test.each([3, 4])("a database of version %i keeps its buckets and tables across a checkpoint", async (version) => {
+test.each([3, 4, 5])("a database of version %i keeps its buckets and tables across a checkpoint", async (version) => {
   const cursor = await createDatabases(version);
   expect(await rowsInJournal()).toBeGreaterThan(5);
   // Simulate pages that close at successively later points while the key index is being built.
@@ -115,8 +114,8 @@ test.each([3, 4])("a database of version %i keeps its buckets and tables across 
   if (version >= 4) expect(await recordedPartitions(second)).toBe(2);
 });
 
-test("the cache and outbox of version 4 are read offline, and the outbox is delivered later", async () => {
-  await createDatabases(4);
+test.each([4, 5])("the cache and outbox of version %i are read offline, and the outbox drains", async (version) => {
+  await createDatabases(version);
   const hub = new MemoryHub();
   const parts = { storage: NO_DISK, light: true, device: new DeviceDatabase("recorded") };
   const { store: light, links } = await openNode(lightId("3".repeat(32)), hub, parts);

@@ -52,6 +52,13 @@ export { Guest } from "./src/store/access/guest.ts";
 export { engine } from "./src/core/dynamodb/engine.ts";
 export { dynamodbConfig } from "./src/dynamodb.ts";
 `;
+/** From protocol version 5 on, the application workload uses every kind of data in the pages of a recorded build. */
+const DATA_KINDS = `
+export * as crdt from "./src/crdt.ts";
+export { files } from "./src/files.ts";
+export { TabringProvider } from "./src/yjs.ts";
+export { actors } from "./src/bindings/page-actors.ts";
+`;
 
 const head = `/**
  * A recorded build: the node as it stood at commit ${full.slice(0, 12)} (${git("show", "-s", "--format=%cs", full)}).
@@ -63,7 +70,8 @@ try {
   git("worktree", "add", "--detach", folder, full);
   const entry = existsSync(join(folder, "src/core/config.ts")) ? ONE_FOLDER : FOLDERS;
   const guests = existsSync(join(folder, "src/store/access/guest.ts")) ? GUESTS : "";
-  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry + guests);
+  const kinds = existsSync(join(folder, "src/testing/application")) ? DATA_KINDS : "";
+  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry + guests + kinds);
   const { outputFiles } = await build({
     absWorkingDir: folder,
     entryPoints: ["recorded.ts"],

@@ -14,6 +14,7 @@ import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { openDB } from "idb";
+import { formatValue } from "../../src/testing/recorded-values.ts";
 import { writeBuckets, writeTableKinds, writeTables } from "./recorded-contents.mjs";
 
 const [tree, file] = process.argv.slice(2);
@@ -90,8 +91,7 @@ await drafts.put("added", "offline");
 await light.close();
 
 const base64 = (bytes) => Buffer.from(bytes).toString("base64");
-const withBytes = (_, value) => (value instanceof Uint8Array ? { $bytes: base64(value) } : value);
-const columnsOf = (value) => (value instanceof Uint8Array ? base64(value) : `\t${JSON.stringify(value, withBytes)}`);
+const columnsOf = (value) => (value instanceof Uint8Array ? base64(value) : `\t${formatValue(value)}`);
 
 const lines = [];
 for (const each of [database, await openDB(`tabring/${shared.cluster}/device`)]) {

@@ -5,6 +5,7 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
+import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 
 /** Writes siblings, a tombstone, a key that is not Unicode-normalized, and a bucket with settings. */
 export async function writeBuckets(store) {
@@ -120,4 +121,50 @@ export async function writeHistory(store) {
   }
   await store.dropTable("grades");
   return moments;
+}
+
+/** Deletes a key and makes the cluster forget it. Needs a server, and drops all other tombstones too. */
+export async function writeForgotten(store) {
+  await store.bucket("purged").put("kept", "from before the purge");
+  await store.bucket("purged").put("forgotten", "soon");
+  await store.bucket("purged").delete("forgotten");
+  await store.purge();
+}
+
+/** Writes three records to a stream. Returns the position of a consumer that has read the first one. */
+export async function writeStream(store, dynamodbConfig) {
+  const [db, streams] = [new DynamoDB(dynamodbConfig(store)), new DynamoDBStreams(dynamodbConfig(store))];
+  const [TableName, Key] = ["orders", { id: { S: "first" } }];
+  const { TableDescription } = await db.createTable({
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    AttributeDefinitions: [{ AttributeName: "id", AttributeType: "S" }],
+    KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
+    StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" },
+  });
+  for (const S of ["open", "paid"]) await db.putItem({ TableName, Item: { ...Key, state: { S } } });
+  await db.deleteItem({ TableName, Key });
+  const StreamArn = TableDescription.LatestStreamArn;
+  const [{ ShardId }] = (await streams.describeStream({ StreamArn })).StreamDescription.Shards;
+  const { ShardIterator } = await streams.getShardIterator({ StreamArn, ShardId, ShardIteratorType: "TRIM_HORIZON" });
+  const { Records, NextShardIterator } = await streams.getRecords({ ShardIterator, Limit: 1 });
+  return { StreamArn, ShardId, SequenceNumber: Records[0].dynamodb.SequenceNumber, NextShardIterator };
+}
+
+/**
+ * Gives a user one scope, removes another, ends the user's first session, and fills over half of the user's quota.
+ * `openStore` is the older build's for Node. Returns the grants of both sessions, and the stored bytes.
+ */
+export async function writeUser({ store, invite: { cluster, seeds } }, openStore) {
+  await store.setRole("tenant", { write: ["expenses/{scope}/"], limits: { storedBytes: 10_000 } });
+  const issue = async () => (await store.grant({ role: "tenant", user: "bob", expiresMs: 86_400_000 })).grant;
+  await store.addScopes("bob", ["flat", "trip"]);
+  await store.removeScopes("bob", ["trip"]);
+  const endedGrant = await issue();
+  await store.endSessions("bob");
+  const grant = await issue();
+  const guest = await openStore({ cluster, seeds, grant });
+  await guest.bucket("expenses").put("flat/rent", "x".repeat(6_000));
+  await guest.close();
+  return { grant, endedGrant, storedBytes: (await store.usage({ user: "bob" })).bytes };
 }

@@ -32,9 +32,9 @@
  *       log replicas of tables
  *       dated grants; stored scopes in a guest's standing, which may be abridged
  *
- * Versions 1 to 4 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, and 0.3.0 up to 4. Any change to what
- * nodes send each other, including the JSON inside table and access messages, belongs to version 5, and is added
- * to its line above. `sim/older-builds` has a recorded build of each frozen version.
+ * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
+ * change to what nodes send each other, including the JSON inside table and access messages, needs version 6, with a
+ * line above. `sim/older-builds` has a recorded build of each frozen version.
  */
 
 import type { NodeId } from "./identifiers.ts";

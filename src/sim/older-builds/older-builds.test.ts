@@ -2,8 +2,8 @@
  * Runs recorded older builds together with current nodes. They exchange bytes: each side uses its own codec, and any
  * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
- * version 3, `version-3.js` is release 0.2.0, and `version-4.js` is release 0.3.0. Their tables are covered by
- * `src/store/recorded-store.test.ts` and `recorded-release.test.ts`.
+ * version 3, and versions 3 to 5 are the releases 0.2.0 to 0.4.0. Their tables are covered by
+ * `src/store/recorded-store.test.ts`, `recorded-release.test.ts` and `mixed-builds.test.ts`.
  */
 
 import fc from "fast-check";
@@ -30,6 +30,7 @@ import * as recorded from "./version-1.js";
 import * as second from "./version-2.js";
 import * as third from "./version-3.js";
 import * as fourth from "./version-4.js";
+import * as fifth from "./version-5.js";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -43,7 +44,7 @@ const withGuests: Partial<Config> = { ...quick, protocolMax: 4 };
 
 /** The recorded build that runs a node with this configuration; undefined for the current build. */
 function recordedFor({ protocolMax }: Partial<Config>): typeof second | undefined {
-  return [recorded, second, third, fourth][(protocolMax ?? Infinity) - 1];
+  return [recorded, second, third, fourth, fifth][(protocolMax ?? Infinity) - 1];
 }
 
 /**
@@ -74,7 +75,7 @@ class World {
     this.simulator = new Simulator(3, {
       makeNode: (options, light) => {
         const build = recordedFor(options.config);
-        const whole = [third, fourth].find((each) => each === build);
+        const whole = [third, fourth, fifth].find((each) => each === build);
         if (whole !== undefined) {
           const Node = light ? whole.DynamoClient : whole.DynamoNode;
           return new Node({ ...options, config: { ...whole.defaultConfig, ...quick, zone: options.config.zone } });
@@ -294,6 +295,7 @@ describe.each([
   { version: 2, config: released, codec: second },
   { version: 3, config: withTables, codec: third },
   { version: 4, config: withGuests, codec: fourth },
+  { version: 5, config: { ...quick, protocolMax: 5 }, codec: fifth },
 ])("the recorded build of version $version among current nodes", ({ version, config, codec }) => {
   test("joins, serves requests, and leaves with all of its data handed over", () => {
     const world = new World();
@@ -472,30 +474,34 @@ test("a failure report names nodes whose disk rejected the write, and older buil
     });
 });
 
-describe("version 4 is frozen", () => {
-  const kinds = (Object.keys(messageOfKind) as Message["kind"][]).filter((kind) => reads(4, kind));
+describe.each([
+  { version: 4, build: fourth },
+  { version: 5, build: fifth },
+])("version $version is frozen", ({ version, build }) => {
+  const kinds = (Object.keys(messageOfKind) as Message["kind"][]).filter((kind) => reads(version, kind));
 
-  test.each(kinds)("a %s for a peer of version 4 has the bytes that release 0.3.0 writes and reads", (kind) => {
+  test.each(kinds)("a %s for a peer of that version has the bytes that the release writes and reads", (kind) => {
     fc.assert(
       fc.property<[Message]>(messageOfKind[kind], (message) => {
-        // A page that leaves out known ranges becomes a "restart" for an older peer, on purpose.
+        // A page that leaves out known ranges becomes a "restart" for a peer of version 4, on purpose.
         const inner = message.kind === "routed" ? message.message : message;
-        fc.pre(inner.kind !== "follow-page" || inner.same === undefined);
+        fc.pre(version > 4 || inner.kind !== "follow-page" || inner.same === undefined);
         // The same goes for the refusals that protocol 5 has added, and no node routes a new kind to an older peer.
         const result = inner.kind === "coordinate-reply" ? inner.result : undefined;
-        fc.pre(reads(4, inner.kind) && !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
-        const bytes = fourth.encodeMessage(message, 7, 4);
-        expect(toHex(encodeMessage(message, 7, 4))).toBe(toHex(bytes));
-        expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, 4))).toBe(toHex(bytes));
+        fc.pre(reads(version, inner.kind));
+        fc.pre(version > 4 || !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
+        const bytes = build.encodeMessage(message, 7, version);
+        expect(toHex(encodeMessage(message, 7, version))).toBe(toHex(bytes));
+        expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, version))).toBe(toHex(bytes));
       }),
       { numRuns: 20 },
     );
   });
 
-  test("a stored record has the bytes that release 0.3.0 writes", () => {
+  test("a stored record has the bytes that the release writes", () => {
     fc.assert(
       fc.property(storedRecord, (record) => {
-        expect(toHex(encodeRecord(record))).toBe(toHex(fourth.encodeRecord(record)));
+        expect(toHex(encodeRecord(record))).toBe(toHex(build.encodeRecord(record)));
       }),
       { numRuns: 20 },
     );
@@ -519,7 +525,7 @@ describe("the handshake", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test.each([1, 2, 3, 4])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
+  test.each([1, 2, 3, 4, 5])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
     const build = recordedFor({ protocolMax: max })!;
     const mine = new Handshake(options({}));
     const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));

@@ -1,0 +1,138 @@
+/**
+ * Runs the current `openStore` for pages on the databases that two guests of release 0.4.0 left in a browser
+ * (`tool/record/recorded-browser.mjs`), with the current server on the folder that was recorded with them.
+ */
+
+import "fake-indexeddb/auto";
+import { readFileSync } from "node:fs";
+import { IDBFactory } from "fake-indexeddb";
+import { openDB } from "idb";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { counter, record } from "../../src/crdt.ts";
+import { files } from "../../src/files.ts";
+import { type Store, openStore } from "../../src/index.ts";
+import { parseValue } from "../../src/testing/recorded-values.ts";
+import { PageSocket } from "../support/page-socket.ts";
+import { recordedFolder } from "../support/recorded-folder.ts";
+
+const RECORDING = new URL("../../src/sim/older-builds/version-5-server-browser.tsv", import.meta.url);
+
+beforeEach(async () => {
+  const page = { window: new EventTarget(), document: new EventTarget(), navigator: {}, indexedDB: new IDBFactory() };
+  for (const [name, value] of Object.entries({ ...page, WebSocket: PageSocket })) vi.stubGlobal(name, value);
+  // The databases are created without the current code, whose schemas may be newer. Each has one object store.
+  for (const line of readFileSync(RECORDING, "utf8").trim().split("\n")) {
+    const [name = "", version, store = "", key = "", value = ""] = line.split("\t");
+    const database = await openDB(name, Number(version), { upgrade: (fresh) => void fresh.createObjectStore(store) });
+    await database.put(store, parseValue(value), parseValue(key) as string);
+    database.close();
+  }
+  // Test files share a process, and the next one must not take it for a page.
+  onTestFinished(() => void vi.unstubAllGlobals());
+});
+
+const drained = (page: Store) => expect.poll(() => page.unspread.current, { timeout: 60_000 }).toBe(0);
+
+describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) => {
+  const REFUSED = ["discarded", "retried"].map((key) => ({
+    key: `${name}-locked/${key}`,
+    value: `to be ${key}`,
+    error: { code: "access", reason: "rights" },
+  }));
+
+  async function recorded() {
+    const { cluster, guests, start } = await recordedFolder(5);
+    /** Without seeds the page is offline, so its login fails too, and the store must use the remembered grant. */
+    const open = async (seeds: readonly string[] = []): Promise<Store> => {
+      const login = () => (seeds.length > 0 ? guests.login : Promise.reject(new TypeError("Failed to fetch")));
+      const page = await openStore({ cluster, seeds, grant: name === "login" ? login : guests.link });
+      onTestFinished(() => page.close());
+      return page;
+    };
+    return { start, open };
+  }
+
+  async function shownAt(store: Store) {
+    const lists = await store.bucket<string[]>(`${name}-lists`).list();
+    const counts = await store.bucket(`${name}-counts`, counter()).list();
+    return {
+      lists: Object.fromEntries(lists.map(({ key, value }) => [key, value.join(" ")])),
+      conflicts: lists.filter(({ conflict }) => conflict).map(({ key }) => key),
+      counts: Object.fromEntries(counts.map(({ key, value }) => [key, value.total])),
+      card: (await store.bucket(`${name}-cards`, record()).get("tent")).value,
+      file: await (await files(store, `${name}-files`).get("receipt"))?.text(),
+    };
+  }
+
+  test("starts offline with its cache, its waiting writes and its refused writes", async () => {
+    const page = await (await recorded()).open();
+    expect(await shownAt(page)).toEqual({
+      lists: {
+        added: "tea",
+        cached: "bread",
+        contested: "bread tea jam",
+        edited: "bread tea jam",
+        guessed: "tea jam",
+        "guessed-create": "tea",
+        "guessed-new": "tea jam",
+        unconfirmed: "tea",
+      },
+      conflicts: [],
+      counts: { unconfirmed: 11, unsent: 1 },
+      card: { title: "Tent", column: "done" },
+      file: "paid",
+    });
+    expect(page.unspread.current).toBe(12);
+    expect(page.refusedWrites.current).toMatchObject(REFUSED);
+  });
+
+  test("delivers each waiting write once, and no guess hides the real value", async () => {
+    const { start, open } = await recorded();
+    const { store, invite } = await start();
+    expect((await shownAt(store)).counts).toEqual({ unconfirmed: 11, unsent: 10 });
+    const page = await open(invite.seeds);
+    await page.ready();
+    await drained(page);
+    for (const reader of [store, page])
+      expect(await shownAt(reader)).toEqual({
+        lists: {
+          added: "tea",
+          cached: "bread",
+          contested: "bread milk",
+          edited: "bread tea jam",
+          guessed: "bread",
+          "guessed-create": "bread",
+          "guessed-new": "tea jam",
+          unconfirmed: "tea milk",
+        },
+        conflicts: ["contested", "guessed", "guessed-create"],
+        counts: { unconfirmed: 11, unsent: 11 },
+        card: { title: "Large tent", column: "done" },
+        file: "paid",
+      });
+    const lists = store.bucket<string[]>(`${name}-lists`);
+    expect((await lists.get("contested")).values).toContainEqual(["bread", "tea", "jam"]);
+    expect((await lists.get("guessed")).values).toContainEqual(["tea", "jam"]);
+    expect((await lists.get("guessed-create")).values).toContainEqual(["tea"]);
+    expect((await lists.get("added")).author).toBe(page.status.person);
+    expect(page.refusedWrites.current).toMatchObject(REFUSED);
+  });
+
+  test("sends a refused write only when it is retried, and has nothing left after a reload", async () => {
+    const { start, open } = await recorded();
+    const { store, invite } = await start();
+    await store.setRole(name, { write: ["lists", "counts", "cards", "files", "locked"].map((to) => `${name}-${to}/`) });
+    const page = await open(invite.seeds);
+    await page.ready();
+    await drained(page);
+    const [discarded, retried] = page.refusedWrites.current;
+    await discarded!.discard();
+    await retried!.retry();
+    await drained(page);
+    expect(await store.bucket(`${name}-locked`).list()).toMatchObject([{ key: "retried", value: "to be retried" }]);
+    await page.close();
+    const reloaded = await open();
+    expect((await reloaded.bucket(`${name}-lists`).get("added")).value).toEqual(["tea"]);
+    expect([reloaded.unspread.current, reloaded.refusedWrites.current]).toEqual([0, []]);
+  });
+});

@@ -1,0 +1,10 @@
+/** A WebSocket for a page's code that runs in Node 20, which has none of its own. */
+
+import { WebSocket } from "ws";
+
+export class PageSocket extends WebSocket {
+  /** A store that adopts a socket repeats its "open" event (`src/browser/early-sockets.ts`). */
+  dispatchEvent({ type }: Event): boolean {
+    return this.emit(type);
+  }
+}

@@ -1,0 +1,39 @@
+/** Starts the current server on a copy of a data folder that `tool/record/record-server.mjs` has recorded. */
+
+import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, onTestFinished } from "vitest";
+import { startServer } from "../../signaling/store-server.ts";
+import { resumeWallClockAfter } from "../../src/testing/recorded-contents.ts";
+
+/** Version 3 has only the strings, and version 4 lacks the fields from `stream` on. */
+interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string> {
+  readonly grants: Record<"valid" | "revokedLink" | "revokedUser" | "closedLink", string>;
+  readonly moments: readonly number[];
+  readonly closedAt?: number;
+  readonly stream: Record<"StreamArn" | "ShardId" | "SequenceNumber" | "NextShardIterator", string>;
+  readonly user: { readonly grant: string; readonly endedGrant: string; readonly storedBytes: number };
+  readonly guests: Record<"login" | "link", string>;
+}
+
+/** Copies the recorded folder. `start` runs a server on the copy, and checks its identity. */
+export async function recordedFolder(version: number) {
+  const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-server`, import.meta.url));
+  const facts = JSON.parse(await readFile(`${recorded}.json`, "utf8")) as Facts;
+  if (facts.closedAt !== undefined) resumeWallClockAfter(facts.closedAt);
+  const dataFolder = await mkdtemp(join(tmpdir(), "tabring-recorded-"));
+  onTestFinished(() => rm(dataFolder, { recursive: true }));
+  await cp(recorded, dataFolder, { recursive: true });
+
+  const start = async () => {
+    const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder });
+    onTestFinished(() => server.close());
+    await server.store.ready();
+    expect(server.invite).toMatchObject({ cluster: facts.cluster, secret: facts.secret });
+    expect(server.store.status).toMatchObject({ node: facts.node, members: 1 });
+    return server;
+  };
+  return { ...facts, start };
+}
