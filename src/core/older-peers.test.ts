@@ -7,6 +7,7 @@ import { PartitionReader } from "./backup/partition-reader.ts";
 import { type BucketEntry, bucketsDigest, mergeBuckets, sameProperties } from "./membership/buckets.ts";
 import { defaultConfig } from "./protocol/config.ts";
 import type { DvvSet } from "./replica/dvvset.ts";
+import { type Person, guestId } from "./access/person.ts";
 import { Bench } from "./testing/peer-bench.ts";
 import { ExchangePair, PairDisk } from "./testing/exchange-pair.ts";
 import { Forwarding } from "./requests/forwarding.ts";
@@ -240,6 +241,24 @@ test("a put that needs strict commits is not forwarded to a build that does not 
     const clients = { onAnswer: () => undefined, onProgress: () => undefined };
     const forwarding = new Forwarding(env, new Hedging(false), clients, { exhausted: () => undefined });
     const write = { value: null, context: [], operation: "0".repeat(32) as OperationId, at: 0, w: undefined, dw };
+    forwarding.start(1, { kind: "put", key, write }, { hops: 1 }, 5_000);
+    expect(env.takeSent().map(({ to }) => to)).toEqual([asked]);
+  }
+});
+
+test("a guest's put is not forwarded to a build that would drop its author", () => {
+  const env = envWith([]);
+  const key = "carts/ada" as Key;
+  const [first, second] = env.listOf(key)!.counted.filter((node) => node !== A);
+  const actor = `${guestId("1".repeat(20) as Person, "0000")}${"0".repeat(16)}` as Actor;
+  for (const [protocol, asked] of [
+    [3, first],
+    [2, second],
+  ] as const) {
+    env.olderPeers.set(first!, protocol);
+    const clients = { onAnswer: () => undefined, onProgress: () => undefined };
+    const forwarding = new Forwarding(env, new Hedging(false), clients, { exhausted: () => undefined });
+    const write = { value: null, context: [], operation: "0".repeat(32) as OperationId, at: 0, w: undefined, actor };
     forwarding.start(1, { kind: "put", key, write }, { hops: 1 }, 5_000);
     expect(env.takeSent().map(({ to }) => to)).toEqual([asked]);
   }

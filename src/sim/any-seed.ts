@@ -60,7 +60,7 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
       ],
     };
   };
-  // The bank judges only replies, so it can include the real build of 0.2.0. Other checkers look inside the nodes.
+  // The bank judges only replies, so its fixed seeds can run the real 0.2.0. Other checkers look inside the nodes.
   const makeNode = names.join() === "splits" ? makeWithVersion3 : makeMixedNode;
   return new SeedRun(seed, { makeNode, ...options }, setup).run();
 }
@@ -72,7 +72,6 @@ const makeWithVersion3: typeof makeMixedNode = (options, light) =>
 function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], asked: AnySeedOptions): Plans {
   const has = (name: WorkloadName): boolean => names.includes(name);
   if (names.join() === "lines") return { plan: sampleLineSeed(prng, asked) };
-  // Older builds cannot see a link's progress, so they do time out on a slow line.
   const options = has("lines") ? { ...asked, without: [...(asked.without ?? []), "older-versions"] } : asked;
   const { without = [], hasFastClocks = false } = options;
   // The bank has no model of two groups that were each bootstrapped as the first.

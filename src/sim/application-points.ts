@@ -25,7 +25,7 @@ export const applicationPoints = [
   "key is written after its eviction",
   "late delete meets a newer value",
   "member is dormant",
-  "old outbox has an entry that one server stored",
+  "old outbox has an unsent write",
   "old release is told to reload",
   "old tab runs beside a new tab",
   "only copy is restored",

@@ -89,7 +89,6 @@ export class SeedCheckers {
     this.throttling.onStep(node, event, effects);
     this.#catchUp.onStep(node, event, effects);
     this.routing.onStep(node, event, effects);
-    if (event.kind === "started") this.backups.onStarted(node);
     this.backups.onStep(node, effects);
   }
 

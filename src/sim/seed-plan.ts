@@ -118,8 +118,7 @@ export function sampleBucketSeed(
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? NO_LIGHTS : drawnLights;
   const nodes = 1 + plan.joins.length;
-  const mixed = sampleVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil, lights.opens.length > 0);
-  // Older builds need a link to every member.
+  const mixed = sampleVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil);
   const versions = without.includes("older-versions") || isLimited ? ONE_VERSION : mixed;
   const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
   const batches = Prng.fromNumber(seed ^ BATCHES);

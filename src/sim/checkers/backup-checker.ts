@@ -22,7 +22,6 @@ import type { GatheredPart, GatheredRecord, Gathering } from "../../core/backup/
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
 import { stateAt } from "../../core/backup/point-in-time.ts";
 import { presentMembers } from "../../core/membership/membership.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import { type ArchivePiece, ArchiveReader, ArchiveWriter } from "../../wire/archive.ts";
 import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 import { PutCopies } from "./put-copies.ts";
@@ -71,12 +70,8 @@ export class BackupChecker {
   readonly #exports = new Map<NodeId, Export>();
   /** Whether nodes keep the history of the bucket `carts`. */
   readonly #keepsPast: boolean;
-  /**
-   * Time ranges that are wrongly considered covered, because a node's clock was behind when it began to keep history,
-   * or when it declared a member dormant.
-   */
+  /** Time ranges that are wrongly considered covered, because a node with a late clock declared a member dormant. */
   readonly #misdated: { readonly from: Millis; readonly until: Millis }[] = [];
-  readonly #older = new Set<NodeId>();
   partEndedAt: Millis = 0;
 
   constructor(
@@ -124,13 +119,6 @@ export class BackupChecker {
     if (this.#keepsPast) this.#begin(node, PARTITIONS_AT_REST_MAX, true, true);
   }
 
-  onStarted(node: NodeId): void {
-    const { now } = this.#simulator;
-    if (isOlder(this.#simulator.configOf(node))) this.#older.add(node);
-    else if (this.#older.delete(node))
-      this.#misdated.push({ from: this.#simulator.wallAt(node) - WALL_START, until: now });
-  }
-
   /** The range is empty unless the declaring node's clock is behind. */
   #noteDormant(declarer: NodeId, silentMs: Millis): void {
     const from = this.#simulator.wallAt(declarer) - WALL_START - silentMs;
@@ -151,8 +139,7 @@ export class BackupChecker {
 
   #begin(node: NodeId, most: number, atRest: boolean, looksBack: boolean): void {
     const parameters = this.#simulator.viewOf(node)?.parameters;
-    // Older builds cannot export.
-    if (parameters === undefined || this.#exports.has(node) || isOlder(this.#simulator.configOf(node))) return;
+    if (parameters === undefined || this.#exports.has(node)) return;
     const keys = [...this.#history.keys.keys()].filter((key) => !looksBack || key.startsWith("carts/"));
     const known = keys.map((key) => partitionOf(positionOf(key), parameters.partitions));
     const partitions = this.#prng.shuffled([...new Set(known)]).slice(0, most);
@@ -302,19 +289,10 @@ export class BackupChecker {
   }
 
   /** In a settled cluster, every running node must reply, and all must have the same records. */
-  #checkSettled(own: Export, { partition, members, unread }: GatheredPart, w: number): void {
+  #checkSettled(own: Export, { partition, unread }: GatheredPart, w: number): void {
     const simulator = this.#simulator;
-    const older = new Set(simulator.running.filter((node) => isOlder(simulator.configOf(node))));
-    const silent = unread.filter((node) => simulator.stateOf(node) === "running" && !older.has(node));
+    const silent = unread.filter((node) => simulator.stateOf(node) === "running");
     const lost = unread.length - silent.length;
-    const forgotten = [...older].find((node) => members.includes(node) && !unread.includes(node));
-    if (forgotten !== undefined)
-      throw new InvariantViolation(
-        "archive",
-        `${simulator.nameOf(own.node)} claims to have read ${simulator.nameOf(forgotten)}, whose build cannot export`,
-      );
-    // With this many nodes unread, data may be missing, and the archive reports that.
-    if (unread.length >= w && unread.some((node) => older.has(node))) return;
     if (silent.length > 0 && lost < w)
       throw new InvariantViolation(
         "archive",

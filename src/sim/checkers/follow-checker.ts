@@ -17,7 +17,6 @@ import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
 import { positionOf, recordAddress } from "../../core/ring/address.ts";
 import { ringOf } from "../../core/ring/ring.ts";
 import type { History, Operation } from "../clients/client-history.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { RecordChecker } from "./record-checker.ts";
@@ -36,7 +35,6 @@ interface Following {
   request: RequestId;
   readonly known: Map<Key, DvvSet>;
   complete: boolean;
-  older: boolean;
 }
 
 export class FollowChecker {
@@ -89,7 +87,7 @@ export class FollowChecker {
 
   #begin(): void {
     const { running, trustedLights: lights } = this.#simulator;
-    const node = this.#prng.pick([...running, ...lights].filter((each) => !isOlder(this.#simulator.configOf(each))));
+    const node = this.#prng.pick([...running, ...lights]);
     if (node === undefined) return void this.#simulator.after(1_000, () => this.#begin());
     const following: Following = {
       node,
@@ -97,7 +95,6 @@ export class FollowChecker {
       request: -1,
       known: new Map(),
       complete: false,
-      older: false,
     };
     this.#followings.add(following);
     const cached = [...this.#cache].map(([key, set]) => ({ key, set }));
@@ -126,7 +123,7 @@ export class FollowChecker {
     };
   }
 
-  #take(following: Following, { records, complete, older, until }: Followed): void {
+  #take(following: Following, { records, complete, until }: Followed): void {
     const before = following.window;
     const window = (following.window = { ...before, until });
     const violated = (what: string) =>
@@ -141,19 +138,16 @@ export class FollowChecker {
       following.known.set(key, sync(following.known.get(key) ?? EMPTY, set));
     }
     following.complete = complete;
-    following.older = older;
     const pauseMs = this.#prng.chance(0.1) ? this.#prng.below(3_000) : 0;
     this.#simulator.after(pauseMs, () => {
       if (this.#followings.has(following)) this.#simulator.followMore(following.node, following.request);
     });
   }
 
-  #lackOf({ node, window, known, complete, older }: Following): string | undefined {
+  #lackOf({ node, window, known, complete }: Following): string | undefined {
     const simulator = this.#simulator;
     const view = simulator.viewOf(node);
-    // Members with an older build cannot be followed, and the follower reports that.
-    if (view === undefined || older || simulator.nodes.some((each) => simulator.stateOf(each) === "wiped"))
-      return undefined;
+    if (view === undefined || simulator.nodes.some((each) => simulator.stateOf(each) === "wiped")) return undefined;
     if (!complete) return "has not reported its results as complete";
     for (const [key, history] of this.#history.keys) {
       if (!contains(window, key)) continue;

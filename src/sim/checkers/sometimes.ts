@@ -7,7 +7,6 @@
 import type { Effect, Note } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { ClientResult } from "../../core/protocol/message.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
 import { noted } from "./noted.ts";
 
 /** The coverage points that correspond directly to a trace event. */
@@ -41,7 +40,6 @@ const POINTS = {
   exchanged: "trees evened out",
   "tombstone-reaped": "tombstone reaped",
   "clock-shortened": "clock shortened",
-  "older-peer": "fell back for an older peer",
   "leaf-corrected": "leaf corrected",
   "partition-opened": "partition opened",
   "partition-held": "partition held",
@@ -78,7 +76,6 @@ export const sometimesPoints = [
   "departed after a removal",
   "departed by itself",
   "downgraded",
-  "downgrade refused",
   "hint re-routed",
   "light client answered",
   "light client learned what changed",
@@ -92,7 +89,6 @@ export const sometimesPoints = [
   "partition dropped in placement 1",
   "partition dropped in placement 2",
   "past not covered",
-  "protocol shared by all",
   "put failed",
   "put acknowledged from memory",
   "put with strict commits",
@@ -108,7 +104,6 @@ export const sometimesPoints = [
   "three siblings merged",
   "reaping blocked",
   "tokens moved off a hot node",
-  "reaping kept off by an older build",
   "tombstone read",
   "tree exchange failed",
   "upgraded",
@@ -267,10 +262,8 @@ function pointOf(note: Note): SometimesPoint | undefined {
       return note.why === "steady" ? "background work sped up" : "background work slowed down";
     case "caught-up":
       return note.records > 0 ? "log told what was missing" : "caught up from the log";
-    case "protocol-shared":
-      return note.version === PROTOCOL_VERSION ? "protocol shared by all" : undefined;
     case "reap-blocked":
-      return note.why === "older" ? "reaping kept off by an older build" : "reaping blocked";
+      return "reaping blocked";
     default:
       return (POINTS as Partial<Record<Note["what"], SometimesPoint>>)[note.what];
   }

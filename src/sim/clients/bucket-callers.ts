@@ -20,7 +20,6 @@ import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type History, type Operation, type Seen, promisedOf } from "./client-history.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import type { GetOptions, Simulator } from "../world/simulator.ts";
 import { WALL_START } from "../world/host.ts";
 import { QuorumChecker } from "../checkers/quorum-checker.ts";
@@ -303,17 +302,11 @@ export class Callers {
     );
   }
 
-  /**
-   * Whether requests at this node can be served at all. A light client must know a member that clients may use and
-   * whose build supports light clients.
-   */
+  /** Whether requests at this node can be served at all. A light client must know a member that clients may use. */
   #knowsSomebody(node: NodeId): boolean {
     if (!this.#simulator.isLight(node)) return true;
     const known = this.#simulator.viewOf(node)?.members ?? [];
-    return known.some((member) => {
-      const may = this.#members().includes(member.node);
-      return may && !isOlder(this.#simulator.configOf(member.node));
-    });
+    return known.some((member) => this.#members().includes(member.node));
   }
 
   #pickKey(): Key {

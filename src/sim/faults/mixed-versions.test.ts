@@ -19,6 +19,7 @@ import {
   MixedVersions,
   ONE_VERSION,
   type OlderVersion,
+  RECORDED_VERSION,
   canGoBack,
   sampleVersions,
   isOlder,
@@ -29,29 +30,14 @@ import { Sometimes } from "../checkers/sometimes.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
 import { calmStorage } from "../world/virtual-storage.ts";
 
-describe("the plan", () => {
-  test("mixes in version 1 or 3 in two seeds of five, most of them with older nodes from the start", () => {
-    const plans = Array.from({ length: 2_000 }, (_, seed) =>
-      sampleVersions(Prng.fromNumber(seed), 10, 0, 60_000, seed % 2 === 0),
-    );
-    const mixed = plans.filter((plan) => plan.isMixed);
-    const shareOf = (version: number) => mixed.filter((plan) => plan.olderVersion === version).length / plans.length;
-    expect(shareOf(1)).toBeCloseTo(0.25, 1);
-    expect(shareOf(3)).toBeCloseTo(0.15, 1);
-    const withOlder = mixed.filter((plan) => plan.older.includes(true));
-    expect(withOlder.length / mixed.length).toBeCloseTo(2 / 3, 1);
-    const share = withOlder.flatMap((plan) => plan.older).filter(Boolean).length / (10 * withOlder.length);
-    expect(share).toBeGreaterThan(0.4);
-    expect(share).toBeLessThan(0.6);
-    const recorded = mixed.flatMap((plan) => plan.recorded);
-    expect(recorded.filter(Boolean).length / recorded.length).toBeCloseTo(0.5, 1);
-    for (const plan of plans) if (!plan.isMixed) expect(plan).toEqual(ONE_VERSION);
-  });
-
-  test("never gives an older build to the node through which light clients join", () => {
-    for (let seed = 0; seed < 500; seed++)
-      expect(sampleVersions(Prng.fromNumber(seed), 5, 0, 60_000, true).older[0]).not.toBe(true);
-  });
+test("two seeds of five mix in the previous release and no earlier one, on two thirds of their nodes", () => {
+  const plans = Array.from({ length: 2_000 }, (_, seed) => sampleVersions(Prng.fromNumber(seed), 10, 0, 60_000));
+  const mixed = plans.filter((plan) => plan.isMixed);
+  expect(mixed.length / plans.length).toBeCloseTo(0.4, 1);
+  const releases = mixed.flatMap((plan) => plan.releases);
+  expect(new Set(releases)).toEqual(new Set([RECORDED_VERSION, undefined]));
+  expect(releases.filter(Boolean).length / releases.length).toBeCloseTo(2 / 3, 1);
+  for (const plan of plans) if (!plan.isMixed) expect(plan).toEqual(ONE_VERSION);
 });
 
 const operations = fc.array(

@@ -1,10 +1,10 @@
 /**
- * Mixes node versions in two seeds of five: nodes start with an older build, are upgraded or downgraded on the same
- * disk, or are prevented by an operator from writing new formats. In seeds with light clients the bootstrap node is
- * never older, because it is their only entry point.
+ * Mixes the current build with the previous release in two seeds of five: nodes start with that release, are upgraded
+ * or downgraded on the same disk, or are prevented by an operator from writing new formats.
  *
- * An older build is simulated by limiting the current build to protocol version 1 or 3. Half of the other members start
- * limited to version 4, for which `../older-builds/mixed-builds.ts` runs the recorded build of release 0.3.0.
+ * A node runs a release if its `protocolMax` is finite, even if the current build has the same protocol version.
+ * `../older-builds/mixed-builds.ts` then creates it from the recorded build. Earlier releases appear only in scenarios
+ * and fixed tests.
  *
  * This file also checks the invariant "protocol": no node sends a peer a message that the peer cannot read, and no node
  * stores data that an older build might need but cannot read.
@@ -22,21 +22,17 @@ import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";
 
-/** The protocol versions that a simulated older build can have: the oldest, and the first with tables. */
+/** The protocol versions of the older builds that fixed tests simulate: the oldest, and the first with tables. */
 export type OlderVersion = 1 | 3;
-/** The protocol version of the latest release, whose recorded build runs in the seeds. */
-export const RECORDED_VERSION = 4;
+/** The protocol version of the previous release, whose recorded build runs in the seeds. */
+export const RECORDED_VERSION = 5;
 
-/** The share of seeds that mix in version 1. */
-const WITH_VERSION_1 = 0.25;
-/** The share of the remaining seeds that mix in version 3. */
-const WITH_VERSION_3 = 0.2;
-/** The share of nodes that start with an older build. With 0, some nodes are downgraded later. */
+/** The share of nodes that start with the previous release, in addition to half of the others. */
 const OLDER = [0.5, 0.5, 0] as const;
 /** The first protocol version whose nodes store how far they have caught up with the write logs of others. */
 const LOGS_SINCE = 2;
 /** The newest format of a node's stored state that each older build reads. */
-const META_FORMAT_MAX: Readonly<Record<OlderVersion, number>> = { 1: 2, 3: 3 };
+const META_FORMAT_MAX: Readonly<Record<OlderVersion | typeof RECORDED_VERSION, number>> = { 1: 2, 3: 3, 5: 5 };
 /**
  * The final upgrades start this long after the last fault, one node every ROLLING_MS. The cluster must be at
  * rest only after them.
@@ -66,11 +62,8 @@ interface Change {
 
 export interface VersionPlan {
   readonly isMixed: boolean;
-  readonly olderVersion: OlderVersion;
-  /** Whether each node starts with an older build, in the order in which nodes are added. */
-  readonly older: readonly boolean[];
-  /** Whether each node starts with the latest release, unless it starts with an older build. */
-  readonly recorded: readonly boolean[];
+  /** The protocol version of the release with which each node starts, in order; undefined for the current build. */
+  readonly releases: readonly (number | undefined)[];
   readonly changes: readonly Change[];
   /** Whether newer builds are restricted to writing the older version until all nodes are upgraded. */
   readonly heldBack: boolean;
@@ -79,28 +72,18 @@ export interface VersionPlan {
 
 export const ONE_VERSION: VersionPlan = {
   isMixed: false,
-  olderVersion: 1,
-  older: [],
-  recorded: [],
+  releases: [],
   changes: [],
   heldBack: false,
   endsUpgraded: false,
 };
 
-/**
- * `nodes` is the final number of nodes, starting with the bootstrap node. Set `withLights` if there are light clients.
- */
-export function sampleVersions(
-  prng: Prng,
-  nodes: number,
-  from: Millis,
-  until: Millis,
-  withLights: boolean,
-): VersionPlan {
-  const olderVersion = prng.chance(WITH_VERSION_1) ? 1 : prng.chance(WITH_VERSION_3) ? 3 : undefined;
-  if (olderVersion === undefined) return ONE_VERSION;
+/** `nodes` is the final number of nodes, starting with the bootstrap node. */
+export function sampleVersions(prng: Prng, nodes: number, from: Millis, until: Millis): VersionPlan {
+  // One draw of 0.4 would mix other seeds, and so change the course of those that tests and mutants name.
+  if (!prng.chance(0.25) && !prng.chance(0.2)) return ONE_VERSION;
   const share = prng.pick(OLDER)!;
-  const older = Array.from({ length: nodes }, (_, i) => prng.chance(share) && !(withLights && i === 0));
+  const older = Array.from({ length: nodes }, () => prng.chance(share));
   const meanMs = Math.floor((until - from) / prng.between(2, 12));
   const changes: Change[] = [];
   for (let at = from + prng.below(meanMs); at < until; at += 1 + prng.below(2 * meanMs))
@@ -113,8 +96,8 @@ export function sampleVersions(
     });
   const [heldBack, endsUpgraded] = [prng.chance(0.25), prng.chance(0.6)];
   const builds = prng.fork();
-  const recorded = older.map(() => builds.chance(0.5));
-  return { isMixed: true, olderVersion, older, recorded, changes, heldBack, endsUpgraded };
+  const releases = older.map((isOld) => (builds.chance(0.5) || isOld ? RECORDED_VERSION : undefined));
+  return { isMixed: true, releases, changes, heldBack, endsUpgraded };
 }
 
 /** The config of the same node with an older build. */
@@ -131,11 +114,11 @@ export function isOlder(config: Config): boolean {
 }
 
 function isCurrent(config: Config): boolean {
-  return config.protocolMax >= PROTOCOL_VERSION;
+  return config.protocolMax === Infinity;
 }
 
 /** Whether an older build can read the state that a newer one has stored. */
-export function canGoBack(meta: NodeMeta | undefined, version: OlderVersion = PROTOCOL_MIN): boolean {
+export function canGoBack(meta: NodeMeta | undefined, version: keyof typeof META_FORMAT_MAX = PROTOCOL_MIN): boolean {
   return meta === undefined || encodeMeta(meta)[0]! <= META_FORMAT_MAX[version];
 }
 
@@ -164,9 +147,10 @@ export class MixedVersions {
 
   /** The config with which the `index`-th node starts. */
   configOf(index: number, config: Config): Config {
-    if (this.#plan.older[index] === true) return olderConfig(config, this.#plan.olderVersion);
-    const own = this.#plan.recorded[index] === true ? { ...config, protocolMax: RECORDED_VERSION } : config;
-    return this.#plan.heldBack ? { ...own, writesProtocol: this.#plan.olderVersion } : own;
+    const release = this.#plan.releases[index];
+    if (release === 3) return olderConfig(config, release);
+    if (release !== undefined) return { ...config, protocolMax: release };
+    return this.#plan.heldBack ? { ...config, writesProtocol: RECORDED_VERSION } : config;
   }
 
   schedule(): void {
@@ -256,12 +240,11 @@ export class MixedVersions {
     if (closes) simulator.close(node);
     else simulator.crash(node);
     const config = simulator.configOf(node);
-    const { olderVersion } = this.#plan;
     if (to === "newer") simulator.reconfigure(node, this.#newerLike(config));
     // An older build rejects an unknown disk format before it changes anything.
-    else if (canGoBack(simulator.diskOf(node).meta, olderVersion))
-      simulator.reconfigure(node, olderConfig(config, olderVersion));
-    else this.#options.sometimes.reached("downgrade refused");
+    else if (canGoBack(simulator.diskOf(node).meta, RECORDED_VERSION))
+      simulator.reconfigure(node, { ...config, protocolMax: RECORDED_VERSION });
+    else this.#options.sometimes.count("downgrade refused");
     if (to === "newer") this.#options.sometimes.reached("upgraded");
     else if (!isCurrent(simulator.configOf(node))) this.#options.sometimes.reached("downgraded");
     simulator.after(downMs, () =>
@@ -272,7 +255,7 @@ export class MixedVersions {
   }
 
   #newerLike({ capacity, zone }: Config): Config {
-    const writesProtocol = this.#plan.heldBack ? this.#plan.olderVersion : Number.POSITIVE_INFINITY;
+    const writesProtocol = this.#plan.heldBack ? RECORDED_VERSION : Number.POSITIVE_INFINITY;
     return { ...this.#options.newer, capacity, zone, writesProtocol };
   }
 

@@ -31,9 +31,9 @@ export function sampleGuestSeed(
   const isSparse = prng.chance(1 / 40);
   const members = isSparse ? 9 : prng.pick([1, 2, 3, 3, 3, 4, 4, 5])!;
   const faultsUntil = WORKLOAD_FROM + prng.between(8_000, 16_000);
-  const mixed = sampleVersions(prng.fork(), members, 1_000, faultsUntil, true);
+  const mixed = sampleVersions(prng.fork(), members, 1_000, faultsUntil);
   const isMixed = prng.chance(0.6) && mixed.isMixed && !isSparse && !without.includes("older-versions");
-  const hasTables = (prng.chance(0.4) || hasTableWorkload) && !(isMixed && mixed.olderVersion === 1);
+  const hasTables = prng.chance(0.4) || hasTableWorkload;
   const share = prng.pick([0.1, 0.25, 0.5])!;
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
   const spared = [...without, ...(hasTables && !hasTableWorkload ? NEED_RECOVERY : [])];
@@ -72,10 +72,7 @@ export function sampleGuestSeed(
       network: { ...faults.network, lateMsMax: LATE_MS_MAX },
       actions: faults.actions.filter((_, i) => !dropActions.includes(i)),
     },
-    // The final checks need followers, which version 1 lacks, and rights by partition key, which version 3 lacks.
-    versions: isMixed
-      ? { ...mixed, endsUpgraded: mixed.endsUpgraded || hasTables || mixed.olderVersion === 1 }
-      : ONE_VERSION,
+    versions: isMixed ? mixed : ONE_VERSION,
     batchMs: prng.chance(0.25) && !without.includes("batches") ? 4 : undefined,
     restMs: REST_MS,
     simulatorSeed: outer.uint32(),

@@ -47,9 +47,7 @@ export class GuestWorkload implements Workload {
     const classroom = new Classroom(prng.fork());
     ledger.isContested = (key) => classroom.isContested(key);
     for (const key of classroom.keys) history.of(key);
-    // An older member rejects a dated grant in the handshake, which the simulator does not run.
-    const { isMixed, older, recorded } = testbed.plan.versions;
-    const areUsers = [4, 6].includes(testbed.seed % 9) && !isMixed && ![...older, ...recorded].includes(true);
+    const areUsers = [4, 6].includes(testbed.seed % 9);
     const tabs = new GuestTabs(simulator, classroom, testbed.plan.cluster.config, prng.fork(), areUsers);
     const { hasTables } = plan;
     this.#testbed = testbed;

@@ -17,7 +17,6 @@ import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";
 import { type History, type Operation, describePut, promisedOf } from "../clients/client-history.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Attendee, CHANNELS, type Classroom, mayEver, mayEverFollow } from "./classroom.ts";
@@ -71,13 +70,12 @@ export class HonestCallers {
     const prng = this.#prng;
     const who = tabs.attendeeAt(node);
     const kind = prng.pick(["get", "put", "put", "put", "repeat", "follow", "post", "table", "table"] as const);
-    const hasOnlyKeys = isOlder(simulator.configOf(node));
     if (kind === "get") this.get(node, this.#choose(who, "read", classroom.keys), () => undefined);
     else if (kind === "repeat" && who !== undefined) this.#repeat(node, who);
     else if (kind === "follow" && who !== undefined) this.follow(node, who);
     else if (kind === "table") {
-      if (hasTables && !hasOnlyKeys) this.#useTable(node, who);
-    } else if (kind === "post" && !hasOnlyKeys)
+      if (hasTables) this.#useTable(node, who);
+    } else if (kind === "post")
       simulator.post(node, { channel: this.#choose(who, "send", CHANNELS), text: `m${++this.#values}`, to: undefined });
     else this.#change(node, who);
   }

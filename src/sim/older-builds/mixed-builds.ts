@@ -1,6 +1,6 @@
 /**
- * Creates the nodes of a seed, some of which run the recorded build of release 0.3.0. The lab must not import this
- * file, because that build is a megabyte of code.
+ * Creates the nodes of a seed, some of which run the recorded build of a release. The lab must not import this file,
+ * because each build is a megabyte of code.
  */
 
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
@@ -8,6 +8,7 @@ import type { NodeOptions } from "../../core/node.ts";
 import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import * as release from "./release-node.ts";
+import * as version4 from "./version-4-node.ts";
 
 /**
  * A member that is limited to RECORDED_VERSION runs the recorded build at three starts of four, and otherwise the
@@ -15,6 +16,8 @@ import * as release from "./release-node.ts";
  */
 export function makeMixedNode(options: NodeOptions, light: boolean): SimulatedNode {
   if (light) return new DynamoClient(options);
-  if (options.config.protocolMax !== RECORDED_VERSION || options.seed[0] % 4 === 0) return new DynamoNode(options);
-  return new release.DynamoNode(options);
+  if (options.seed[0] % 4 === 0) return new DynamoNode(options);
+  // Only a fixed seed of `../partitions/split-plan.ts` has nodes of 0.3.0.
+  if (options.config.protocolMax === 4) return new version4.DynamoNode(options);
+  return options.config.protocolMax === RECORDED_VERSION ? new release.DynamoNode(options) : new DynamoNode(options);
 }

@@ -1,24 +1,16 @@
-/** The node of the recorded build of release 0.3.0, adapted to the way in which the simulator loads code today. */
+/** The node of the recorded build of the previous release, 0.4.0. */
 
-import type { DynamoDbEngine } from "../../core/tables/serving/dynamodb-engine.ts";
 import type { NodeOptions } from "../../core/node.ts";
-import * as recorded from "./version-4.js";
+import type { DynamoDbEngine } from "../../core/tables/serving/dynamodb-engine.ts";
+import * as recorded from "./version-5.js";
 
-/**
- * That release asks for the DynamoDB engine with `dynamoDb.request()`, whereas `../tables/engine-loader.ts` watches
- * `wantsDynamoDb` and then assigns the current engine. The assignment gives this node the release's own engine.
- */
+/** When `../tables/engine-loader.ts` assigns the current DynamoDB engine, this node gets the release's own instead. */
 export class DynamoNode extends recorded.DynamoNode {
   constructor(options: NodeOptions) {
     super(options);
-    const tables = this.tables!;
     let engine: DynamoDbEngine | undefined;
-    const request = (): DynamoDbEngine | undefined => {
-      tables.wantsDynamoDb = engine === undefined;
-      return engine;
-    };
-    Object.defineProperty(tables, "dynamoDb", {
-      get: () => ({ request }),
+    Object.defineProperty(this.tables, "dynamoDb", {
+      get: () => engine,
       set: () => {
         engine = recorded.engine;
       },

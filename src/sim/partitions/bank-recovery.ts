@@ -6,7 +6,6 @@ import { type Descriptor, covers, partitionIn } from "../../core/tables/partitio
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { LeftItem, RecoveryPlan } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { RECORDED_VERSION, type VersionPlan } from "../faults/mixed-versions.ts";
 import { type Account, TRIALS, stateOf, tableOf } from "./bank-history.ts";
 import { judgeBank } from "./bank-judge.ts";
 import { type Bank, type Caller, addressOfAccount } from "./bank.ts";
@@ -40,7 +39,6 @@ type Entry = readonly [account: Account, transfer: string];
 /** Follows the events that may lose a bank's writes, and checks that the other writes stay. */
 export class BankLosses {
   readonly #bank: Bank;
-  readonly #versions: VersionPlan;
   /**
    * What callers had read before the first backup. An acknowledgement is not enough, because a backup can catch a
    * participant before it has learned a decision that the home then forgets.
@@ -51,17 +49,8 @@ export class BankLosses {
   /** A recovery commits its source's last entries. If one is a split, the new group has the era from before. */
   readonly #splitByRecovery: Descriptor[] = [];
 
-  constructor(bank: Bank, versions: VersionPlan) {
+  constructor(bank: Bank) {
     this.#bank = bank;
-    this.#versions = versions;
-  }
-
-  /**
-   * A tab of protocol 3 does not notice a restore, so its copy of group 0 continues the lost history with the new one.
-   * That copy can win once the tab is upgraded, which the manual admits.
-   */
-  get mayHaveMixedHistories(): boolean {
-    return this.#hasRestore && this.#versions.older.includes(true);
   }
 
   /** Judges the history so far. */
@@ -121,11 +110,6 @@ export class BankLosses {
     if (this.#hasRestore) return;
     // A corrupt page loses items, but not the operation ids that an audit looks for, which the manual admits too.
     if (this.#hasRecovery && simulator.running.some((node) => simulator.diskOf(node).hasLostTablePage)) return;
-    // A leader of release 0.3.0 makes no audit, and may give a range away without a listing. The manual says both.
-    const hasRelease = simulator.running.some((node) => simulator.configOf(node).protocolMax === RECORDED_VERSION);
-    // A wiped node of that release no longer runs, but its transactions have left no receipts.
-    const mayHaveLostRelease = plan.recovery?.kind === "wiped" && this.#versions.recorded.includes(true);
-    if (this.#hasRecovery && (hasRelease || mayHaveLostRelease)) return;
     const named = left.map(({ table, key }) => addressOf(table, key));
     for (const { name, legs, isBatch, isOneEntry } of this.#bank.history.transfers.values()) {
       const written = legs.filter(

@@ -4,7 +4,7 @@ import type { ItemWrite, TableRequest, TableResult } from "../../core/tables/tab
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { outcomeOf } from "../tables/table-transcript.ts";
 import { type Leg, TRIALS, type Transfer, meets, stateOf, tableOf } from "./bank-history.ts";
-import { type Bank, CASH, type Caller, keyOf } from "./bank.ts";
+import { type Bank, type Caller, keyOf } from "./bank.ts";
 
 const ATTEMPTS_MAX = 4;
 
@@ -119,10 +119,7 @@ function onWritten(bank: Bank, sent: Transfer, result: Extract<TableResult, { ou
   const applied = legs.map((_, i) => (isBatch ? !refused!.includes(i) : failed === undefined));
   if (String((sent.applied ??= applied)) !== String(applied))
     throw new InvariantViolation("once", `two attempts of ${name} had different outcomes`);
-  // A leader of protocol 3 cannot serve partitioned tables. It answers its own tab's retry of another tab's
-  // transaction with the rows that its log has, which are not the transaction's items.
-  const isPartitioned = legs.some(({ account }) => tableOf(account) !== CASH);
-  if (items.length === 0 || (isPartitioned && bank.isOlder(result.report.by))) return;
+  if (items.length === 0) return;
   const states = legs.map(({ account }, i) => stateOf(account, items[i] ?? { version: 0 }));
   history.readings.push({ name, startedAt, endedAt: sent.endedAt, states });
   for (const [i, leg] of legs.entries()) {

@@ -145,7 +145,7 @@ export class Bank {
       if (result.report.group === undefined) this.since = result.report.index;
       this.firstEra ??= result.report.era;
       if (simulator.isLight(node)) this.count("light client served");
-      if (this.isOlder(node)) this.count("older build served");
+      if (simulator.configOf(node).protocolMax < Infinity) this.count("older build served");
     }
     return result;
   }
@@ -163,10 +163,6 @@ export class Bank {
     while (!(yield* attempt())) yield* this.pause(400);
   }
 
-  isOlder(node: NodeId): boolean {
-    return this.simulator.configOf(node).protocolMax < 4;
-  }
-
   #nodeFor(request: TableRequest): NodeId {
     const [{ kind }, teller] = [request, this.#teller];
     if (teller && (teller.owns(request) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
@@ -175,7 +171,7 @@ export class Bank {
     // A build of protocol 3 does not send `since`, so its retry would be applied again after the table's drop.
     const suitsOlder =
       kind === "get" || (request.kind === "write" && request.writes.every(({ table }) => table !== TRIALS));
-    const able = [...running, ...lights].filter((node) => suitsOlder || !this.isOlder(node));
+    const able = [...running, ...lights].filter((node) => suitsOlder || this.simulator.configOf(node).protocolMax >= 4);
     return this.prng.pick(able) ?? nodes[0]!;
   }
 }

@@ -7,7 +7,6 @@ import { DESCRIPTOR, type Descriptor, covers, partitionIn } from "../../core/tab
 import { firstIndexOf } from "../../core/tables/raft/era.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
-import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import type { Simulator } from "../world/simulator.ts";
 
 /** Empty for a recorded build from before partitions. */
@@ -44,18 +43,14 @@ export function uncommittedSplits(simulator: Simulator, node: NodeId, group: num
   return after.filter(({ to }) => to < before.to).map(({ to }) => ({ ...before, from: to }));
 }
 
-/**
- * Describes what is unfinished, misplaced or left over; undefined if nothing is. With `mayHaveMixedHistories`, the rows
- * of group 0 need not match its catalog once it has begun a new era.
- */
-export function unrestIn(simulator: Simulator, mayHaveMixedHistories = false): string | undefined {
+/** Describes what is unfinished, misplaced or left over; undefined if nothing is. */
+export function unrestIn(simulator: Simulator): string | undefined {
   const leaders = leadersIn(simulator);
   if (!leaders.has(0)) return "group 0 has no leader";
   const catalog = catalogOf(leaders.get(0)!);
-  const isMixed = mayHaveMixedHistories && firstIndexOf(leaders.get(0)!.era) > 0;
   const [first] = [
     ...wrongRanges(catalog, leaders),
-    ...wrongRows(catalog, new Map([...leaders].filter(([group]) => group !== 0 || !isMixed))),
+    ...wrongRows(catalog, leaders),
     ...leftovers(simulator, catalog, leaders),
   ];
   return first;
@@ -93,7 +88,7 @@ function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap
   for (const node of simulator.running) {
     const [name, tables] = [simulator.nameOf(node), simulator.tablesOf(node)];
     // Release 0.3.0 cannot retire one era of a group, so the catalog lets it keep that copy (`withHandedIn`).
-    const kept = simulator.configOf(node).protocolMax === RECORDED_VERSION ? [...listed, ...handedIn] : listed;
+    const kept = simulator.configOf(node).protocolMax === 4 ? [...listed, ...handedIn] : listed;
     for (const key of simulator.diskOf(node).tables.keys()) {
       const group = Number(key.split("/")[1]);
       // If only a lost history of the catalog has retired a group, a node that merely heard of it keeps one state row.

@@ -8,7 +8,7 @@ import type { TableSettings } from "../../core/tables/table-request.ts";
 import { NO_LIGHTS, sampleLights } from "../clients/light-clients.ts";
 import type { ClusterPlan } from "../faults/cluster-plan.ts";
 import { type FaultClass, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION } from "../faults/mixed-versions.ts";
+import { ONE_VERSION, RECORDED_VERSION, type VersionPlan } from "../faults/mixed-versions.ts";
 import { sampleVisitors } from "../faults/visitors.ts";
 import { type PlanOptions, type SeedPlan, withTables } from "../seed-plan.ts";
 import type { TablePlan } from "../tables/table-plan.ts";
@@ -20,6 +20,15 @@ const LATE_MS_MAX: Millis = 4_000;
 const REST_MS: Millis = 2_000;
 /** These take too long, or lose and roll back disks, which here `recovery` and the ambushes do. */
 const SPARED: readonly FaultClass[] = ["suspends", "wiped-disks", "old-disks", "removals"];
+/**
+ * Scenarios replay these seeds, each of which found a bug beside releases 0.2.0 and 0.3.0. They keep the protocol
+ * versions of their nodes, because they would otherwise take another course. All other seeds use the previous release.
+ */
+const FIXED_RELEASES: Readonly<Record<number, VersionPlan["releases"]>> = {
+  1220328185: [undefined, 4, undefined, 4, 3],
+  2251609073: [undefined, 3],
+  2993922935: [undefined, undefined, undefined, 3],
+};
 
 const AMBUSH_KINDS = ["crash", "cut-off", "freeze", "power-cut", "crash of others"] as const;
 const RESTORE_KINDS = ["restore", "isolated restore", "restore of all"] as const;
@@ -81,8 +90,9 @@ export function sampleSplitSeed(
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
   const spared = [...without, ...SPARED];
   const faults = sampleFaultPlan(prng.fork(), WORKLOAD_FROM, faultsUntil, spared, { classes, hurry: 1 });
-  // One further tab runs protocol 3 until the faults end.
+  // One further tab runs a release until the faults end.
   const hasOlderTab = has("older-versions", 0.15);
+  const fixed = hasOlderTab ? FIXED_RELEASES[seed] : undefined;
   const paddingBytes = has("large-items", 0.02) ? 30_000 : 0;
   const ambushes = Array.from({ length: prng.below(5) }, () => sampleAmbush(prng));
   const restore = sampleRestore(prng);
@@ -98,7 +108,7 @@ export function sampleSplitSeed(
     ...defaultConfig,
     tableVotes: prng.pick(["servers", "shared"] as const)!,
     // The build of protocol 3 drops `since`, so no leader can tell that a retry through it is too old.
-    ...(has("small-memory", 0.25) && !hasOlderTab && { tableOperationsMax: 16 }),
+    ...(has("small-memory", 0.25) && fixed === undefined && { tableOperationsMax: 16 }),
     ...(prng.chance(0.2) && { tableLeaseMs: 0 }),
   };
   const cluster: ClusterPlan = {
@@ -116,11 +126,9 @@ export function sampleSplitSeed(
   const network = { ...faults.network, latencyMs: { min: 1, max: prng.pick([2, 10, 30])! }, lateMsMax: LATE_MS_MAX };
   const storage = { ...faults.storage, commitMs: { min: 0.25, max: prng.pick([2, 10, 30])! } };
   const lights = sampleLights(prng.fork(), faultsUntil);
-  const older = [false, ...joins.map((_, i) => i === joins.length - 1)];
-  // The tables' checker tells the groups apart by a field of the trace events that release 0.3.0 lacks. That release
-  // also distrusts the partitions that it creates after a restore (`split-after-a-restored-backup.txt`).
-  const hasRelease = seed % 5 === 0 && tables === undefined && !restoresTables && !without.includes("older-versions");
-  const recorded = older.map((_, i) => hasRelease && (seed / 5 + i) % 2 === 0);
+  const hasRelease = seed % 5 === 0 && !without.includes("older-versions");
+  const runsRelease = (i: number) => (hasOlderTab && i === joins.length) || (hasRelease && (seed / 5 + i) % 2 === 0);
+  const releases = fixed ?? [founder, ...joins].map((_, i) => (runsRelease(i) ? RECORDED_VERSION : undefined));
   const plan: SeedPlan = {
     cluster: { ...cluster, config: { ...config, ...visitors?.config } },
     founderZone: founder!.zone,
@@ -129,9 +137,7 @@ export function sampleSplitSeed(
     startsCalm: true,
     restoresTables,
     lights: without.includes("lights") ? NO_LIGHTS : lights,
-    versions: hasOlderTab
-      ? { ...ONE_VERSION, isMixed: true, olderVersion: 3, older, recorded, endsUpgraded: true }
-      : { ...ONE_VERSION, recorded },
+    versions: { ...ONE_VERSION, isMixed: hasOlderTab, releases, endsUpgraded: hasOlderTab },
     visitors: visitors && { ...visitors, visits: without.includes("visitors") ? [] : visitors.visits.slice(0, 3) },
     batchMs: has("batches", 0.25) ? 4 : undefined,
     restMs: REST_MS,
@@ -157,7 +163,7 @@ export function sampleSplitSeed(
     thinkMsMax: prng.pick([200, 500, 900])!,
     recovery: has("recoveries", 0.15) && servers + tabs > 1 ? recovery : undefined,
   };
-  return { plan: withTables(plan, tables && { ...tables, ...(hasOlderTab && { operationsMax: undefined }) }), splits };
+  return { plan: withTables(plan, tables), splits };
 }
 
 function sampleAmbush(prng: Prng): SplitAmbush {

@@ -49,7 +49,7 @@ export class SplitWorkload implements Workload {
     this.#teller = plan.hasTeller ? new Teller(testbed, BANK_TABLES) : undefined;
     this.#bank = this.#first = new Bank(testbed, plan, "a", this.#teller);
     this.#ambushes = new SplitAmbushes(testbed, this.#first);
-    this.#losses = new BankLosses(this.#first, testbed.plan.versions);
+    this.#losses = new BankLosses(this.#first);
   }
 
   get acknowledged(): number {
@@ -190,7 +190,7 @@ export class SplitWorkload implements Workload {
 
   *#rest(): Phase {
     const { simulator, count } = this.#testbed;
-    const unrest = () => unrestIn(simulator, this.#losses.mayHaveMixedHistories);
+    const unrest = () => unrestIn(simulator);
     yield* waitFor(simulator, "convergence", REST_MS_MAX, unrest);
     yield* waitFor(simulator, "quiet", REST_MS_MAX, () =>
       simulator.now - this.#activeAt >= QUIET_MS ? unrest() : "the groups still send messages",

@@ -8,10 +8,6 @@ export class Bumps {
   /** The index of each bump, by its version. */
   readonly #indexes = new Map<number, number>();
 
-  get exist(): boolean {
-    return this.#indexes.size > 0;
-  }
-
   /** Call this when a leader has been elected. */
   read(log: Log): void {
     for (let index = log.last.index; index > log.base.index && log.termAt(index) === log.last.term; index--)

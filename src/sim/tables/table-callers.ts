@@ -9,7 +9,6 @@ import type { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Item, ItemWrite, TableRequest, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import { WALL_START } from "../world/host.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { isAboutSchema } from "./history-judge.ts";
@@ -47,8 +46,6 @@ export class TableCallers {
   unfinished = 0;
   /** The number of requests so far. */
   sent = 0;
-  /** False once builds may disagree about the versions, which the model cannot foresee. */
-  usesVersions = (): boolean => true;
   /** False if a recovery or a restore may lose the first write with an id. A second one is then correctly applied. */
   mayReuseIds = true;
   readonly scores: ScoresWorkload;
@@ -94,9 +91,8 @@ export class TableCallers {
     this.#isStopped = true;
   }
 
-  /** The running nodes whose build supports tables. */
-  get members(): NodeId[] {
-    return this.#simulator.running.filter((node) => !isOlder(this.#simulator.configOf(node)));
+  get members(): readonly NodeId[] {
+    return this.#simulator.running;
   }
 
   operation(): string {
@@ -325,7 +321,7 @@ export class TableCallers {
           table,
           kind: "put",
           item: { id, value, n: 2 },
-          version: (this.usesVersions() && this.#versions.get(id)) || 0,
+          version: this.#versions.get(id) ?? 0,
         }),
       () => this.#write({ table, kind: "delete", item, condition: prng.pick(["present", undefined] as const) }),
       () => {

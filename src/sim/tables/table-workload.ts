@@ -73,10 +73,9 @@ export class TableWorkload implements Workload {
     this.#prng = prng;
     this.#count = count;
     this.#checker = new GroupChecker(simulator, count, otherTables);
-    // An older leader refuses to create a stream, and other workloads would export and restore it.
-    const hasStream = plan.hasStream && !testbed.plan.versions.isMixed && !this.#isShared;
+    // Other workloads would export and restore a stream.
+    const hasStream = plan.hasStream && !this.#isShared;
     const callers = (this.#callers = new TableCallers(simulator, { ...plan, hasStream }, prng.fork(), count));
-    callers.usesVersions = () => !(testbed.plan.versions.isMixed && this.#checker.bumps.exist);
     callers.mayReuseIds = !plan.hasRashOperator && !othersRecover && testbed.plan.restoresTables !== true;
     this.#faults = new TableFaults({ simulator, injector, callers, plan, prng: prng.fork(), count });
     this.#loader = new EngineLoader(simulator, this.#faults.loading);
@@ -357,10 +356,7 @@ export class TableWorkload implements Workload {
       if (group?.replica.era !== era) return `${name} is not in the leader's era`;
       const { replica, view } = group;
       if (replica.isDoubtful) return `the disk of ${name} is still untrusted`;
-      // A leader of protocol 3 cannot take typed items, so they wait on their node's disk.
-      const mustWait = node !== leader && replica.host.isOlder(leader);
-      if (leftItemsOf(replica).some(({ typed }) => typed !== true || !mustWait))
-        return `${name} has not submitted its left-behind items`;
+      if (leftItemsOf(replica).length > 0) return `${name} has not submitted its left-behind items`;
       if (replica.log.isLogOnly && replica.host.isLogOnly !== true) return `${name} is still a log replica`;
       if (view?.isAsleep !== true) return `the group is not idle at ${name}`;
       if ((replica.log.hasRows || votersOf(log.config).includes(node)) && replica.log.commitIndex !== log.last.index)
@@ -370,9 +366,9 @@ export class TableWorkload implements Workload {
   }
 }
 
-/** Whether a leader or replica has evaluated the request, or cannot because an operator keeps it at protocol 3. */
+/** Whether a leader or replica has evaluated the request. */
 function isAnswer(ask: Request, reply: Reply | undefined): boolean {
   const outcome = outcomeOf(reply);
   if (["written", "read", "no-table", "bare"].includes(outcome)) return true;
-  return tablesOf(ask).some((table) => SCORE_TABLES.includes(table)) && ["invalid", "older-node"].includes(outcome);
+  return tablesOf(ask).some((table) => SCORE_TABLES.includes(table)) && outcome === "invalid";
 }

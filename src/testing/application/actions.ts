@@ -25,9 +25,7 @@ export const ACTIONS: readonly Action[] = [
   follow,
 ];
 
-/** Pages of 0.3.0 only put and delete plain values, because their updates are known to hide values. */
 function keysOf({ keys }: World, { visit }: Application): KeyPlan[] {
-  if (visit.isOldBuild) return keys.filter(({ kind, verbs }) => kind === "plain" && verbs.includes("put"));
   return keys.filter(({ owner }) => owner === undefined || owner === visit.person || visit.person !== "secret");
 }
 
@@ -55,7 +53,7 @@ export function freshKey({ keys }: World, { kind }: KeyPlan): KeyPlan {
 /** A page whose clock is ahead deletes a key offline, and a server writes it afterwards. Chance rarely does this. */
 export async function deleteBeforePut(world: World, browser: Browser): Promise<void> {
   const [app] = browser.apps;
-  if (app === undefined || app.isOver || app.visit.isOldBuild || browser.isBusy) return;
+  if (app === undefined || app.isOver || browser.isBusy) return;
   const key = freshKey(world, keyOf(world.prng.pick(["record", "file"] as const)!, ""));
   world.network.setSilence(browser.line, "both");
   await world.wait(app.write(key, "delete"));
@@ -79,10 +77,9 @@ async function importSometimes(world: World, browser: Browser, app: Application)
 
 async function writeKey(world: World, browser: Browser, app: Application, key: KeyPlan): Promise<void> {
   if (!hasRoom(world, key) || app.isOver || browser.isBusy) return;
-  const verbs = app.visit.isOldBuild ? (["put", "put", "delete"] as const) : key.verbs;
   if (!browser.isOnline && app.store.status.reachable > 0) world.history.reached("write is made on a silent link");
   if (browser.wasEvicted) world.history.reached("key is written after its eviction");
-  return app.write(key, world.prng.pick(verbs)!);
+  return app.write(key, world.prng.pick(key.verbs)!);
 }
 
 async function writeInARow(world: World, browser: Browser, app: Application): Promise<void> {

@@ -6,7 +6,6 @@
 
 import { setMaxListeners } from "node:events";
 import { Prng } from "../../base/prng.ts";
-import { actors } from "../../bindings/page-actors.ts";
 import { SLOWEST_KBITS } from "../../sim/lines/line-rates.ts";
 import type { SeedOrder, SeedReport } from "../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../sim/swarm.ts";
@@ -14,6 +13,7 @@ import { workloadsOf } from "../../sim/workloads.ts";
 import { ACTIONS, deleteBeforePut } from "./actions.ts";
 import type { Application } from "./application.ts";
 import { Browser } from "./browser.ts";
+import { CURRENT, PREVIOUS } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
 import { endSeed } from "./ending.ts";
@@ -45,7 +45,6 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
 async function runSeed(seed: number, options: SeedOrder["options"]): Promise<SeedOutcome> {
   const workloads = workloadsOf(seed, options.workloads);
   const hasLines = workloads.includes("lines");
-  // Release 0.3.0 cannot see a link's progress, so it does time out on a slow line.
   const { onLine } = options;
   const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
   const prng = Prng.fromNumber(seed);
@@ -57,7 +56,7 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
       ? withForgetting(prng.fork(), usual, without)
       : usual;
   // The pages of all seeds share this module, and a seed that runs twice generates the same actors again.
-  actors.forget();
+  for (const { actors } of [CURRENT, PREVIOUS]) actors.forget();
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());

@@ -1,16 +1,13 @@
 /** A browser: its tabs, the databases of the persons who use it, and its line to the network. */
 
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
 import { MemoryDisk, MemoryStorage } from "../../driver/memory-storage.ts";
-import { TabringStore } from "../../store.ts";
-import { Credentials } from "../../store/access/credentials.ts";
-import { Guest } from "../../store/access/guest.ts";
+import type { TabringStore } from "../../store.ts";
 import { MemoryKeyring } from "../../store/access/keyring.ts";
 import { INTERNALS } from "../../store/internals.ts";
 import { backupOf } from "../disk-backup.ts";
-import { version4 } from "../recorded-release.ts";
 import { Application } from "./application.ts";
+import { CURRENT, PREVIOUS, PREVIOUS_RELEASE } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { SAVED_MS, type Subject, type Visit } from "./history.ts";
 import { CLUSTER } from "./kinds.ts";
@@ -20,7 +17,6 @@ import { Database, Locks, type Process } from "./profile.ts";
 import { PageClock } from "./virtual-time.ts";
 import type { World } from "./world.ts";
 
-const CURRENT = { TabringStore, Credentials, Guest, LINK_PROTOCOL: PROTOCOL };
 const SECRET = new Uint8Array(32);
 /** By then, the device has saved that it has met the cluster. */
 const MET_MS: Millis = 2 * SAVED_MS;
@@ -93,7 +89,7 @@ export class Browser {
     };
     const page: Page = { visit, isMember, clock: new PageClock(clock, plan.aheadMs), hasCrashed: false };
     const role = isMember ? "a member" : person === "secret" ? "a light client" : person;
-    history.note(`${visit.name} opens as ${role}${isOld ? " with 0.3.0" : ""}`);
+    history.note(`${visit.name} opens as ${role}${isOld ? ` with ${PREVIOUS_RELEASE}` : ""}`);
     if (!isOld && this.pages.some((other) => other.visit.isOldBuild)) history.reached("old tab runs beside a new tab");
     this.pages.push(page);
     return this.#load(page).catch((error: unknown) => {
@@ -154,7 +150,7 @@ export class Browser {
   async #load(page: Page): Promise<void> {
     const world = this.#world;
     const { visit, clock } = page;
-    const build = visit.isOldBuild ? version4 : CURRENT;
+    const build = visit.isOldBuild ? PREVIOUS : CURRENT;
     const random = world.newRandom();
     const guest =
       visit.person === "secret"
@@ -201,7 +197,7 @@ export class Browser {
     if (visit.end !== undefined) return;
     const isAllowed = ({ kind, owner }: Pick<Subject, "kind" | "owner">) =>
       visit.person === "secret" || ((owner ?? visit.person) === visit.person && !world.onceDenied.has(kind));
-    const worksOffline = () => hasMet && !visit.isOldBuild && this.plan.isScript !== true;
+    const worksOffline = () => hasMet && this.plan.isScript !== true;
     page.app = new Application(store, visit, {
       history: world.history,
       clock,

@@ -31,7 +31,7 @@ export async function endFaults(world: World, browsers: readonly Browser[]): Pro
   );
   for (const browser of browsers) {
     browser.isOld = false;
-    // An old tab beside one server never stops counting, and never stops resending.
+    // The current build must deliver what the old tabs leave, and the final checks read that build's internals.
     for (const page of browser.pages) if (page.visit.isOldBuild) browser.close(page, "closed");
     if (browser.plan.type === "member" && !browser.pages.some(({ isMember }) => isMember)) void browser.open();
   }

@@ -62,7 +62,7 @@ export interface Write {
   readonly savedWithinMs: Millis;
   /** The tokens that the page had shown or written, and that this write replaces. */
   readonly replaces: ReadonlySet<Token>;
-  /** False if the device may not keep the write: it has not met the cluster, or it runs an older build. */
+  /** False if the device may not keep the write, for example because it has not met the cluster. */
   readonly isKept: boolean;
   /** The value that each run of an update's function received. */
   readonly bases: (Tokens | undefined)[];

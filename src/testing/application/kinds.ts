@@ -3,10 +3,10 @@
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { Bucket, Store } from "../../api.ts";
-import { type Counter, add, counter, excluding, including, record, setOf } from "../../crdt.ts";
-import { files } from "../../files.ts";
+import { type Counter, counter } from "../../crdt.ts";
 import { ValueCipher, isSealed } from "../../store/buckets/value-cipher.ts";
-import { TabringProvider } from "../../yjs.ts";
+import type { TabringProvider } from "../../yjs.ts";
+import { buildOf } from "./builds.ts";
 import type { History, KindName, Reading, Token, Tokens, Verb, Write } from "./history.ts";
 
 export const CLUSTER = "application";
@@ -69,7 +69,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
     merges: true,
     verbs: ANY_VERB,
     open: (store, history) =>
-      bucketData(history, store.bucket("record", record<Card>()), {
+      bucketData(history, store.bucket("record", buildOf(store).crdt.record<Card>()), {
         tokensOf: (card) => [...new Set(tokensIn(JSON.stringify(card)))],
         // The first value is only in `title`, so that a default which hides it is noticed.
         writtenBy: ({ token, visit }) => ({
@@ -85,19 +85,21 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
     merges: true,
     verbs: ["update"],
     open: (store, history) =>
-      bucketData(history, store.bucket("counter", counter()), {
+      bucketData(history, store.bucket("counter", buildOf(store).crdt.counter()), {
         tokensOf: (count, key) => tokensOfCounter(history, `counter/${key}`, count),
-        intentOf: ({ index }) => add(4 ** index),
+        intentOf: ({ index }) => buildOf(store).crdt.add(4 ** index),
       }),
   },
   set: {
     merges: true,
     verbs: ["update", "update", "exclude"],
     open: (store, history) =>
-      bucketData(history, store.bucket("set", setOf<string>()), {
+      bucketData(history, store.bucket("set", buildOf(store).crdt.setOf<string>()), {
         tokensOf: (items) => tokensIn([...items].join()),
         intentOf: ({ verb, token, replaces }) =>
-          verb === "exclude" ? excluding(...[...replaces].map(textOf)) : including(textOf(token)),
+          verb === "exclude"
+            ? buildOf(store).crdt.excluding(...[...replaces].map(textOf))
+            : buildOf(store).crdt.including(textOf(token)),
       }),
   },
   yjs: { merges: true, verbs: ["update"], open: (store, _, newId) => documentData(store, newId) },
@@ -181,7 +183,7 @@ export function quietProvider(store: Store, name: string, client: number): Tabri
   // The timer of an awareness runs in real time.
   clearInterval(awareness._checkInterval as number);
   awareness.setLocalState(null);
-  return new TabringProvider(store, name, doc, { awareness });
+  return new (buildOf(store).TabringProvider)(store, name, doc, { awareness });
 }
 
 function documentData(store: Store, newId: () => number): Data {
@@ -220,7 +222,7 @@ export function blobOf(bytes: Uint8Array, type: string): Blob {
 
 /** A file has its token as its media type. Few files need two chunks when a page with the secret writes them. */
 function fileData(store: Store, history: History): Data {
-  const bucket = files(store, "file", { autoCollect: false });
+  const bucket = buildOf(store).files(store, "file", { autoCollect: false });
   const sizeOf = (token: Token) =>
     history.writes[token]!.subject.bytes ??
     (token % 23 === 0 ? 270_000 : token % 2 === 0 ? 2 * VALUE_BYTES : 100) + token;

@@ -8,9 +8,6 @@ import type { World } from "./world.ts";
 /** The time for the other tabs to hear of a sign-out, and to delete their data. */
 const NOTICE_MS = 100;
 
-/** Release 0.3.0 does not keep people apart, so a browser has one person until its last old tab is gone. */
-const hasOldPages = ({ isOld, pages }: Browser): boolean => isOld || pages.some(({ visit }) => visit.isOldBuild);
-
 const hasBytes = (value: unknown): boolean =>
   value instanceof Uint8Array || (typeof value === "object" && Object.values(value ?? {}).some(hasBytes));
 
@@ -18,7 +15,7 @@ export function switchPerson({ history }: World, browser: Browser): Promise<void
   const { plan, person } = browser;
   const next = PERSONS[plan.type].find((other) => other !== person);
   // Offline, a login's page starts as the user who was last signed in.
-  if (next === undefined || hasOldPages(browser) || (plan.type === "login" && !browser.isOnline)) return undefined;
+  if (next === undefined || (plan.type === "login" && !browser.isOnline)) return undefined;
   if (browser.apps.some(({ store }) => store.unspread.current > 0))
     history.reached("person follows another with unsent writes");
   browser.closeAll("closed");
@@ -30,7 +27,7 @@ export async function signOut(world: World, browser: Browser): Promise<void> {
   const { history, prng, clock } = world;
   const { apps, plan, person, pages } = browser;
   const app = prng.pick(apps);
-  if (app === undefined || plan.type === "member" || hasOldPages(browser) || apps.length < pages.length) return;
+  if (app === undefined || plan.type === "member" || apps.length < pages.length) return;
   const discardUnsent = prng.chance(0.3);
   const own = history.writes.filter(({ visit }) => visit.browser === plan.name && visit.person === person);
   history.note(`${app.visit.name} signs out${discardUnsent ? " and discards unsent writes" : ""}`);

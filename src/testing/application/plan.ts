@@ -17,7 +17,7 @@ export const GUESTS = [...PERSONS.login, ...PERSONS.link];
 export interface BrowserPlan {
   readonly name: string;
   readonly type: keyof typeof PERSONS;
-  /** Whether its first pages run release 0.3.0. */
+  /** Whether its first pages run the previous release. */
   readonly startsOld: boolean;
   /** Whether it can link only to the first server, even after the faults. */
   readonly hasOneLink: boolean;
@@ -85,9 +85,7 @@ export function samplePlan(
 
 /** Members and second servers have the most to get wrong about forgetting, so these seeds have more of them. */
 export function withForgetting(prng: Prng, plan: Plan, without: readonly string[]): Plan {
-  const { keys } = plan;
-  // A write of 0.3.0 is judged by its device's clock. The manual admits what follows if that clock is ahead.
-  const browsers = plan.browsers.map((each) => (each.startsOld && each.aheadMs > 0 ? { ...each, aheadMs: 0 } : each));
+  const { keys, browsers } = plan;
   const hasMember = browsers.some(({ type }) => type === "member");
   const addsMember = prng.chance(1 / 3) && !hasMember && !without.includes("member");
   const member = { name: "D", type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
@@ -121,7 +119,7 @@ function keysOf(kind: KindName): KeyPlan[] {
 export function describePlan({ servers, browsers, keys, faults, slowestKbit, forgets }: Plan): string {
   const each = browsers.map(
     ({ name, type, startsOld, hasOneLink, aheadMs }) =>
-      `${name}=${type}${startsOld ? ",0.3.0" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
+      `${name}=${type}${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;

@@ -15,7 +15,7 @@ export function waitingWrites(history: History, page: Visit): Write[] {
   return history.writes.filter((write) => {
     const { visit, leftAt, calledAt } = write;
     if (leftAt !== undefined || visit.browser !== page.browser || visit.person !== page.person) return false;
-    if (page.isOldBuild || !hasToken(write) || !write.isKept || isReported(write)) return false;
+    if (!hasToken(write) || !write.isKept || isReported(write)) return false;
     const ageMs = history.now() - calledAt;
     const mustCount = visit === page ? ageMs > 0 : ageMs > write.savedWithinMs && isPromised(history, write);
     return mustCount && !mayYield(history, write) && !isSuperseded(history, write);
