@@ -7,7 +7,7 @@ import { PartitionReader } from "./backup/partition-reader.ts";
 import { type BucketEntry, bucketsDigest, mergeBuckets, sameProperties } from "./membership/buckets.ts";
 import { defaultConfig } from "./protocol/config.ts";
 import type { DvvSet } from "./replica/dvvset.ts";
-import { type Person, guestId } from "./access/person.ts";
+import { guestId } from "./access/person.ts";
 import { Bench } from "./testing/peer-bench.ts";
 import { ExchangePair, PairDisk } from "./testing/exchange-pair.ts";
 import { Forwarding } from "./requests/forwarding.ts";
@@ -250,7 +250,7 @@ test("a guest's put is not forwarded to a build that would drop its author", () 
   const env = envWith([]);
   const key = "carts/ada" as Key;
   const [first, second] = env.listOf(key)!.counted.filter((node) => node !== A);
-  const actor = `${guestId("1".repeat(20) as Person, "0000")}${"0".repeat(16)}` as Actor;
+  const actor = `${guestId("1".repeat(20), "0000")}${"0".repeat(16)}` as Actor;
   for (const [protocol, asked] of [
     [3, first],
     [2, second],
