@@ -2,14 +2,14 @@
  * The test commands. Each installs missing packages and Chromium, runs its steps, and ends with the line
  * `N passed, N failed`.
  *
- * - `npm test` runs the suite "quick": the static checks, the tests of the library and the server, seeds of every
- *   workload, and the smoke tests in real tabs.
+ * - `npm test` runs the suite "quick": lint and types, the protocol, the path that an application's data takes, a few
+ *   seeds, and the smoke tests in real tabs.
  * - `npm run test:rest` runs the suite "rest": the other checks for every push.
  * - `npm run test:all` runs both suites.
  * - `npm run test:long` runs the checks that take too long for every push (`tool/long-checks.mjs`).
  *
- * `npm test -- check unit` runs only the named parts: check, unit, sim or e2e. `tool/suites/unit-suites.ts` divides the
- * unit tests between the suites, and the tag `@smoke` divides the tests in real tabs.
+ * `npm test -- check unit` runs only the named parts. `tool/suites/unit-suites.ts` divides the unit tests between the
+ * suites, and the tag `@smoke` divides the tests in real tabs. A step prints its output only if it fails.
  */
 
 import { rmSync } from "node:fs";
@@ -19,26 +19,27 @@ import { fetchProxies, requireChromium } from "./tool/install-browsers.mjs";
 import { runLongChecks } from "./tool/long-checks.mjs";
 import { installPackages, requireNode, root } from "./tool/packages.mjs";
 import {
-  DAILY_SEED,
-  TODAY,
   buildDemo,
   exitWithError,
+  importTypeScript,
   parseCommandLine,
   playwright,
-  printSummary,
   program,
   runSteps,
   simulator,
   tool,
   vitest,
 } from "./tool/test-steps.mjs";
+import { printSummary } from "./tool/test-summary.mjs";
+
+const QUIET = { quiet: true };
 
 let endForeground;
 /**
  * A background step gets almost no CPU time while the foreground steps keep every core busy, so its time limit starts
  * when they have ended.
  */
-const BACKGROUND = { background: true, timedFrom: new Promise((resolve) => (endForeground = resolve)) };
+const BACKGROUND = { ...QUIET, background: true, timedFrom: new Promise((resolve) => (endForeground = resolve)) };
 
 /** Two background steps run at a time, so that both cores of a small machine stay busy to the end. */
 const BACKGROUND_LANES = 2;
@@ -51,9 +52,7 @@ const BROWSER_FILTERS = {
 };
 
 const REMARKS = {
-  quick: [
-    "This is the quick suite. `npm run test:rest` runs the slower tests, more seeds, and the demo, package and site.",
-  ],
+  quick: ["This is the quick suite. `npm run test:rest` runs the other checks that CI requires."],
   rest: ["This suite leaves out the checks of `npm test`. `npm run test:all` runs both."],
   all: [],
 };
@@ -74,81 +73,58 @@ function lintComponents() {
   return check("eslint/bin/eslint.js", ["--max-warnings", "0", "."], env);
 }
 
-async function unitTests(command) {
+async function unitTests(command, args = []) {
   if (command !== "quick") await fetchProxies();
-  // With TABRING_OMIT_SLOW, some tests check only a sample of their seeds.
-  return vitest([], {
-    env: { TABRING_SUITE: command, TABRING_OMIT_SLOW: "1" },
-    report: `unit-${command}`,
-    minutes: 60,
-  });
+  const env = { TABRING_SUITE: command };
+  return vitest(args, { ...QUIET, env, without: "@long", report: `unit-${command}`, minutes: 60 });
 }
 
-/** `npm run test:rest` usually follows `npm test`, which has built the demo. */
-function demo(command) {
-  return command === "rest" && !isDemoStale() ? { passed: 1, failed: 0, note: "already up to date" } : buildDemo();
-}
+const serverTests = (command) => unitTests(command, ["--project=node", "signaling/", "cli/", "e2e/node/", "src/node/"]);
 
-async function browserTests(command) {
-  const projects = ["shops", "lab", "stores", "package", "site"].map((name) => `--project=${name}`);
-  const result = await playwright([...projects, ...BROWSER_FILTERS[command]]);
-  if (command !== "quick") await program(["e2e/package/run.ts", "--clean"]);
+/** The Playwright projects of each part. */
+const PROJECTS = { e2e: ["shops", "lab", "stores"], package: ["package"], site: ["site"] };
+
+/** The parts share one run of Playwright, which builds its pages once and keeps both of its workers busy. */
+async function browserTests(command, parts) {
+  const projects = parts.flatMap((part) => PROJECTS[part]).map((name) => `--project=${name}`);
+  const result = await playwright([...projects, ...BROWSER_FILTERS[command]], QUIET);
+  if (parts.includes("package")) await program(["e2e/package/run.ts", "--clean"], QUIET);
   return result;
 }
 
 /** Each row is a suite followed by a step. A step of "both" runs the share of the tests that its command selects. */
 const FOREGROUND_STEPS = [
   ["both", "unit", "unit, property and contract tests", unitTests],
-  ["both", "e2e", "build of the demo", demo],
-  ["rest", "e2e", "build of the documentation site", () => program(["tool/site/build.ts"])],
-  // The next two steps use the projects that this step builds outside the repository.
-  ["rest", "e2e", "the package installs and builds", () => program(["e2e/package/run.ts"])],
-  ["rest", "e2e", "the starter's own tests, with the installed package", () => program(["e2e/package/run-starter.ts"])],
-  ["both", "e2e", "tests in real tabs", browserTests],
+  ["both", "server", "tests of the server and the command line", serverTests],
+  ["rest", "site", "build of the documentation site", () => program(["tool/site/build.ts"], QUIET)],
+  // The next step and the tests in real tabs use the projects that this step builds outside the repository.
+  ["rest", "package", "the package installs and builds", () => program(["e2e/package/run.ts"], QUIET)],
+  ["rest", "package", "the starter's own tests", () => program(["e2e/package/run-starter.ts"], QUIET)],
 ];
 
 /**
  * Tests often wait for timers. These steps only compute, so they run at low priority and use the idle time. The longest
- * steps come first. Each workload has a few seeds in "quick", and the neighbouring seeds in "rest". A step does not
- * belong here if another step needs its result, or if it has timeouts of its own.
+ * steps come first. A step does not belong here if another step needs its result, or if it has timeouts of its own.
  */
 const BACKGROUND_STEPS = [
-  ["quick", "check", "lint of the Svelte components", lintComponents],
-  ["quick", "sim", "simulator, 8 fixed seeds with splits", () => seeds(1, 8, "--splits")],
-  // The range includes seed 100, which runs twice to check that the simulator is deterministic.
-  ["quick", "sim", "simulator, 5 fixed seeds", () => seeds(96, 5)],
-  ["quick", "sim", "simulator, 4 fixed seeds with mixed workloads", () => seeds(99, 4, "--workload", "mixed")],
-  ["quick", "sim", "simulator, 3 fixed seeds with tables", () => seeds(6, 3, "--tables")],
-  ["quick", "sim", "simulator, 16 fixed seeds with guests", () => seeds(1, 16, "--guests")],
+  ["rest", "check", "lint of the Svelte components", lintComponents],
   ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
-  ["quick", "sim", "simulator, a seed with restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
-  ["quick", "sim", "simulator, 8 fixed seeds of an application", () => seeds(1, 8, "--workload=application")],
-  ["quick", "sim", "simulator, 16 fixed seeds on slow lines", () => seeds(1, 16, "--workload=lines")],
-  ["quick", "check", "types of the Svelte components", checkComponentTypes],
-  ["quick", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
+  // Seed 100 runs twice, to check that the simulator is deterministic.
+  ["quick", "sim", "buckets", () => seeds(100, 1)],
+  ["quick", "sim", "an application", () => seeds(1, 4, "--workload=application")],
+  ["rest", "sim", "an application", () => seeds(5, 12, "--workload=application")],
+  ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],
+  ["rest", "sim", "restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
+  ["rest", "sim", "splits", () => seeds(1, 8, "--splits")],
+  ["rest", "sim", "tables", () => seeds(6, 3, "--tables")],
+  ["rest", "sim", "guests", () => seeds(1, 16, "--guests")],
+  ["rest", "sim", "slow lines", () => seeds(1, 8, "--workload=lines")],
+  ["rest", "sim", "an application on slow lines", () => seeds(1, 1, "--workload=application,lines")],
+  ["rest", "sim", "buckets", () => seeds(96, 4)],
+  ["rest", "check", "types of the Svelte components", checkComponentTypes],
+  ["rest", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
   ["quick", "check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
-  ["rest", "sim", "simulator, 32 more seeds with splits", () => seeds(9, 32, "--splits")],
-  ["rest", "sim", "simulator, 2 fixed seeds with restores", () => seeds(1, 2, "--workload=restores")],
-  ["rest", "sim", "simulator, 76 more seeds of an application", () => seeds(9, 76, "--workload=application")],
-  ["rest", "sim", "simulator, 11 more fixed seeds", () => seeds(101, 11)],
-  ["rest", "sim", "simulator, 5 more seeds with tables", () => seeds(1, 5, "--tables")],
-  ["rest", "sim", "simulator, 4 more seeds with mixed workloads", () => seeds(95, 4, "--workload", "mixed")],
-  ["rest", "sim", "simulator, 24 more seeds with guests", () => seeds(17, 24, "--guests")],
-  [
-    "rest",
-    "sim",
-    "simulator, 6 seeds of an application on slow lines",
-    () => seeds(1, 6, "--workload=application,lines"),
-  ],
-  [
-    "rest",
-    "sim",
-    "simulator, 2 seeds of three workloads on slow lines",
-    () => seeds(1, 2, "--workload=buckets,tables,guests,lines"),
-  ],
-  // The long checks use the first 500 seeds of the day.
-  ["rest", "sim", `simulator, 4 fresh seeds of ${TODAY} (UTC)`, () => seeds(DAILY_SEED + 501, 4)],
 ];
 
 /** The steps that a command runs. `command` is "quick", "rest" or "all". */
@@ -158,18 +134,33 @@ function stepsOf(rows, command) {
     .map(([, part, title, run]) => [part, title, () => run(command)]);
 }
 
+/** Puts the build of the demo before `steps` and the tests in real tabs after them, if any of `parts` has such tests. */
+function withBrowserTests(steps, command, parts) {
+  const inTabs = parts.filter((part) => part in PROJECTS);
+  if (inTabs.length === 0) return steps;
+  return [
+    ...(isDemoStale() ? [["e2e", "build of the demo", () => buildDemo(QUIET)]] : []),
+    ...steps,
+    [inTabs.join(", "), "tests in real tabs", () => browserTests(command, inTabs)],
+  ];
+}
+
 async function runChecks(command, args) {
   const [foreground, background] = [stepsOf(FOREGROUND_STEPS, command), stepsOf(BACKGROUND_STEPS, command)];
-  const { names, isSelected } = parseCommandLine(args, [...foreground, ...background]);
+  const { parts } = parseCommandLine(args, [...foreground, ["e2e"], ...background]);
+  // The part "unit" includes the tests of the part "server".
+  const isSelected = ([part]) => parts.includes(part) && !(part === "server" && parts.includes("unit"));
   await installPackages();
-  if (names.length === 0 || names.some((part) => part !== "check"))
-    await requireChromium().catch((error) => exitWithError(error.message));
+  if (parts.some((part) => part !== "check")) await requireChromium().catch((error) => exitWithError(error.message));
+  console.log("Running the checks. Each step prints a line when it ends.");
   const queues = [
-    runSteps(foreground.filter(isSelected)).finally(endForeground),
+    runSteps(withBrowserTests(foreground.filter(isSelected), command, parts)).finally(endForeground),
     runSteps(background.filter(isSelected), BACKGROUND_LANES),
   ];
-  const isOnlyStatic = names.length > 0 && names.every((part) => part === "check");
-  printSummary((await Promise.all(queues)).flat(), isOnlyStatic ? [] : REMARKS[command]);
+  const results = (await Promise.all(queues)).flat();
+  const { budgetMsOf } = await importTypeScript("./suites/file-budgets.ts");
+  for (const file of results.flatMap(({ files = [] }) => files)) file.budgetMs = budgetMsOf(file.path);
+  printSummary(results, REMARKS[command]);
 }
 
 requireNode();

@@ -16,7 +16,7 @@ function newestMs(path) {
   if (!stat.isDirectory()) return stat.mtimeMs;
   // Include the folder's own time, which changes when a file in it is deleted.
   return readdirSync(path)
-    .filter((name) => name !== "dist" && name !== "node_modules")
+    .filter((name) => !["dist", "node_modules", ".svelte-check"].includes(name))
     .reduce(
       (newest, name) => Math.max(newest, newestMs(join(path, name))),
       path === join(root, "app") ? 0 : stat.mtimeMs,

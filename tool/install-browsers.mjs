@@ -22,8 +22,8 @@ async function aptInstall(...packages) {
   if (!canUseApt) return;
   console.log(`Installing ${packages.join(" and ")} with apt-get …`);
   const env = { DEBIAN_FRONTEND: "noninteractive" };
-  await run("apt-get", ["update", "-q"], { env });
-  for (const name of packages) await run("apt-get", ["install", "-y", "-q", name], { env });
+  await run("apt-get", ["update", "-q"], { env, quiet: true });
+  for (const name of packages) await run("apt-get", ["install", "-y", "-q", name], { env, quiet: true });
 }
 
 export async function requireChromium() {
@@ -59,24 +59,29 @@ export async function requireWebKit() {
 }
 
 /**
- * Unpacks Debian's nginx and Caddy if they are missing. This is tried once, until `npm ci` deletes the folder.
- * A failure is not an error: `e2e/node/proxies.test.ts` tests the proxies that it finds, and names the others.
+ * Provides nginx and Caddy where possible, and warns about those that remain missing. That is not an error:
+ * `e2e/node/proxies.test.ts` tests the proxies that it finds.
  */
 export async function fetchProxies() {
-  if (!isDebian) return;
   const { tsImport } = await import("tsx/esm/api");
   const { UNPACKED, findProxy } = await tsImport("../e2e/support/proxy-programs.ts", import.meta.url);
-  const missing = ["nginx", "caddy"].filter((name) => findProxy(name) === undefined);
-  if (missing.length === 0 || existsSync(UNPACKED)) return;
-  console.log(`Unpacking ${missing.join(" and ")} into ${UNPACKED} …`);
-  const limit = { timeoutMs: 120_000 };
+  const missing = () => ["nginx", "caddy"].filter((name) => findProxy(name) === undefined);
+  // Unpacking is tried once, until `npm ci` deletes the folder.
+  if (isDebian && !existsSync(UNPACKED)) await unpack(missing(), UNPACKED);
+  for (const name of missing()) console.warn(`${name} is not installed, so its snippet in the manual is not tested.`);
+}
+
+async function unpack(missing, destination) {
+  if (missing.length === 0) return;
+  console.log(`Unpacking ${missing.join(" and ")} into ${destination} …`);
+  const limit = { timeoutMs: 120_000, quiet: true };
   if (canUseApt) await run("apt-get", ["update", "-q"], limit);
-  mkdirSync(UNPACKED, { recursive: true });
+  mkdirSync(destination, { recursive: true });
   for (const name of missing) {
     const folder = mkdtempSync(join(tmpdir(), "tabring-deb-"));
     // apt-get downloads into its working directory.
     await run("env", ["--chdir", folder, "apt-get", "download", "-q", name], limit);
-    for (const file of readdirSync(folder)) await run("dpkg-deb", ["--extract", join(folder, file), UNPACKED]);
+    for (const file of readdirSync(folder)) await run("dpkg-deb", ["--extract", join(folder, file), destination]);
     rmSync(folder, { recursive: true });
   }
 }

@@ -16,9 +16,9 @@ import {
   TODAY,
   buildDemo,
   exitWithError,
+  importTypeScript,
   parseCommandLine,
   playwright,
-  printSummary,
   program,
   programWithRows,
   runStep,
@@ -26,6 +26,7 @@ import {
   simulator,
   vitest,
 } from "./test-steps.mjs";
+import { printSummary } from "./test-summary.mjs";
 
 const FRESH_SEEDS = 500;
 const GUEST_SEEDS = 2_000;
@@ -35,7 +36,7 @@ const SPLIT_SEEDS = 500;
 const MIXED_SEEDS = 300;
 /** The limit for steps that may take hours on two cores. It exists only to end a step that hangs. */
 const HOURS = { minutes: 300 };
-/** Runs the tests that are tagged `@full` at their full size (`e2e/support/full.ts`). */
+/** Runs tests at their full size (`e2e/support/full.ts` and `src/base/testing/sample.ts`). */
 const FULL_SIZE = { env: { TABRING_FULL: "1" } };
 
 /** More seeds than a timed step can run. */
@@ -63,8 +64,8 @@ async function seeds(first, count, ...flags) {
 
 async function unitTests() {
   await requireChromium();
-  console.log(`To repeat a failure: PROPERTY_SEED=${DAILY_SEED} npx vitest run FILE`);
-  return vitest([], { env: { PROPERTY_SEED: String(DAILY_SEED) } });
+  console.log(`To repeat a failure: TABRING_FULL=1 PROPERTY_SEED=${DAILY_SEED} npx vitest run FILE`);
+  return vitest([], { env: { ...FULL_SIZE.env, PROPERTY_SEED: String(DAILY_SEED) }, minutes: 90 });
 }
 
 async function chaos(mode, minutes, seed) {
@@ -119,7 +120,7 @@ const STEPS = [
   ["splits", `simulator, ${SPLIT_SEEDS} fresh seeds with splits`, () => seeds(DAILY_SEED, SPLIT_SEEDS, "--splits")],
   ["mixed", `simulator, ${MIXED_SEEDS} fresh mixed seeds`, () => seeds(DAILY_SEED, MIXED_SEEDS, "--workload", "mixed")],
   ["fuzz", "ten minutes of fuzzing the parsers", () => fuzz(600, DAILY_SEED)],
-  ["unit", `all unit tests, with property seed ${DAILY_SEED}`, unitTests],
+  ["unit", `all unit tests at full size, with property seed ${DAILY_SEED}`, unitTests],
   ["mutants", "all mutants of buckets, tables and guests", () => program(["src/sim/mutants/run-mutants.ts"], HOURS)],
   ["worlds", "all explored worlds", () => program(["src/sim/exhaustive/run-explore.ts"], HOURS)],
   ["world-mutants", "mutants of the worlds", () => program(["src/sim/exhaustive/run-explored-mutants.ts"], HOURS)],
@@ -127,7 +128,6 @@ const STEPS = [
   ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
   ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
   ["full", "slow browser tests, and those at full size", classroom],
-  ["full", "server tests at full size", () => vitest(["e2e/node/servers", "e2e/node/kills"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
   ["terraform", "the manual's recipe for Terraform", () => program(["e2e/package/run-terraform.ts"])],
@@ -182,9 +182,6 @@ const partsOf = (steps) => [...new Set(steps.map(([part]) => part))];
 const PARTS = partsOf(STEPS);
 const UNTIMED_PARTS = PARTS.filter((part) => !partsOf(TIMED_STEPS).includes(part));
 
-/** Loads a module lazily, because TypeScript needs packages that may not be installed when this file is loaded. */
-const importTypeScript = async (path) => (await import("tsx/esm/api")).tsImport(path, import.meta.url);
-
 /** Runs the steps until `minutes` after the start of this process. */
 async function runTimedSteps(steps, minutes, base) {
   const { secondsForNext } = await importTypeScript("./suites/time-budget.ts");
@@ -212,6 +209,9 @@ async function runFullSteps(steps, history) {
   return results;
 }
 
+/** The steps print a lot, so the summary also repeats the results of those that did not fail. */
+const linesOf = (results) => results.filter(({ failed }) => failed === 0).map(({ line }) => line);
+
 function outOfDate(history) {
   const [passed, commit] = [history.lastPassed(), history.cleanCommit()];
   const parts = PARTS.filter((part) => commit === undefined || passed[part] !== commit);
@@ -231,14 +231,15 @@ function requireValidOptions(names, { minutes, since }) {
 }
 
 export async function runLongChecks(args) {
-  const { names, values, isSelected } = parseCommandLine(args, STEPS, ["minutes", "since"]);
+  const { names, parts, values } = parseCommandLine(args, STEPS, ["minutes", "since"]);
+  const isSelected = ([part]) => parts.includes(part);
   requireValidOptions(names, values);
   await installPackages();
   const { CommitHistory } = await importTypeScript("./suites/commit-history.ts");
   const history = new CommitHistory(root);
   if (values.minutes === undefined) {
     const results = await runFullSteps(STEPS.filter(isSelected), history);
-    return printSummary(results, outOfDate(history));
+    return printSummary(results, [...linesOf(results), ...outOfDate(history)]);
   }
   const base = values.since === undefined ? history.baseOfChanges() : history.commitOf(values.since);
   if (values.since !== undefined && base === undefined) exitWithError(`--since names no commit: ${values.since}`);
@@ -246,6 +247,7 @@ export async function runLongChecks(args) {
   const results = await runTimedSteps(steps, Number(values.minutes), base);
   const hasOrder = base !== undefined && steps.some(([part]) => part.endsWith("mutants"));
   printSummary(results, [
+    ...linesOf(results),
     ...(hasOrder ? [`The mutants of files that have changed since ${base.slice(0, 8)} came first.`] : []),
     `A run with --minutes leaves out the fixed seeds, admission control, and the parts ${UNTIMED_PARTS.join(", ")}.`,
     ...outOfDate(history),

@@ -27,22 +27,30 @@ export function requireNode() {
  * Runs a program and resolves with its exit code.
  *
  * - `capture` also returns the program's standard output as `output`.
- * - `background` runs the program at low priority, and prints its output only when it has exited, so that the output
- *   does not mix with that of other programs. It implies `capture`.
+ * - `quiet` prints the program's output only if it fails. It implies `capture`.
+ * - `background` runs the program at low priority.
  * - A program that is still running after `timeoutMs` is killed, and counts as failed. With the promise `timedFrom`,
  *   that time starts when the promise resolves.
  */
 export function run(
   command,
   args,
-  { env = {}, background = false, capture = false, timeoutMs = 0, timedFrom = Promise.resolve(), shell = false } = {},
+  {
+    env = {},
+    background = false,
+    quiet = false,
+    capture = false,
+    timeoutMs = 0,
+    timedFrom = Promise.resolve(),
+    shell = false,
+  } = {},
 ) {
   return new Promise((resolve) => {
     const child = spawn(command, args, {
       cwd: root,
       env: { ...process.env, ...env },
       shell,
-      stdio: ["ignore", background || capture ? "pipe" : "inherit", background ? "pipe" : "inherit"],
+      stdio: ["ignore", quiet || capture ? "pipe" : "inherit", quiet ? "pipe" : "inherit"],
     });
     const name = `${basename(command)} ${args.join(" ")}`;
     const onTimeout = () => {
@@ -62,7 +70,7 @@ export function run(
     });
     child.on("close", (code, signal) => {
       process.off("exit", stop);
-      process.stdout.write(errors + output);
+      if (!quiet || code !== 0) process.stdout.write(output + errors);
       if (signal !== null) console.error(`${name} was stopped by ${signal}.`);
       resolve({ code: code ?? 1, output });
     });

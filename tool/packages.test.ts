@@ -20,3 +20,13 @@ test.each([
   expect(await run(process.execPath, ENDLESS, { timeoutMs: 60, timedFrom: start() })).toMatchObject({ code: 1 });
   expect(error).toHaveBeenCalledWith(expect.stringContaining("exceeded its time limit of 0.001 minutes"));
 });
+
+test.each([
+  [0, []],
+  [3, [["out\nerr\n"]]],
+])("a quiet program's output is printed only if it fails: exit code %i", async (code, printed) => {
+  const write = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  const script = `console.log("out"); console.error("err"); process.exitCode = ${code}`;
+  expect(await run(process.execPath, ["--eval", script], { quiet: true })).toEqual({ code, output: "out\n" });
+  expect(write.mock.calls).toEqual(printed);
+});

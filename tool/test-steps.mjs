@@ -20,7 +20,6 @@ const SEED_MINUTES = 10;
 /** A seed at low priority may wait for a core for any length of time, so only its step's limit should end it. */
 const BACKGROUND_SEED_MINUTES = DAY_MS / MINUTE_MS;
 const FEW_SEEDS = 10;
-const SLOWEST_FILES = 10;
 
 const now = new Date();
 export const TODAY = now.toISOString().slice(0, 10);
@@ -55,7 +54,7 @@ export async function programWithRows(args, { passed, failed }, options) {
   return { ...count(rows(passed), Math.max(rows(failed), code === 0 ? 0 : 1)), note: lines.at(-1) };
 }
 
-export const buildDemo = () => tool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"]);
+export const buildDemo = (options) => tool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"], options);
 
 /** Runs a test runner that writes a JSON report to `path`. The report is undefined if the runner crashed first. */
 async function runWithReport(path, script, args, options) {
@@ -70,23 +69,27 @@ function withExitCode({ passed, failed }, code) {
   return count(passed, failed === 0 && (code !== 0 || passed === 0) ? 1 : failed);
 }
 
-/** Runs Vitest. A skipped test counts as failed. */
-export async function vitest(args, { report: name = "unit", ...options } = {}) {
+/** Runs Vitest, without the tests whose titles contain the tag `without`. Any other skipped test counts as failed. */
+export async function vitest(args, { report: name = "unit", without, ...options } = {}) {
   const path = join(REPORTS, `${name}.json`);
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
-  const { code, report } = await runWithReport(path, "vitest/vitest.mjs", ["run", ...reporters, ...args], options);
+  const filter = without === undefined ? [] : [`--testNamePattern=^(?![^]*${without})`];
+  const command = ["run", ...reporters, ...filter, ...args];
+  const { code, report } = await runWithReport(path, "vitest/vitest.mjs", command, options);
   if (report === undefined) return count(0, 1);
-  const { testResults, numPassedTests, numTotalTests } = report;
-  const unloaded = testResults.filter((file) => file.status === "failed" && file.assertionResults.length === 0);
-  const files = testResults.map((file) => ({ path: relative(root, file.name), ms: file.endTime - file.startTime }));
-  const failures = testResults.flatMap(({ name: file, status, assertionResults }) => {
-    const titles = assertionResults.filter((test) => test.status !== "passed").map(({ fullName }) => fullName);
-    if (status === "failed" && titles.length === 0) titles.push("failed outside of its tests");
-    return titles.map((title) => `${relative(root, file)}: ${title}`);
+  const { testResults, numPassedTests } = report;
+  const files = testResults.map((file) => ({ path: pathOf(file), ms: file.endTime - file.startTime }));
+  const failures = testResults.flatMap((file) => {
+    const titles = file.assertionResults
+      .filter(({ status, fullName }) => status !== "passed" && (without === undefined || !fullName.includes(without)))
+      .map(({ fullName }) => fullName);
+    if (file.status === "failed" && titles.length === 0) titles.push("failed outside of its tests");
+    return titles.map((title) => `${pathOf(file)}: ${title}`);
   });
-  const counts = withExitCode(count(numPassedTests, numTotalTests - numPassedTests + unloaded.length), code);
-  return { ...counts, files, failures };
+  return { ...withExitCode(count(numPassedTests, failures.length), code), files, failures };
 }
+
+const pathOf = (file) => relative(root, file.name).replaceAll("\\", "/");
 
 /** The tests in a suite of Playwright's report, including those of its nested suites. */
 function testsOf({ specs = [], suites = [] }) {
@@ -123,26 +126,26 @@ export async function simulator(first, seeds, flags, { seconds, ...options }) {
   // Chromium runs the simulator twice as fast as Node 20, but whole stores run only in Node.
   const engine = flags.some((flag) => /restores|application/.test(flag)) ? [] : ["--browser"];
   const argsFor = (length) => ["--first", String(first), "--seeds", String(length), ...flags, ...engine];
-  const repeat = (length) => console.log(`To repeat these seeds: npm run sim -- ${argsFor(length).join(" ")}`);
   const budget = seconds === undefined ? [] : ["--budget", String(seconds)];
-  if (seconds === undefined) repeat(seeds);
-  else console.log(`Starting at seed ${first}`);
   const minutes = options.background ? BACKGROUND_SEED_MINUTES : SEED_MINUTES;
   const command = ["src/sim/run.ts", ...argsFor(seeds), ...budget, "--minutes", String(minutes), "--json"];
   const { code, output } = await runTypeScript(command, { ...options, capture: true });
   const line = output.split("\n").findLast((text) => text.startsWith("{"));
-  if (line === undefined) return count(0, 1);
-  const { seeds: ran, failed, acknowledged, lost, tables } = JSON.parse(line);
+  const failuresOf = (length) => [`to repeat: npm run sim -- ${argsFor(length).join(" ")}`];
+  if (line === undefined) return { ...count(0, 1), failures: failuresOf(seeds) };
+  const { seeds: ran, failed, acknowledged, lost, tables, reports = {} } = JSON.parse(line);
   // Seeds in which no write was ever acknowledged have shown nothing.
   const hasWrites = acknowledged > 0 && tables?.written !== 0;
   const result = withExitCode(count(ran - failed, hasWrites && lost === 0 ? failed : Math.max(1, failed)), code);
-  if (seconds === undefined) return result;
-  if (ran > 0) repeat(ran);
   // A short budget may reach only a seed or two, and some seeds acknowledge nothing.
-  if (code === 0 && lost === 0 && !hasWrites && ran <= FEW_SEEDS)
+  if (seconds !== undefined && code === 0 && lost === 0 && !hasWrites && ran <= FEW_SEEDS)
     return { ...count(0, 0), note: "time ran out before any seed acknowledged a write" };
-  return { ...result, note: `seeds ${first} to ${first + ran - 1}` };
+  const estimates = Object.entries(reports).map(([name, times]) => `; ${times} missed the estimate of ${name}`);
+  return { ...result, failures: failuresOf(ran), note: `seeds ${first} to ${first + ran - 1}${estimates.join("")}` };
 }
+
+/** Loads a module of this folder lazily, because TypeScript needs packages that may not be installed yet. */
+export const importTypeScript = async (path) => (await import("tsx/esm/api")).tsImport(path, import.meta.url);
 
 export function exitWithError(message) {
   console.error(message);
@@ -150,8 +153,8 @@ export function exitWithError(message) {
 }
 
 /**
- * Parses a command line of part names and of the options in `optionNames`, each of which takes a value. `isSelected` is
- * a filter for the steps of the named parts, or of all parts if none is named. Exits on an unknown argument.
+ * Parses a command line of part names and of the options in `optionNames`, each of which takes a value. `parts` lists
+ * the named parts, or all parts if none is named. Exits on an unknown argument.
  */
 export function parseCommandLine(args, steps, optionNames = []) {
   const options = Object.fromEntries(optionNames.map((name) => [name, { type: "string" }]));
@@ -165,12 +168,11 @@ export function parseCommandLine(args, steps, optionNames = []) {
   const unknown = names.filter((name) => !parts.includes(name));
   if (unknown.length > 0)
     exitWithError(`Unknown part: ${unknown.join(", ")}. Choose from ${parts.join(", ")}, or name none to run all.`);
-  return { names, values, isSelected: ([part]) => names.length === 0 || names.includes(part) };
+  return { names, values, parts: names.length === 0 ? parts : names };
 }
 
 /** Runs one step. Returns its result, with its part and its line for the summary. */
 export async function runStep([part, title, go]) {
-  console.log(`── ${part}: ${title}`);
   const startedMs = performance.now();
   let result;
   try {
@@ -197,27 +199,4 @@ export async function runSteps(steps, lanes = 1) {
   };
   await Promise.all(Array.from({ length: lanes }, work));
   return results;
-}
-
-/**
- * Prints one line per step, the slowest test files, the failed tests, the `remarks`, the total time and
- * `N passed, N failed`. Sets the exit code, which is 1 if a test failed or none passed.
- */
-export function printSummary(results, remarks) {
-  console.log(`\n${results.map(({ line }) => line).join("\n")}\n`);
-  const slowest = results.flatMap(({ files = [] }) => files).sort((a, b) => b.ms - a.ms);
-  if (slowest.length > 0) console.log("The slowest test files:");
-  for (const { path, ms } of slowest.slice(0, SLOWEST_FILES))
-    console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
-  // A CI system may keep only the end of a long log.
-  const failures = results.flatMap((result) => result.failures ?? []);
-  if (failures.length > 0) console.log(`The failed tests:\n  ${failures.join("\n  ")}`);
-  for (const remark of remarks) console.log(remark);
-  const seconds = Math.round(process.uptime());
-  console.log(`Total time: ${Math.floor(seconds / 60)} min ${seconds % 60} s`);
-  const passed = results.reduce((sum, result) => sum + result.passed, 0);
-  const failed = results.reduce((sum, result) => sum + result.failed, 0);
-  if (passed + failed === 0) console.log("Nothing was checked, so this run does not count as passed.");
-  process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
-  console.log(`${passed} passed, ${failed} failed`);
 }

@@ -1,25 +1,32 @@
-# Runs `npm test` and `npm run test:rest` as parallel jobs. Each job installs the packages that it needs.
+# Runs the checks of `.ci/run` once, in parallel shards. Other versions of Node test only what users run with them: the
+# server and the installed package.
 name: ci
 on:
   push:
+    branches: [main]
   pull_request:
 permissions:
   contents: read
 jobs:
   test:
-    name: ${{ matrix.script }} (Node ${{ matrix.node }})
+    name: ${{ matrix.parts }} (Node ${{ matrix.node }})
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        script: ["test", "test:rest"]
-        # The package's minimum version, and the versions that the Node project supports.
-        node: [20, 22, 24, 26]
+        include:
+          - { node: 24, parts: check sim }
+          - { node: 24, parts: unit }
+          - { node: 24, parts: e2e }
+          - { node: 24, parts: package site }
+          - { node: 20, parts: server package }
+          - { node: 22, parts: server package }
+          - { node: 26, parts: server package }
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: npm run ${{ matrix.script }}
+      - run: npm run test:all -- ${{ matrix.parts }}

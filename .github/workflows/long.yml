@@ -25,7 +25,7 @@ jobs:
           - { part: splits, minutes: 60 }
           - { part: mixed, minutes: 330 }
           - { part: fuzz, minutes: 30 }
-          - { part: unit, minutes: 40 }
+          - { part: unit, minutes: 100 }
           - { part: mutants, minutes: 330 }
           - { part: worlds, minutes: 330 }
           - { part: world-mutants, minutes: 330 }

@@ -130,7 +130,7 @@ test("the waterfall of a request shows every node that was asked, and marks answ
   expect(asked).toBe(await legs.count());
 });
 
-test("two blind writes stay side by side until a writer who has read both replaces them @smoke", async () => {
+test("two blind writes stay side by side until a writer who has read both replaces them", async () => {
   const put = async (node: string, value: string, context: string) => {
     await choose(node);
     await look(page, "Key");

@@ -117,9 +117,7 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
   await expect(button(page, "Cut the link between A and C")).toBeVisible();
 });
 
-test("the Enter key alone follows the guide to its end, which opens the shop in a real tab @smoke", async ({
-  openPage,
-}) => {
+test("the Enter key alone follows the guide to its end, which opens the shop in a real tab", async ({ openPage }) => {
   const page = await openPage("#/try");
   const next = page.getByTestId("try-guide").getByRole("button").first();
   await next.waitFor();

@@ -44,7 +44,7 @@ async function expectRelayed(ada: Tab, bela: Tab): Promise<void> {
   expect((await bela.get("carts/ada", { timeoutMs: 20_000 })).values).toEqual(["tea"]);
 }
 
-test("with --https, tabs in a subfolder under another name are members, and the server relays @smoke", async () => {
+test("with --https, tabs in a subfolder under another name are members, and the server relays", async () => {
   const link = server.invite.replace("http://localhost", "https://school.test").replace("/#", "/store/#");
   await expectRelayed(await tabs.openTab(link), await tabs.openTab(link));
   expect(server.output).toContain("each browser warns once");
@@ -73,7 +73,7 @@ test("behind a proxy with a path the demo finds its server, and replaces a socke
   }
 });
 
-test("in this browser only, tabs relay to each other, and link again while the browser is offline @smoke", async () => {
+test("in this browser only, tabs relay to each other, and link again while the browser is offline", async () => {
   const link = `${server.address}store/#/shop?cluster=near&secret=${"s".repeat(43)}&same-browser`;
   const [ada, bela] = [await tabs.openTab(link), await tabs.openTab(link)];
   await tabs.settled({ relayed: true });

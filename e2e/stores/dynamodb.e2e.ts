@@ -19,7 +19,7 @@ const PAGE = `
   const load = () => import("./e2e/support/dynamodb-script.ts");
   globalThis.opened = openStore(parseInvite(location.href)).then((store) => ({ store, load }));`;
 
-test("one script gives the same results in a page and through the endpoint @smoke", async ({ page }) => {
+test("one script gives the same results in a page and through the endpoint", async ({ page }) => {
   const folder = await mkdtemp(join(tmpdir(), "tabring-dynamodb-"));
   const staticFolder = join(folder, "pages");
   const { metafile } = await build({

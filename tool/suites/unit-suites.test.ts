@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LONG, REST, excludedFiles, unitTestFiles } from "./unit-suites.ts";
+import { LONG, QUICK, excludedFiles, suiteOf, unitTestFiles } from "./unit-suites.ts";
 
 const files = unitTestFiles();
 
@@ -21,13 +21,17 @@ test("the scenarios and the checks of the source are quick, and the tests in a b
   expect(quick.filter((path) => path.endsWith(".browser.test.ts"))).toEqual([]);
 });
 
+test("a new test of whole stores runs in CI, but does not join `npm test`", () => {
+  expect(suiteOf("src/store/buckets/new.test.ts")).toBe("rest");
+});
+
 test("a long file runs only when no command is given", () => {
   expect(filesRunBy("all")).not.toContain("e2e/node/move.test.ts");
   expect(filesRunBy(undefined)).toContain("e2e/node/move.test.ts");
 });
 
 test("every prefix in the lists matches a test file, so a moved file cannot change its suite unnoticed", () => {
-  expect([...REST, ...LONG].filter((prefix) => !files.some((path) => path.startsWith(prefix)))).toEqual([]);
+  expect([...QUICK, ...LONG].filter((prefix) => !files.some((path) => path.startsWith(prefix)))).toEqual([]);
 });
 
 test("an unknown command is an error", () => {

@@ -1,7 +1,6 @@
 /**
  * Assigns each unit test file to a suite: "quick" runs in `npm test`, "rest" in `npm run test:rest`, and "long" only in
- * `npm run test:long`. A file that neither list names is quick, unless it runs in a browser, so no file can fall
- * between the commands.
+ * `npm run test:long`. A file that no list names belongs to "rest", so CI runs it and `npm test` does not grow.
  */
 
 import { readdirSync } from "node:fs";
@@ -9,71 +8,41 @@ import { fileURLToPath } from "node:url";
 
 export type Suite = "quick" | "rest" | "long";
 
-/** Prefixes of the paths that `npm test` leaves to `npm run test:rest`. */
-export const REST = [
-  // The demo, the lab and the paper's experiments.
-  "app/",
-  "src/lab/",
-  "src/paper/",
-  // Tests that start the server and the command line as processes.
-  "cli/main.test.ts",
-  "e2e/",
-  // Tools, and tests that build the library or run the manual.
-  "bench/",
-  "tool/docs/page-snippets-compile.test.ts",
-  "tool/docs/page-snippets-run.test.ts",
-  "tool/docs/reference/",
-  "tool/fuzz/",
-  "tool/package/",
-  "tool/site/",
-  // React runs in two versions, each in a browser of its own.
-  "src/bindings/react",
-  // Slow tests of the library and the server: most files that take over 5 seconds.
-  "signaling/node/retirement.test.ts",
-  "signaling/node/server-clock.test.ts",
-  "signaling/node/table-votes.test.ts",
-  "signaling/rooms/vanishing-clients.test.ts",
-  "signaling/storage/data-folder.test.ts",
-  "signaling/storage/file-storage.test.ts",
-  "signaling/storage/released-log/",
-  "signaling/storage/snapshot.test.ts",
-  "signaling/table-history/point-in-time.test.ts",
-  "src/bindings/checks/",
-  "src/bindings/tanstack/collection.test.ts",
-  "src/bindings/yjs/yjs-guests.test.ts",
-  "src/files/collection.test.ts",
-  "src/files/device-first.test.ts",
-  "src/sim/exhaustive/horizon-model.test.ts",
-  "src/sim/exhaustive/small-world.test.ts",
-  "src/sim/fence.test.ts",
-  "src/sim/guests/guest-workload.test.ts",
-  "src/sim/light-clients-swarm.test.ts",
-  "src/sim/older-builds/",
-  "src/store/access/scopes",
-  "src/store/backup/archive.test.ts",
-  "src/store/backup/restore-guests.test.ts",
-  "src/store/backup/table-backup.test.ts",
-  "src/store/buckets/bulk-calls.test.ts",
-  "src/store/buckets/imports.test.ts",
-  "src/store/buckets/long-clocks.test.ts",
-  "src/store/buckets/short-lived-writers.test.ts",
-  "src/store/large-keys.test.ts",
-  "src/store/recorded-",
-  "src/store/several-servers.test.ts",
-  "src/store/slow-background.test.ts",
-  "src/store/slow-lines.test.ts",
-  "src/store/tables/slow-tables.test.ts",
-  "src/store/tables/spare-seats.test.ts",
-  "src/store/tables/table-costs.test.ts",
-  "src/store/tables/table-partitions.test.ts",
-  "src/testing/application/ending.test.ts",
-  "src/testing/years/years.test.ts",
-  "src/wire/codec.test.ts",
-  "src/wire/guest-proof.test.ts",
-  "src/wire/tree-exchange-bytes.test.ts",
+/** Prefixes of the paths that `npm test` runs: the protocol, and the path that an application's data takes. */
+export const QUICK = [
+  // These layers are synchronous, so most of their tests take milliseconds.
+  "src/base/",
+  "src/core/",
+  "src/reconcile/",
+  "src/sim/scenarios/",
+  "src/wire/frame.test.ts",
+  "src/wire/link.test.ts",
+  // Tests of whole stores and servers cost more, so each file is chosen by name.
+  "signaling/server.test.ts",
+  "signaling/store-server.test.ts",
+  "src/bindings/checks/check.test.ts",
+  "src/bindings/crdt.test.ts",
+  "src/bindings/edited-value.test.ts",
+  "src/browser/indexeddb-storage.test.ts",
+  "src/driver/driver.test.ts",
+  "src/driver/journal.test.ts",
+  "src/offline/drafts.test.ts",
+  "src/offline/guesses.test.ts",
+  "src/offline/guest-outbox.test.ts",
+  "src/store/access/scopes.test.ts",
+  "src/store/access/sessions.test.ts",
+  "src/store/buckets/delete.test.ts",
+  "src/store/buckets/guest-buckets.test.ts",
+  "src/store/buckets/live-bucket.test.ts",
+  "src/store/buckets/plain-bucket.test.ts",
+  "src/store/faults.test.ts",
+  "src/store/store.test.ts",
+  "src/store/tables/table-calls.test.ts",
+  // The rules for the source.
+  "tool/checks/",
 ];
 
-/** Prefixes of the paths of slow tests that rarely break. This list takes precedence over `REST`. */
+/** Prefixes of the paths of slow tests that rarely break. A single test joins them with `@long` in its title. */
 export const LONG = [
   "app/lab/assignments/break-it.test.ts",
   "app/lab/exercises/nodes/replication-strictness.test.ts",
@@ -91,14 +60,16 @@ export const LONG = [
   "src/sim/thousand-visitors.test.ts",
   "src/store/buckets/list-costs.test.ts",
   "src/store/large-ring.test.ts",
+  "src/testing/application/ending.test.ts",
+  "src/testing/years/years.test.ts",
   "src/wire/recent-writes-bytes.test.ts",
 ];
 
-function suiteOf(path: string): Suite {
+export function suiteOf(path: string): Suite {
   const isIn = (prefixes: readonly string[]): boolean => prefixes.some((prefix) => path.startsWith(prefix));
   if (isIn(LONG)) return "long";
   // The first test in a browser costs a start of Chromium and a second compilation of the library.
-  return isIn(REST) || path.endsWith(".browser.test.ts") ? "rest" : "quick";
+  return isIn(QUICK) && !path.endsWith(".browser.test.ts") ? "quick" : "rest";
 }
 
 /** The paths of all unit test files, relative to the repository root. */
