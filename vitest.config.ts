@@ -7,6 +7,7 @@ import { playwright } from "@vitest/browser-playwright";
 import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/support/browser.ts";
+import { FULL } from "./e2e/support/full.ts";
 import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { withSlimSimplePeer } from "./tool/package/slim-simple-peer.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
@@ -60,6 +61,16 @@ if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be 
 /** The test commands set TABRING_SUITE, because Vitest's `--exclude` flag has no effect on projects. */
 const exclude = ["**/node_modules/**", "**/dist/**", ...excludedFiles(process.env["TABRING_SUITE"])];
 
+/**
+ * Tests allocate many short-lived objects, and run most functions too briefly to repay their optimization. These flags
+ * save about a fifth of the CPU time. Newer versions of Node have a cheaper compiler, and lack the last flag.
+ */
+const ENGINE_FLAGS = [
+  "--min-semi-space-size=64",
+  "--max-semi-space-size=64",
+  ...(process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : []),
+];
+
 /** The examples import the package by its name. */
 const aliasesOf = (entries: typeof ENTRY_POINTS) =>
   Object.entries(entries).map(([name, path]) => ({
@@ -76,7 +87,7 @@ export default defineConfig({
     maxWorkers: availableParallelism(),
     restoreMocks: true,
     setupFiles: ["./tool/checks/property-tests.setup.ts"],
-    provide: { propertySeed },
+    provide: { propertySeed, isFullSize: FULL },
     unstubGlobals: true,
     // Node loads the recorded builds itself, because Vite needs seconds to transform them.
     server: { deps: { external: [/older-builds\/version-\d+\.js$/] } },
@@ -99,6 +110,7 @@ export default defineConfig({
           // Test files share a process and load common modules only once, which is three times as fast. This is safe
           // because the only module-level state is caches.
           isolate: false,
+          execArgv: ENGINE_FLAGS,
           include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", ...exclude],
         },
@@ -109,6 +121,8 @@ export default defineConfig({
         optimizeDeps,
         test: {
           name: "browser",
+          // Otherwise the browser loads the whole library again for each file.
+          isolate: false,
           include: ["{src,app}/**/*.browser.test.ts", "tool/docs/page-snippets-run.test.ts"],
           exclude,
           browser: chromium(),

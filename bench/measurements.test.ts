@@ -97,7 +97,7 @@ test("four tabs beside 70 closed members reach each other, and send less than tw
   expect(idleBytes).toBeLessThan(2 * idleBytesWithoutClosed);
 }, 120_000);
 
-test("in a ring of 20 nodes, an idle node and a request need few messages", async () => {
+test("in a ring of 20 nodes, an idle node and a request need few messages @long", async () => {
   const { idle, request } = await simulate(20, () => undefined);
   expect(idle.messages).toBeLessThan(6);
   expect(request.messages).toBeLessThan(6.5);

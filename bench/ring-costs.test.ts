@@ -12,7 +12,7 @@ test("an empty ring forms with few messages and flushes, however many partitions
   expect(twelve.joinMs).toBeLessThan(1_000);
 });
 
-test("twelve overloaded tabs send barely more messages per request than lightly loaded tabs", () => {
+test("twelve overloaded tabs send barely more messages per request than lightly loaded tabs @long", () => {
   const [calm, overloaded] = [loadCost(12), loadCost(256)];
   expect(overloaded.messages).toBeLessThan(1.3 * calm.messages);
   expect(overloaded.failed).toBe(0);

@@ -45,7 +45,7 @@ describe("signaling", () => {
     expect(await elsewhere.next()).toEqual({ type: "undeliverable", to: ada, session: "1" });
   });
 
-  test("a room holds 250 clients from one address, and even an old tab learns of all", async () => {
+  test("a room holds 250 clients from one address, and even an old tab learns of all @long", async () => {
     const server = await start();
     const nodes = Array.from({ length: 249 }, (_, i) => `${i + 1}`.padStart(32, "0") as NodeId);
     for (const node of nodes) (await Client.joined(server, node)).socket.removeAllListeners("message");

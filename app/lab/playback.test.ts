@@ -1,6 +1,7 @@
 /** Plays the lessons and the tour frame by frame, without a page: how long they take, and where they pause. */
 
 import { expect, test } from "vitest";
+import { sampleOf } from "../../src/base/testing/sample.ts";
 import { Calls } from "../../src/lab/tables/calls.ts";
 import { Timeline } from "../../src/lab/time/timeline.ts";
 import { type LabOptions, defaultLabOptions } from "../../src/lab/worlds/options.ts";
@@ -27,24 +28,27 @@ function visit(options: LabOptions, key = KEY) {
   return { time, playback, perform, labels };
 }
 
-test.each(lessons)("$id plays in half a minute, pauses at each event, and ends as it does when skipped", (lesson) => {
-  const [watched, skipped] = [visit(lesson.options, lesson.key), visit(lesson.options, lesson.key)];
-  const moves = lesson.rounds.flatMap(({ setup = [], moves }) => [...setup, ...moves]);
-  skipped.perform([...lesson.before, ...moves]);
-  watched.perform(lesson.before);
-  const { playback } = watched;
-  const stops: string[] = [];
-  let realMs = 0;
-  for (playback.begin(moves); playback.performing; realMs += FRAME_MS) {
-    playback.pass(FRAME_MS, AUTOMATIC);
-    if (playback.stoppedAt !== undefined) stops.push(playback.stoppedAt);
-  }
-  expect(stops).toEqual(
-    moves.flatMap((move) => (move.do === "wait" ? (move.stops ?? []) : [])).map(({ says }) => says),
-  );
-  expect(realMs).toBeLessThan(30_000);
-  expect(watched.time.hash).toBe(skipped.time.hash);
-});
+test.each(sampleOf(lessons))(
+  "$id plays in half a minute, pauses at each event, and ends as it does when skipped",
+  (lesson) => {
+    const [watched, skipped] = [visit(lesson.options, lesson.key), visit(lesson.options, lesson.key)];
+    const moves = lesson.rounds.flatMap(({ setup = [], moves }) => [...setup, ...moves]);
+    skipped.perform([...lesson.before, ...moves]);
+    watched.perform(lesson.before);
+    const { playback } = watched;
+    const stops: string[] = [];
+    let realMs = 0;
+    for (playback.begin(moves); playback.performing; realMs += FRAME_MS) {
+      playback.pass(FRAME_MS, AUTOMATIC);
+      if (playback.stoppedAt !== undefined) stops.push(playback.stoppedAt);
+    }
+    expect(stops).toEqual(
+      moves.flatMap((move) => (move.do === "wait" ? (move.stops ?? []) : [])).map(({ says }) => says),
+    );
+    expect(realMs).toBeLessThan(30_000);
+    expect(watched.time.hash).toBe(skipped.time.hash);
+  },
+);
 
 test("time is slow only while a message about the chosen key is on its way", () => {
   const { time, playback, perform } = visit(defaultLabOptions);

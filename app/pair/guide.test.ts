@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../src/base/testing/sample.ts";
 import { LeapingClock } from "../../src/driver/leaping-clock.ts";
 import { BOOKS, booksIn, versionsAt } from "./cluster-state.ts";
 import { stepOf } from "./guide.ts";
@@ -91,5 +92,5 @@ test("after any actions at any pace, the guide leads to a removed book that is r
     expect(page.held(merger)).toEqual([expect.arrayContaining(named)]);
     for (const book of named) expect(versions.some((cart) => !cart.items.has(book))).toBe(true);
   });
-  await fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: sample(40) });
 });

@@ -3,6 +3,7 @@
 import * as fake from "fake-indexeddb";
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
+import { sample } from "../../src/base/testing/sample.ts";
 import { CartState } from "../../app/state/cart.svelte.ts";
 import { DeviceDisk } from "../../app/state/device-disk.ts";
 import { MemoryDevice } from "../../src/driver/device-disk.ts";
@@ -63,7 +64,7 @@ test("in the end every page has each added book once, and no removed one", async
   vi.stubGlobal("sessionStorage", undefined);
   const step = fc.tuple(fc.nat(DEVICES.length - 1), fc.constantFrom(...ACTS));
   await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 50, size: "max" }), play), {
-    numRuns: 6,
+    numRuns: sample(6),
     endOnFailure: true,
   });
 });

@@ -102,7 +102,7 @@ test.each(SAID)("a connection reset after %s affects nothing else", async (_, sa
   expect(uncaught).toEqual([]);
 });
 
-test("1,000 clients that stop in the middle of a message leave nothing behind", async () => {
+test("1,000 clients that stop in the middle of a message leave nothing behind @long", async () => {
   // Long enough for well-behaved clients on a busy machine.
   const ms = 3_000;
   const { port } = await start({ requestWithinMs: ms, stalledMsMax: ms, joinWithinMs: ms, closeWithinMs: ms });

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { InvalidTableRequestError, NoTableError } from "../../src/base/errors.ts";
 import { Prng } from "../../src/base/prng.ts";
+import { sample } from "../../src/base/testing/sample.ts";
 import { InvalidArgumentError } from "../../src/driver/arguments.ts";
 import { type Book, TableCluster } from "../../src/store/tables/testing/table-cluster.ts";
 import { ArchiveCluster } from "./testing/archive-cluster.ts";
@@ -17,7 +18,7 @@ async function outrunLog(cluster: ArchiveCluster, n = 1): Promise<void> {
 }
 
 // Paper: E14.
-test("restores to 100 random moments equal a model, across snapshots, crashes and drops", async () => {
+test("restores to random moments equal a model, across snapshots, crashes and drops", async () => {
   const prng = Prng.fromNumber(41);
   const cluster = await ArchiveCluster.recording();
   const model = new Map<string, Book>();
@@ -51,7 +52,7 @@ test("restores to 100 random moments equal a model, across snapshots, crashes an
   await cluster.open(2);
   await cluster.open(3, true);
   expect(cluster.files().named(".snapshot")).toHaveLength(3);
-  for (let i = 0; i < 100; i++) {
+  for (let i = 0; i < sample(100); i++) {
     const { from, to, items } = prng.pick(states)!;
     const at = prng.pick([from, to - 1, from + prng.below(to - from)])!;
     expect(new Set(await cluster.stockAt(at, 1 + (i % 3))), `at ${at}`).toEqual(items);

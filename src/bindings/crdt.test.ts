@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { QuorumError } from "../base/errors.ts";
+import { sample } from "../base/testing/sample.ts";
 import { WrongKindError, add, counter, excluding, including, setOf } from "../crdt.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import { testCluster } from "../testing.ts";
@@ -89,7 +90,7 @@ test("with injected faults, an acknowledged change counts exactly once and a fai
     expect([await total(3), await items(3)]).toEqual([await total(0), set]);
     await cluster.close();
   });
-  await fc.assert(property, { numRuns: 5, endOnFailure: true });
+  await fc.assert(property, { numRuns: sample(5), endOnFailure: true });
   expect(outcomes.size).toBe(2);
 });
 

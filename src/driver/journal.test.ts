@@ -4,6 +4,7 @@ import { describe, expect, test, vi } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { Prng } from "../base/prng.ts";
+import { sample } from "../base/testing/sample.ts";
 import { CrashingDisk, type DiskCall } from "./testing/crashing-disk.ts";
 import { type Entry, REMOVED, decodeRow, encodeRow } from "./journal-row.ts";
 import { JOURNAL_LIMITS, Journal } from "./journal.ts";
@@ -171,7 +172,7 @@ describe("checkpoints", () => {
 
 test("the journal matches a simple model after any failures, full disks, checkpoints and power loss", async () => {
   const keys = ["a", "aa", "aa1", "aa2", "aa3", "ab", "ab1", "b", "ba1", "ba2", "c", "cc"];
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= sample(60); seed++) {
     const prng = Prng.fromNumber(seed);
     const disk = new CrashingDisk(prng);
     let now = await opened(SMALL, disk);

@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { StorageError } from "../base/errors.ts";
+import { sample } from "../base/testing/sample.ts";
 import { type Digest, LEAVES_MAX, type Leaf } from "../core/repair/merkle-forest.ts";
 import { type LeafChange, encodeLeafRow } from "../wire/leaf-row.ts";
 import { LeafJournal } from "./leaf-journal.ts";
@@ -182,7 +183,7 @@ describe("LeafJournal", () => {
           expect(await fixture.read()).toEqual(sumsOf(applied));
         },
       ),
-      { numRuns: 200 },
+      { numRuns: sample(200) },
     );
   });
 
@@ -304,7 +305,7 @@ describe("corruption", () => {
           expect(await fixture.read()).toEqual(sumsOf(rows.map(({ row, damaged }) => (damaged ? [] : row))));
         },
       ),
-      { numRuns: 100 },
+      { numRuns: sample(100) },
     );
   });
 

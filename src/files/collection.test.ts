@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
+import { sampleOf } from "../base/testing/sample.ts";
 import { files } from "../files.ts";
 import { testCluster } from "../testing.ts";
 import { CHUNK, blobOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
@@ -10,7 +11,7 @@ const SEEDS = Array.from({ length: Number(process.env["TABRING_FILE_SEEDS"] ?? 3
 const NOW = { retainMs: 0, abandonedAfterMs: 0 };
 const ignore = (): undefined => undefined;
 
-test.each(SEEDS)("collection damages no acknowledged file (seed %i)", { timeout: 60_000 }, async (seed) => {
+test.each(sampleOf(SEEDS))("collection damages no acknowledged file (seed %i)", { timeout: 60_000 }, async (seed) => {
   const random = Prng.fromNumber(seed);
   await using cluster = await testCluster(3);
   await cluster.add({ light: true, cache: true });

@@ -5,6 +5,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
@@ -62,7 +63,7 @@ async function play(steps: readonly Step[]): Promise<void> {
 test("a tab reads its own writes, no acknowledged write is lost, and no deleted value returns", async () => {
   const step = fc.tuple(fc.nat(3), fc.constantFrom(...ACTS), fc.constantFrom(...KEYS));
   await fc.assert(fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), play), {
-    numRuns: 3,
+    numRuns: sample(3),
     endOnFailure: true,
   });
 });

@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import { type Era, birthOf, lineOf } from "./actor-ages.ts";
 import { EMPTY_RECORD, changed, mergeRecords } from "./field-record.ts";
 import * as sets from "./observed-remove-set.ts";
@@ -108,7 +109,7 @@ test.each(Object.keys(KINDS))("a %s reads the same with and without its old acto
       expect(aging.shown).toEqual(keeping.shown);
       expect(aging.sizes.at(-1)).toBeLessThan(keeping.sizes.at(-1)! / 2);
     }),
-    { numRuns: 10 },
+    { numRuns: sample(10) },
   );
 });
 
@@ -160,5 +161,5 @@ test.each(Object.entries(KINDS))("a %s that has an actor under its old and its n
     const later = after(earlier, [...unsent, 1]);
     expect(kind.toJson(redated(kind.merge(later, redated(earlier))))).toEqual(kind.toJson(redated(later)));
   });
-  fc.assert(property, { numRuns: 200 });
+  fc.assert(property, { numRuns: sample(200) });
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
 import { Prng } from "../base/prng.ts";
+import { sample } from "../base/testing/sample.ts";
 import { compareStrategies, type Outcome } from "./cart-comparison.ts";
 import type { CartStrategy } from "./cart-names.ts";
 import { CartWriter, EMPTY_CART, setCopies, type Cart } from "./cart.ts";
@@ -70,6 +71,6 @@ test("for any edits, results and differences add up, and each difference names a
         for (const [item, copies] of expected) expect(quantities.get(item) ?? 0).toBe(copies);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: sample(200) },
   );
 });

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import fc from "fast-check";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { Prng } from "../base/prng.ts";
+import { sample } from "../base/testing/sample.ts";
 import {
   CART_BYTES_MAX,
   CartTooLargeError,
@@ -53,7 +54,7 @@ test("the three representations agree after any edit or merge, and the encoding 
         expect(encodeCart(decodeCart(bytes))).toEqual(bytes);
       }
     }),
-    { numRuns: 150 },
+    { numRuns: sample(150) },
   );
 });
 
@@ -67,7 +68,7 @@ test("the default strategy gives the same bytes in any order, and merging again 
       const again = reconcileCarts([one, a, other], "observed-remove", cartWriters(1, 9)[0]!, "eva");
       expect([...again.items]).toEqual([...one.items]);
     }),
-    { numRuns: 150 },
+    { numRuns: sample(150) },
   );
 });
 
@@ -96,7 +97,7 @@ describe("bytes that are not a cart", () => {
           expect(error).toBeInstanceOf(MalformedCartError);
         }
       }),
-      { numRuns: 1_000 },
+      { numRuns: sample(1_000) },
     );
   });
 

@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import { EMPTY_RECORD, type FieldRecord, changed, mergeRecords } from "./field-record.ts";
 import { OwnActors } from "./own-actors.ts";
 import { recordFromJson, recordToJson } from "./record-format.ts";
@@ -43,5 +44,5 @@ test("the merge is commutative, associative and idempotent, and a record survive
     expect(mergeRecords(a, a)).toEqual(a);
     expect(recordFromJson(JSON.parse(stored(merged)))).toEqual(merged);
   });
-  fc.assert(property, { numRuns: 500 });
+  fc.assert(property, { numRuns: sample(500) });
 });

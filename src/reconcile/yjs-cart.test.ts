@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import fc from "fast-check";
 import * as Y from "yjs";
+import { sample } from "../base/testing/sample.ts";
 import { EMPTY_YJS, mergeYjsCarts, setYjsQuantities, yjsQuantities } from "./yjs-cart.ts";
 import { Writer } from "./writer.ts";
 
@@ -41,7 +42,7 @@ test("merging is commutative, associative and idempotent in its quantities, for 
       expect(quantities(mergeYjsCarts([a, a]))).toEqual(quantities(a));
       expect(quantities(mergeYjsCarts([mergeYjsCarts([a, b]), a]))).toEqual(quantities(mergeYjsCarts([a, b])));
     }),
-    { numRuns: 60 },
+    { numRuns: sample(60) },
   );
 });
 
@@ -89,7 +90,7 @@ describe("bytes that are not a cart document", () => {
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         yjsQuantities(bytes);
       }),
-      { numRuns: 500 },
+      { numRuns: sample(500) },
     );
     expect(yjsQuantities(new Uint8Array([1, 2, 3]))).toBeUndefined();
   });

@@ -43,7 +43,7 @@ test("phases that run together continue in the order of their times, and then in
   expect(log).toEqual(["b1", "a2", "b2", "a5", "b9"]);
 });
 
-test("a seed with all four workloads finishes the checks of each", () => {
+test("a seed with all four workloads finishes the checks of each @long", () => {
   const options = { workloads: ["buckets", "tables", "guests", "splits"], without: ["core"] } as const;
   const { failure, sometimes } = runAnySeed(7, options);
   expect(failure).toBeUndefined();

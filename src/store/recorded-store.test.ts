@@ -5,6 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
+import { sampleOf } from "../base/testing/sample.ts";
 import { PROTOCOL_VERSION } from "../core/protocol/protocol-versions.ts";
 import { version3 } from "../testing/recorded-store.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
@@ -192,24 +193,27 @@ test("an old tab that joins after current nodes have created and used a table ca
   expect(refusals).toEqual([]);
 });
 
-test.each([1, 2, 3])("under random partitions and upgrades, each add is applied once (seed %i)", async (seed) => {
-  const prng = Prng.fromNumber(seed);
-  const builds = [1, 2, 3, 4].map((n): Build => (n === seed + 1 ? "new" : "old"));
-  const { cluster, members, restart, addOne, leftAt, refusals } = await mixedCluster(...builds);
-  const operations = Array.from({ length: 8 }, (_, i) => operationOf(i + 1));
-  for (const operation of operations) {
-    // The first attempt may fail, and may still take effect.
-    const attempt = cluster.stock(prng.pick(members)!).update(EMMA, { add: { left: 1 } }, { operation });
-    if (prng.chance(0.7)) cluster.cutOff(prng.chance(0.5) ? cluster.votes(1).leader : prng.pick(members)!);
-    await cluster.run(Promise.allSettled([attempt]));
-    cluster.hub.heal();
-    await cluster.clock.pass(15_000);
-    if (prng.chance(0.3)) await restart(prng.pick(members)!, "new");
-    await addOne(prng.pick(members)!, operation);
-  }
-  for (const n of members) expect(await leftAt(n)).toBe(operations.length);
-  expect(refusals).toEqual([]);
-});
+test.each(sampleOf([1, 2, 3]))(
+  "under random partitions and upgrades, each add is applied once (seed %i)",
+  async (seed) => {
+    const prng = Prng.fromNumber(seed);
+    const builds = [1, 2, 3, 4].map((n): Build => (n === seed + 1 ? "new" : "old"));
+    const { cluster, members, restart, addOne, leftAt, refusals } = await mixedCluster(...builds);
+    const operations = Array.from({ length: 8 }, (_, i) => operationOf(i + 1));
+    for (const operation of operations) {
+      // The first attempt may fail, and may still take effect.
+      const attempt = cluster.stock(prng.pick(members)!).update(EMMA, { add: { left: 1 } }, { operation });
+      if (prng.chance(0.7)) cluster.cutOff(prng.chance(0.5) ? cluster.votes(1).leader : prng.pick(members)!);
+      await cluster.run(Promise.allSettled([attempt]));
+      cluster.hub.heal();
+      await cluster.clock.pass(15_000);
+      if (prng.chance(0.3)) await restart(prng.pick(members)!, "new");
+      await addOne(prng.pick(members)!, operation);
+    }
+    for (const n of members) expect(await leftAt(n)).toBe(operations.length);
+    expect(refusals).toEqual([]);
+  },
+);
 
 test("an old leader serves a table with indexes, is sent nothing that it lacks, and keeps a drop", async () => {
   const { cluster, add, restart, addOne, leaderBuild, refusals } = await mixedCluster("new", "old", "old");

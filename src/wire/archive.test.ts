@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import { defaultParameters } from "../core/protocol/config.ts";
 import {
   ArchiveError,
@@ -88,7 +89,7 @@ test("an archive is read as it was written, in pieces of any size, and its manif
           })),
       );
     }),
-    { numRuns: 60 },
+    { numRuns: sample(60) },
   );
 });
 
@@ -100,7 +101,7 @@ test("a flipped bit anywhere is detected", () => {
       bytes[place % bytes.length]! ^= 1 << bit;
       expect(() => read(bytes)).toThrow(ArchiveError);
     }),
-    { numRuns: 300 },
+    { numRuns: sample(300) },
   );
 });
 
@@ -112,7 +113,7 @@ test("an archive that is truncated or followed by other bytes is refused", () =>
       expect(() => read(bytes.subarray(0, length))).toThrow(length < 16 ? NotAnArchiveError : TruncatedArchiveError);
       expect(() => read(joined([bytes, new Uint8Array(1 + (place % 40))]))).toThrow(DamagedArchiveError);
     }),
-    { numRuns: 100 },
+    { numRuns: sample(100) },
   );
 });
 

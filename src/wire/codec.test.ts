@@ -1,6 +1,7 @@
 import { equalBytes } from "@noble/ciphers/utils.js";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import { stamped } from "../core/forgetting/stamp.ts";
 import { type ClusterParameters, parametersFrom } from "../core/protocol/config.ts";
 import { toHex } from "../base/bytes.ts";
@@ -126,7 +127,7 @@ describe("round trip", () => {
 
   test("each kind has its own byte", () => {
     const samples = Object.values<fc.Arbitrary<Message>>(messageOfKind).map((arbitrary) => fc.sample(arbitrary, 1)[0]!);
-    const kinds = samples.map((sample) => encodeMessage(sample, 1)[1]);
+    const kinds = samples.map((message) => encodeMessage(message, 1)[1]);
     expect(new Set(kinds).size).toBe(samples.length);
   });
 
@@ -211,7 +212,7 @@ describe("round trip", () => {
 describe("fuzz", () => {
   test("a changed message is refused with a typed error, or is exactly the bytes of another message", () => {
     const changed = message.chain((original) => mutated(encodeMessage(original, 3)));
-    fc.assert(fc.property(changed, expectTotal), { numRuns: 3_000 });
+    fc.assert(fc.property(changed, expectTotal), { numRuns: sample(3_000) });
   });
 
   test("random bytes after a known kind decode canonically or are refused", () => {
@@ -220,7 +221,7 @@ describe("fuzz", () => {
       fc.property(random, ([kind, rest]) =>
         expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
       ),
-      { numRuns: 3_000 },
+      { numRuns: sample(3_000) },
     );
   });
 
@@ -230,7 +231,7 @@ describe("fuzz", () => {
       fc.property(random, ([kind, rest]) =>
         expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
       ),
-      { numRuns: 3_000 },
+      { numRuns: sample(3_000) },
     );
   });
 
@@ -243,7 +244,7 @@ describe("fuzz", () => {
         }
         expect(refusal(Uint8Array.of(...bytes, 0)).message).toContain("left over");
       }),
-      { numRuns: 60 },
+      { numRuns: sample(60) },
     );
   });
 
@@ -421,7 +422,7 @@ describe("forms", () => {
             else expect(() => encodeMessage(original, 7, version)).toThrow(/reads up to version/);
           }
         }),
-        { numRuns: 10 },
+        { numRuns: sample(10) },
       );
   });
 
@@ -436,7 +437,7 @@ describe("forms", () => {
             expect(encodeMessage(decoded, 7, form)).toEqual(bytes);
           }
         }),
-        { numRuns: 20 },
+        { numRuns: sample(20) },
       );
   });
 

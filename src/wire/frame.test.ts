@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../base/testing/sample.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { LANES } from "../core/protocol/link-progress.ts";
 import { MalformedMessageError, OversizedError } from "../base/errors.ts";
@@ -155,7 +156,7 @@ describe("a lane", () => {
           received.forEach((bytes, i) => expect(Buffer.compare(bytes, messages[i]!)).toBe(0));
         },
       ),
-      { numRuns: 60 },
+      { numRuns: sample(60) },
     );
   });
 

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { describe, expect, test, vi } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
+import { sample } from "../base/testing/sample.ts";
 import { guestId } from "../core/access/person.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { FRAME_KIND, GUEST_MESSAGE_BYTES_MAX } from "./frame.ts";
@@ -153,7 +154,8 @@ describe("on a tampered channel", () => {
   test.each(cases)("a change to any byte of $name, or to its length, fails the handshake", ({ index }) => {
     expect(recorded).toHaveLength(steps.length);
     const frame = recorded[index]!;
-    for (let at = 0; at < frame.length; at++)
+    const stride = Math.round(frame.length / sample(frame.length));
+    for (let at = 0; at < frame.length; at += stride)
       expectRefusal(
         index,
         frame.map((byte, i) => (i === at ? byte ^ (1 << (at % 8)) : byte)),

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
+import { sample } from "../base/testing/sample.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { PROTOCOL } from "../core/protocol/protocol-versions.ts";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, WrongSecretError } from "../base/errors.ts";
@@ -279,7 +280,7 @@ describe("messages", () => {
           expect([a.link.state, b.link.state]).toEqual(["up", "up"]);
         },
       ),
-      { numRuns: 40 },
+      { numRuns: sample(40) },
     );
   });
 
@@ -534,7 +535,7 @@ describe("bad frames", () => {
           expect(a.link.state === "closed").toBe(closings.length === 1);
         },
       ),
-      { numRuns: 1_000 },
+      { numRuns: sample(1_000) },
     );
   });
 });

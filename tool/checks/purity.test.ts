@@ -24,6 +24,8 @@ function asynchronousCode(files: Files): string[] {
   const found: string[] = [];
   for (const [path, text] of files) {
     if (!PURE.test(path) || isTest(path) || COMMAND.test(path)) continue;
+    // Parsing takes most of the time, and few files contain any of these words.
+    if (!/\b(async|await|Promise)\b/.test(text)) continue;
     const source = parse(path, text);
     everyNode(source, (node) => {
       if (isAsynchronous(node)) found.push(`${path}:${source.getLineAndCharacterOfPosition(node.getStart()).line + 1}`);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { sampleOf } from "../../../src/base/testing/sample.ts";
 import { type Action, BOOKS, NODES_MAX, type OwnNode, type Side, booksIn } from "./room-messages.ts";
 import { SharedRing } from "./shared-ring.ts";
 
@@ -26,40 +27,43 @@ function roomOf(size: number, seed = 1) {
   return { ring, students, view, on, together, ask, mergeOf, heal };
 }
 
-test.each([1, 2])("30 students write on both sides of a cut, find two siblings and lose nothing (seed %i)", (seed) => {
-  const { ring, students, on, together, ask, mergeOf, heal } = roomOf(30, seed);
-  const [left, right] = [on("left"), on("right")];
-  expect([left.length, right.length]).toEqual([15, 15]);
-  ring.cut();
-  const results = together([
-    ...left.map((student, i) => [student, { do: "add", book: BOOKS[i % 6]! }] as const),
-    ...right.map((student, i) => [student, { do: "add", book: BOOKS[6 + (i % 6)]! }] as const),
-  ]);
-  expect(results.filter(({ result }) => result?.words.startsWith("You added"))).toHaveLength(12);
-  expect(ring.board()).toMatchObject({ phase: "cut", sides: { left: { writes: 6 }, right: { writes: 6 } } });
-  expect(ring.board().nodes.some(({ hintsFor }) => hintsFor.length > 0)).toBe(true);
-  heal();
-  expect(ring.board()).toMatchObject({ phase: "healed", hasConflict: true, finder: undefined });
+test.each(sampleOf([1, 2]))(
+  "30 students write on both sides of a cut, find two siblings and lose nothing (seed %i)",
+  (seed) => {
+    const { ring, students, on, together, ask, mergeOf, heal } = roomOf(30, seed);
+    const [left, right] = [on("left"), on("right")];
+    expect([left.length, right.length]).toEqual([15, 15]);
+    ring.cut();
+    const results = together([
+      ...left.map((student, i) => [student, { do: "add", book: BOOKS[i % 6]! }] as const),
+      ...right.map((student, i) => [student, { do: "add", book: BOOKS[6 + (i % 6)]! }] as const),
+    ]);
+    expect(results.filter(({ result }) => result?.words.startsWith("You added"))).toHaveLength(12);
+    expect(ring.board()).toMatchObject({ phase: "cut", sides: { left: { writes: 6 }, right: { writes: 6 } } });
+    expect(ring.board().nodes.some(({ hintsFor }) => hintsFor.length > 0)).toBe(true);
+    heal();
+    expect(ring.board()).toMatchObject({ phase: "healed", hasConflict: true, finder: undefined });
 
-  const { cart = [] } = ask("s7", { do: "read" });
-  expect(cart).toHaveLength(2);
-  expect(cart.find(({ side }) => side === "left")).toMatchObject({
-    by: left[5]!.toUpperCase(),
-    books: BOOKS.slice(0, 6),
-  });
-  expect(cart.find(({ side }) => side === "right")).toMatchObject({
-    by: right[5]!.toUpperCase(),
-    books: BOOKS.slice(6),
-  });
+    const { cart = [] } = ask("s7", { do: "read" });
+    expect(cart).toHaveLength(2);
+    expect(cart.find(({ side }) => side === "left")).toMatchObject({
+      by: left[5]!.toUpperCase(),
+      books: BOOKS.slice(0, 6),
+    });
+    expect(cart.find(({ side }) => side === "right")).toMatchObject({
+      by: right[5]!.toUpperCase(),
+      books: BOOKS.slice(6),
+    });
 
-  // Everyone reads and merges at once, but only one merge is written.
-  const reads = together(students.map((student) => [student, { do: "read" }]));
-  expect(ring.board()).toMatchObject({ phase: "found", finder: "S7", cart });
-  const merges = together(students.map((student, i) => [student, mergeOf(reads[i]!)]));
-  expect(merges.filter(({ result }) => result?.words.startsWith("You merged"))).toHaveLength(1);
-  expect(ring.board()).toMatchObject({ phase: "merged", merger: "S0", hasConflict: false });
-  for (const merge of merges) expect(merge.cart).toMatchObject([{ by: "S0", books: BOOKS }]);
-});
+    // Everyone reads and merges at once, but only one merge is written.
+    const reads = together(students.map((student) => [student, { do: "read" }]));
+    expect(ring.board()).toMatchObject({ phase: "found", finder: "S7", cart });
+    const merges = together(students.map((student, i) => [student, mergeOf(reads[i]!)]));
+    expect(merges.filter(({ result }) => result?.words.startsWith("You merged"))).toHaveLength(1);
+    expect(ring.board()).toMatchObject({ phase: "merged", merger: "S0", hasConflict: false });
+    for (const merge of merges) expect(merge.cart).toMatchObject([{ by: "S0", books: BOOKS }]);
+  },
+);
 
 test("a change that reads siblings writes nothing, and a merge can leave out the book that came back", () => {
   const { ring, on, ask, heal } = roomOf(6);
@@ -140,7 +144,7 @@ test("the ring has at most 48 nodes, and its owners are the first three clockwis
   expect(nodes.flatMap(({ isOwner }, i) => (isOwner ? [i] : []))).toEqual([0, 1, 2]);
 });
 
-test("a run continues after more requests than a timeline of the lab can record", () => {
+test("a run continues after more requests than a timeline of the lab can record @long", () => {
   const { students, together, ask } = roomOf(8);
   for (let i = 0; i < 260; i++) together(students.map((student) => [student, { do: "read" }]));
   expect(ask("s0", { do: "add", book: "Emma" }).cart).toMatchObject([{ books: ["Emma"] }]);

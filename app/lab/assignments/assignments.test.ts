@@ -4,6 +4,7 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { sampleOf } from "../../../src/base/testing/sample.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { validateAction } from "../../../src/lab/worlds/actions.ts";
 import { labPlaceIn } from "../place.ts";
@@ -73,7 +74,7 @@ describe.each([...assignments, ...retiredAssignments])("$id", (assignment) => {
 });
 
 test("the answers follow the protocol: who keeps a hint, who owns a key, and when a put is accepted", () => {
-  for (const seed of SEEDS.slice(0, 4)) {
+  for (const seed of sampleOf(SEEDS.slice(0, 4))) {
     const hint = assignmentNamed("hint-keeper")!.pose(seed);
     const world = played(hint.options, []);
     const list = world.preferenceListAt(world.nodes[0]!.id, hint.key as Key)!;

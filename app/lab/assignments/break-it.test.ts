@@ -11,8 +11,7 @@ import { assignmentNamed, breakItTasks } from "./index.ts";
 import { judgeRun, markRun } from "./mark-run.ts";
 import { walkOf } from "./seeded.ts";
 
-/** `npm run test:rest` checks a sample, and the long checks all seeds. */
-const SEEDS = [1, 2 ** 32 - 1, ...(process.env["TABRING_OMIT_SLOW"] === "1" ? [] : [2, 10_000, 123_456_789])];
+const SEEDS = [1, 2 ** 32 - 1, 2, 10_000, 123_456_789];
 
 function linkOf({ options, before }: Posed, moves: readonly Move[]): RunLink {
   const { run, now } = timelineOf(options, [...before, ...moves]);

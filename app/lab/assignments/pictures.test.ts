@@ -4,6 +4,7 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { sample } from "../../../src/base/testing/sample.ts";
 import { firstOwners } from "../../../src/lab/views/first-owners.ts";
 import { tokenOf } from "../../state/hash.ts";
 import { tagsOf } from "../bench/node-tags.ts";
@@ -12,8 +13,7 @@ import { nodeLabel } from "../node-label.ts";
 import { type Choosing, type Posed, answerTo, isRight, played } from "./assignment.ts";
 import { assignmentNamed, assignments } from "./index.ts";
 
-/** `npm run test:rest` checks a sample, and the long checks all seeds. */
-const SMALL_SEEDS = process.env["TABRING_OMIT_SLOW"] === "1" ? 3 : 15;
+const SMALL_SEEDS = sample(15);
 const SEEDS = [...Array.from({ length: SMALL_SEEDS }, (_, i) => i + 1), 2 ** 32 - 1];
 
 /** What `RingStage.svelte` draws when the task opens. */

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../../../src/base/testing/sample.ts";
 import { optionsWith, nodesNamed } from "../lessons/lesson.ts";
 import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
 import { actsOfCutOff, actsOfMove, groupsOf } from "./node-groups.ts";
@@ -68,7 +69,7 @@ describe("groups", () => {
             }
         }
       }),
-      { numRuns: 25 },
+      { numRuns: sample(25) },
     );
   });
 });

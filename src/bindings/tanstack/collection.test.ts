@@ -385,7 +385,7 @@ describe("access", () => {
     },
   );
 
-  test("a user in 200 groups gets all rows within 64 follows, and later changes in turns", async () => {
+  test("a user in 200 groups gets all rows within 64 follows, and later changes in turns @long", async () => {
     const { member, cluster, issue, disconnect, reconnect } = await guestRoom(OPEN);
     const groups = Array.from({ length: 200 }, (_, i) => `g${i}`);
     await put(member, ...groups.map((group) => `${group}/1`));

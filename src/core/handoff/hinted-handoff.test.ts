@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../base/assert.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { hintAddress, partitionOf, positionOf } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../replica/dvvset.ts";
@@ -614,7 +615,7 @@ test("under random failures, no hint is dropped before its recipients have it, a
       }
       for (const hints of keeper.disk.values()) expect(hints.size).toBe(0);
     }),
-    { numRuns: 2_000 },
+    { numRuns: sample(2_000) },
   );
 });
 

@@ -5,6 +5,7 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { AutoRemoval } from "./auto-removal.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
@@ -335,7 +336,7 @@ describe("in a cluster that splits and heals at random", () => {
           ).toEqual(gone);
         expect(gone.size).toBeLessThan(nodes);
       }),
-      { numRuns: 300 },
+      { numRuns: sample(300) },
     );
     expect(removed).toBeGreaterThan(10);
   });

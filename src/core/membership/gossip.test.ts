@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { type BucketEntry, MERGE_MARK, bucketNamed } from "./buckets.ts";
 import { defaultConfig, parametersFrom } from "../protocol/config.ts";
 import type { Note } from "../protocol/effect.ts";
@@ -157,7 +158,7 @@ describe("gossip", () => {
         // One digest from each node, and no replies.
         expect(talk.sent).toBe(views.length);
       }),
-      { numRuns: 200 },
+      { numRuns: sample(200) },
     );
   });
 

@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { partitionOf, partitionRange, positionOf, recordAddress } from "../ring/address.ts";
 import { type DvvSet, EMPTY, equal, sync, update } from "../replica/dvvset.ts";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
@@ -203,7 +204,7 @@ describe("sums", () => {
         const partitions = new Set([...model.keys()].map((n) => partitionOfLeaf(leafOfKey(n))));
         expect(forest.size).toBe(partitions.size);
       }),
-      { numRuns: 60 },
+      { numRuns: sample(60) },
     );
   });
 
@@ -228,7 +229,7 @@ describe("sums", () => {
         }
         expect(other.memory).toEqual(forest.memory);
       }),
-      { numRuns: 60 },
+      { numRuns: sample(60) },
     );
   });
 
@@ -390,7 +391,7 @@ describe("writes, suspect leaves and observations", () => {
           expectAlike(forest, model);
         });
       }),
-      { numRuns: 100 },
+      { numRuns: sample(100) },
     );
   });
 

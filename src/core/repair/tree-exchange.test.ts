@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import type { Config } from "../protocol/config.ts";
 import type { Key, Partition } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
@@ -214,7 +215,7 @@ describe("an exchange", () => {
           expect(carried("put").sort()).toEqual(direction === "pull" ? [] : lacking.sort());
         },
       ),
-      { numRuns: 150 },
+      { numRuns: sample(150) },
     );
   });
 
@@ -235,7 +236,7 @@ describe("an exchange", () => {
         expect(messages[1]!.message).toMatchObject({ refused: [], differing: [] });
         expect(here.ended[1]).toMatchObject({ outcome: "settled", differing: 0 });
       }),
-      { numRuns: 30 },
+      { numRuns: sample(30) },
     );
   });
 
@@ -459,7 +460,7 @@ describe("during an exchange", () => {
           for (const side of [here, there]) expectCountedRight(side);
         },
       ),
-      { numRuns: 300 },
+      { numRuns: sample(300) },
     );
     // Both outcomes must be frequent, or this test would prove little.
     expect(settled).toBeGreaterThan(50);

@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import {
   CoordinatorFixture,
   REQUEST,
@@ -132,7 +133,7 @@ describe("whatever the peers answer, in any order", () => {
           check();
         }
       }),
-      { numRuns: 2_000 },
+      { numRuns: sample(2_000) },
     );
   });
 
@@ -198,7 +199,7 @@ describe("whatever the peers answer, in any order", () => {
         // At most one fallback counts for each member that was lost.
         if (fixture.env.now < 400) expect(fallbacks.length).toBeLessThanOrEqual(lost + down.length);
       }),
-      { numRuns: 2_000 },
+      { numRuns: sample(2_000) },
     );
   });
 });

@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { type Config, type PlacementStrategy, defaultConfig, parametersFrom } from "../protocol/config.ts";
 import type { NodeMeta } from "../protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
@@ -95,7 +96,7 @@ describe("walks", () => {
         expect(walk).toEqual(naiveWalk(view, partition));
         expect(placementOf(view).walk(partition, nodesMax)).toEqual(walk.slice(0, nodesMax));
       }),
-      { numRuns: 500 },
+      { numRuns: sample(500) },
     );
   });
 
@@ -111,7 +112,7 @@ describe("walks", () => {
         expect(placementDigest(other)).toBe(placementDigest(view));
         for (let p = 0; p < 32; p++) expect(b.preferenceList(p)).toEqual(a.preferenceList(p));
       }),
-      { numRuns: 100 },
+      { numRuns: sample(100) },
     );
   });
 
@@ -318,7 +319,7 @@ describe("a join", () => {
           expect(lists(after).some((list) => list.includes(node(size + 1)))).toBe(true);
         },
       ),
-      { numRuns: 60 },
+      { numRuns: sample(60) },
     );
   });
 });
@@ -372,7 +373,7 @@ describe("zones", () => {
           expect(owners.slice(0, firsts.length)).toEqual(firsts);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: sample(200) },
     );
   });
 });

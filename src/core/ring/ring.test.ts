@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test, vi } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { parametersFrom } from "../protocol/config.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import {
@@ -75,7 +76,7 @@ test("a ring that reuses lists of the previous one has the same lists as a new o
         }
       },
     ),
-    { numRuns: 300 },
+    { numRuns: sample(300) },
   );
 });
 
@@ -97,7 +98,7 @@ test("every list counts all nodes that hold the partition, or else the owners, a
         else expect(counted).toEqual(owners);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: sample(500) },
   );
 });
 

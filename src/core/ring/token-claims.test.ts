@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { parametersFrom } from "../protocol/config.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Member, type View, goneEntry, memberOf, mergeView, noHolders } from "../membership/membership.ts";
@@ -98,7 +99,7 @@ test("N consecutive tokens belong to distinct nodes if there are more than N, wh
         });
       },
     ),
-    { numRuns: 20 },
+    { numRuns: sample(20) },
   );
 });
 
@@ -118,7 +119,7 @@ test("joins of any capacity leave even counts and spaced tokens, and cause few c
         }
       },
     ),
-    { numRuns: 40 },
+    { numRuns: sample(40) },
   );
 });
 
@@ -130,7 +131,7 @@ test("if shares are only a handful of tokens, a join moves at most one more", ()
         if (nodes > 3) expect(others).toBeLessThanOrEqual(0.25 * own + 4);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: sample(40) },
   );
 });
 
@@ -231,7 +232,7 @@ test("the tokens of removed nodes go to the nodes that have least, and no others
       },
     ),
     // In this example, the last tokens of node 4 are too close to the nodes furthest below their share.
-    { numRuns: 60, examples: [[6, [4]]] },
+    { numRuns: sample(60), examples: [[6, [4]]] },
   );
 });
 

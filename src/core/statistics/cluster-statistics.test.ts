@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import type { NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { View } from "../membership/membership.ts";
 import { NO_STATISTICS, type StatisticsSnapshot } from "./statistics.ts";
@@ -206,6 +207,6 @@ test("whatever the others do, each caller gets one report in time, with every me
       look();
       expect(open.size).toBe(0);
     }),
-    { numRuns: 500 },
+    { numRuns: sample(500) },
   );
 });

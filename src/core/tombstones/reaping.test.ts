@@ -5,6 +5,7 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { recordAddress, positionOf } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import { type DvvSet, EMPTY } from "../replica/dvvset.ts";
@@ -442,7 +443,7 @@ test("whatever the network does, a tombstone is dropped only if nothing can brin
         }
       }
     }),
-    { numRuns: 3_000, seed: 7 },
+    { numRuns: sample(3_000), seed: 7 },
   );
   expect(reaped).toBeGreaterThan(100);
 });

@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { positionOf } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, equal, sync, update } from "../replica/dvvset.ts";
@@ -607,6 +608,6 @@ test("despite random failures only complete and durable partitions are announced
         expect([...held].sort((a, b) => a - b)).toEqual(OWNED);
       },
     ),
-    { numRuns: 100 },
+    { numRuns: sample(100) },
   );
 });

@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { hintAddress, partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
 import { observed } from "../../core/protocol/observed-effect.ts";
 import { defaultConfig, defaultParameters } from "../../core/protocol/config.ts";
@@ -245,7 +246,7 @@ test("for any clocks and batches, a message is received once, after it is sent, 
             expect(tabs.world.recordsOf(node, key(name)).record).toEqual(tabs.onDisk(node, name));
       },
     ),
-    { numRuns: 40 },
+    { numRuns: sample(40) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
 import type { LabAction } from "../worlds/actions.ts";
 import { type LabOptions, defaultLabOptions } from "../worlds/options.ts";
@@ -70,7 +71,7 @@ describe("a replay", () => {
           expect(third.hash).toBe(hash);
         },
       ),
-      { numRuns: 25 },
+      { numRuns: sample(25) },
     );
   });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import { Calls } from "../tables/calls.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
 import { type CallAction, type LabAction, STORES } from "../worlds/actions.ts";
@@ -71,7 +72,7 @@ test("whatever a visitor breaks, only an eventual read of the table is old", () 
       const strong = callsIn(world.trace, key).filter(({ act }) => act.store === "table" && act.how !== "read-any");
       expect(strong.filter(({ verdict }) => verdict === "old")).toEqual([]);
     }),
-    { numRuns: 8 },
+    { numRuns: sample(8) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { newsSpread } from "./gossip-spread.ts";
 import { defaultLabOptions } from "../worlds/options.ts";
@@ -42,7 +43,7 @@ test("news of a bucket spreads from the node that set it to the last one that le
       expect(spread.messages).toBeGreaterThanOrEqual(of.trace.filter(between).length);
       expect(spread.messages).toBeGreaterThanOrEqual(4);
     }),
-    { numRuns: 15 },
+    { numRuns: sample(15) },
   );
 });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../base/testing/sample.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
 import { hintsOwed } from "./hints-owed.ts";
@@ -36,7 +37,7 @@ test("after any actions the list matches the hints on the disks", () => {
         }
       },
     ),
-    { numRuns: 30 },
+    { numRuns: sample(30) },
   );
   expect(most).toBeGreaterThan(0);
 });

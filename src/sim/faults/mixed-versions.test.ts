@@ -7,6 +7,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import { memberOf } from "../../core/membership/membership.ts";
@@ -107,7 +108,7 @@ test("random upgrades and downgrades lose no data, and nodes use the newest vers
           }
       },
     ),
-    { numRuns: 12 },
+    { numRuns: sample(12) },
   );
 });
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
 import { describeOptions, parseOptions } from "../shrink.ts";
 
-test("eight seeds with guests keep every invariant, while guests are both served and denied", () => {
+test("eight seeds with guests keep every invariant, while guests are both served and denied @long", () => {
   const outcomes = Array.from({ length: 8 }, (_, i) => runAnySeed(i + 1, { workloads: ["guests"] }));
   expect(outcomes.flatMap(({ seed, failure }) => (failure ? [`seed ${seed}: ${failure.message}`] : []))).toEqual([]);
   const reached = outcomes.flatMap(({ sometimes }) => Object.keys(sometimes));

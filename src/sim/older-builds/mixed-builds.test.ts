@@ -9,7 +9,7 @@ test("some seeds with guests run the recorded build of 0.4.0, and pass", () => {
   expect(started).toHaveBeenCalled();
 });
 
-test("in some seeds with tables, the recorded build evaluates DynamoDB's requests with its own engine", () => {
+test("in some seeds with tables, the recorded build evaluates DynamoDB's requests with its own engine @long", () => {
   const evaluated = vi.spyOn(recorded.engine, "write");
   // The first seed is known to do so. After a change to the core the search may need all twenty, which takes minutes.
   for (let seed = 10; seed < 30 && evaluated.mock.calls.length === 0; seed++)

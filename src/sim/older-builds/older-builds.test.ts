@@ -10,6 +10,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { toHex, utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
+import { sampleOf } from "../../base/testing/sample.ts";
 import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { Answer } from "../../core/protocol/answer.ts";
 import type { Effect, NodeMeta, Note } from "../../core/protocol/effect.ts";
@@ -321,15 +322,16 @@ describe.each([
 
   test("is upgraded and downgraded on the same disk, node by node, without losing data", () => {
     const world = new World();
+    const some = sampleOf(keys);
     const nodes = [world.add(config), world.add(config), world.add(config)];
-    for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${i}`)).toBe("put");
+    for (const [i, key] of some.entries()) expect(world.put(nodes[i % 3]!, key, `${i}`)).toBe("put");
     world.run(30_000);
     for (const [round, build] of [quick, config, quick].entries())
       for (const node of nodes) {
         world.upgrade(node, build);
-        for (const [i, key] of keys.entries()) expect(world.put(nodes[i % 3]!, key, `${round} ${i}`)).toBe("put");
+        for (const [i, key] of some.entries()) expect(world.put(nodes[i % 3]!, key, `${round} ${i}`)).toBe("put");
         for (const other of nodes)
-          for (const [i, key] of keys.entries()) expect(world.get(other, key)).toEqual([`${round} ${i}`]);
+          for (const [i, key] of some.entries()) expect(world.get(other, key)).toEqual([`${round} ${i}`]);
       }
     for (const node of nodes) expect(world.simulator.inspect(node)?.protocol).toBe(PROTOCOL_VERSION);
     const disk = world.simulator.diskOf(nodes[0]!);

@@ -12,8 +12,10 @@ const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 // you keep it.
 describe("scenario", () => {
   for (const file of files) {
-    test(file.replace(".txt", "").replaceAll("-", " "), () => {
-      const told = readFileSync(folder + file, "utf8");
+    const told = readFileSync(folder + file, "utf8");
+    // Replaying a whole seed, or thousands of requests, costs as much as fifty other scenarios.
+    const tag = /^seed /m.test(told) || file === "burst-of-puts.txt" ? " @long" : "";
+    test(file.replace(".txt", "").replaceAll("-", " ") + tag, () => {
       const tells = runScenario(told);
       if (process.env["UPDATE"] === "1") writeFileSync(folder + file, tells);
       else expect(tells).toBe(told);

@@ -14,7 +14,7 @@ function classes(count: number, lesson: Lesson) {
   return tallyOf(Array.from({ length: count }, (_, seed) => runClass(new RoomOfGroups(seed), seed, lesson)));
 }
 
-test("when a class leaves, a recovery is rarely needed with a server and often without one", () => {
+test("when a class leaves, a recovery is rarely needed with a server and often without one @long", () => {
   const server = classes(20, { ...POLITE, server: "shared" });
   const alone = classes(20, { ...POLITE, server: undefined });
   expect(server).toMatchObject({ recoveries: 0, lostWithoutRecovery: 0 });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
+import { sample } from "../../base/testing/sample.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
 import type { FoundItem, ItemWrite, TableRequest, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
@@ -147,9 +148,9 @@ function passes(requests: readonly Request[]): boolean {
   }
 }
 
-describe("compared with a search of all orders, in 10,000 histories of 8 requests", () => {
+describe("compared with a search of all orders, in random histories of 8 requests", () => {
   const prng = Prng.fromNumber(1);
-  const histories = Array.from({ length: 10_000 }, () => sampleHistory(prng));
+  const histories = Array.from({ length: sample(10_000) }, () => sampleHistory(prng));
 
   test("the checker accepts every valid history", () => {
     expect(histories.filter(({ requests }) => !passes(requests) || !search(requests, EMPTY))).toEqual([]);
@@ -166,8 +167,8 @@ describe("compared with a search of all orders, in 10,000 histories of 8 request
       else verdicts[isExplained ? "onlyByAnotherOrder" : "unexplained"]++;
     }
     expect(verdicts.missed).toBe(0);
-    expect(verdicts.unexplained).toBeGreaterThan(2_000);
-    expect(verdicts.explained).toBeGreaterThan(2_000);
+    expect(verdicts.unexplained).toBeGreaterThan(sample(2_000));
+    expect(verdicts.explained).toBeGreaterThan(sample(2_000));
   });
 });
 

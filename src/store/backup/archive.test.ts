@@ -9,6 +9,7 @@ import {
   InvalidKeyError,
   TruncatedArchiveError,
 } from "../../base/errors.ts";
+import { sampleOf } from "../../base/testing/sample.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import type { ExportOptions } from "../../api.ts";
 import type { TabringStore } from "../../store.ts";
@@ -226,15 +227,18 @@ test("large values are exported in many chunks, and the export ends when the rea
   expect(records).toBe(12);
 });
 
-test.for([3, 18])("a light client exports a ring of %i members, and restores it into another", async (members) => {
-  const [from, into] = [await cluster(members, "from"), await cluster(1, "into")];
-  await filled(from);
-  const [exporter, restorer] = [await from.open(100, true), await into.open(100, true)];
-  const archive = await exported(from, exporter, { w: 1 });
-  expect(await into.clock.during(restorer.restore(archive))).toMatchObject({ keys: 31, kept: 0 });
-  expect(await valuesOf(into, restorer, "carts/4")).toEqual(["another", "cart 4"]);
-  expect(await valuesOf(into, restorer, "carts/3")).toEqual([]);
-});
+test.for(sampleOf([3, 18]))(
+  "a light client exports a ring of %i members, and restores it into another",
+  async (members) => {
+    const [from, into] = [await cluster(members, "from"), await cluster(1, "into")];
+    await filled(from);
+    const [exporter, restorer] = [await from.open(100, true), await into.open(100, true)];
+    const archive = await exported(from, exporter, { w: 1 });
+    expect(await into.clock.during(restorer.restore(archive))).toMatchObject({ keys: 31, kept: 0 });
+    expect(await valuesOf(into, restorer, "carts/4")).toEqual(["another", "cart 4"]);
+    expect(await valuesOf(into, restorer, "carts/3")).toEqual([]);
+  },
+);
 
 test("a light client rewinds a bucket", async () => {
   const of = await cluster(3, "shop", {}, { history: { carts: { keepMs: 3_600_000 } } });

@@ -24,7 +24,7 @@ function lengthen(member: Store, clock: Clock) {
 const entries = async (member: Store) => (await member.get(key)).clock.length;
 const values = async (member: Store) => (await notes(member).get("a")).values;
 
-test("a key with 70,000 clock entries can be read, written, listed, exported and deleted", async () => {
+test("a key with 70,000 clock entries can be read, written, listed, exported and deleted @long", async () => {
   const { cluster, member, ada } = await guestRoom(undefined, 2);
   await lengthen(member, entriesOf("a", 70_000));
   const other = await cluster.restart(1);

@@ -1,6 +1,7 @@
 /** Tables over a slow line, in virtual time. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { sampleOf } from "../../base/testing/sample.ts";
 import { SplitSeeds } from "../../core/tables/partitions/split-seeds.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { COUNTERS } from "../../dynamodb/testing/requests.ts";
@@ -121,10 +122,13 @@ async function writesDuringSplit(cluster: TableCluster, size: number, items = 50
   return tookMs;
 }
 
-test.each([3, 7])("a split of 5 MB among %i tabs at 1 Mbit delays writes by a few round trips", async (size) => {
-  const tookMs = await writesDuringSplit(await TableCluster.bare(size), size);
-  expect(Math.max(...tookMs)).toBeLessThan(6_000);
-});
+test.each(sampleOf([3, 7]))(
+  "a split of 5 MB among %i tabs at 1 Mbit delays writes by a few round trips",
+  async (size) => {
+    const tookMs = await writesDuringSplit(await TableCluster.bare(size), size);
+    expect(Math.max(...tookMs)).toBeLessThan(6_000);
+  },
+);
 
 test("writes wait for a split whose voters have no seed, as those of 0.3.0, and then succeed", async () => {
   // Only the founder gets its seed, because it is the first to ask for one.

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../../base/testing/sample.ts";
 import { type Members, shop, typed } from "../testing/shop.ts";
 
 interface Place {
@@ -192,6 +193,6 @@ test("any sequence of operations on items gives the responses and the items of a
       outcomes.add(expected.type);
     }
   };
-  fc.assert(fc.property(fc.array(step, { maxLength: 40, size: "max" }), run), { numRuns: 100 });
+  fc.assert(fc.property(fc.array(step, { maxLength: 40, size: "max" }), run), { numRuns: sample(100) });
   expect(outcomes.size).toBe(5);
 });

@@ -2,6 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../../base/testing/sample.ts";
 import { matches } from "../expressions/matches.ts";
 import type { Condition, Operand, Path } from "../expressions/syntax-tree.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-engine.ts";
@@ -115,7 +116,7 @@ test("a printed condition and a printed item parse to themselves", () => {
       const insert = parseStatement(b.request(`INSERT INTO things VALUE ${b.value({ M: item })}`));
       expect(JSON.stringify(insert)).toBe(JSON.stringify({ kind: "Put", table: "things", item }));
     }),
-    { numRuns: 200 },
+    { numRuns: sample(200) },
   );
 });
 
@@ -173,7 +174,7 @@ test("the pages of a SELECT have each matching item once and in order, from a ta
       expect(sorted(found)).toEqual(sorted(all.filter((item) => matches(where, item))));
       if (isKeyed) expect(found).toEqual([...found].sort(compare));
     }),
-    { numRuns: 200 },
+    { numRuns: sample(200) },
   );
 });
 
@@ -217,6 +218,6 @@ test("an UPDATE has the same outcome, item and capacity as the equivalent Update
         outcome("UpdateItem", { TableName: "things", Key, ReturnValues: "UPDATED_OLD", ...classic }),
       );
     }),
-    { numRuns: 200 },
+    { numRuns: sample(200) },
   );
 });

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { sample } from "../../../base/testing/sample.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-engine.ts";
 import { type AttributeValue, type TypedItem, typeOf } from "../values/attribute-value.ts";
 
@@ -181,5 +182,5 @@ test("the pages of every query and scan together equal the filtered, sorted tabl
       for (const each of reads) checkRead(db, types, model, each);
     }
   });
-  fc.assert(property, { numRuns: 30, seed: 1 });
+  fc.assert(property, { numRuns: sample(30), seed: 1 });
 });
