@@ -39,10 +39,10 @@ export class BucketWorkload implements Workload {
   #tablesStoredAt: Millis = -Infinity;
 
   constructor(testbed: Testbed, plan: BucketPlan) {
-    const { seed, simulator, prng, ledger, sometimes, count } = testbed;
+    const { seed, simulator, prng, ledger, count } = testbed;
     const { cluster, faults, lights, foundsAgain } = testbed.plan;
     const { config, parameters } = cluster;
-    const checkers = new SeedCheckers(simulator, ledger, seed, config, sometimes);
+    const checkers = new SeedCheckers(testbed);
     this.#testbed = testbed;
     this.#plan = plan;
     this.#checkers = checkers;

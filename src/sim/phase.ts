@@ -1,6 +1,7 @@
 /** The phases of a seed are generators, so that the lab can pause a run at any event. */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
+import { type CostModel, type CostModels, ORDER_OF_MAGNITUDE } from "./checkers/cost-models.ts";
 import { type Invariant, InvariantViolation } from "./checkers/invariant.ts";
 import type { Simulator } from "./world/simulator.ts";
 
@@ -28,5 +29,23 @@ export function* waitFor(
   for (let why = missing(); why !== undefined; why = missing()) {
     if (simulator.now >= deadline) throw new InvariantViolation(invariant, `after ${msMax} ms, ${why}`);
     yield simulator.now + 1_000;
+  }
+}
+
+/** A retry loop with a long backoff leaves single intervals quiet, so one quiet interval does not show that it ended. */
+const QUIET_INTERVALS = 6;
+
+/**
+ * `watch` observes an idle cluster for one interval, and describes any unexpected work. Late work is only reported, but
+ * it must end: the cluster is watched until it stays quiet, and fails after more than ten busy intervals.
+ */
+export function* expectQuiet(costs: CostModels, model: CostModel, watch: () => Phase<string | undefined>): Phase {
+  let busy = 0;
+  for (let left = 1; left > 0; left--) {
+    const work = yield* watch();
+    if (work === undefined) continue;
+    if (++busy > ORDER_OF_MAGNITUDE) throw new InvariantViolation("quiet", `the work does not end: ${work}`);
+    costs.report(model, work);
+    left = 1 + QUIET_INTERVALS;
   }
 }

@@ -5,7 +5,7 @@
  *
  * Runs seeds, `jobs` at a time, and stops at the first failure. It then prints the faults that the failure needs, the
  * events that led to it and a command to replay it, and exits with code 1. Every hundredth seed runs twice and must
- * produce the same transcript.
+ * produce the same transcript. The summary names the cost models whose estimates were missed (`cost-models.ts`).
  * - `--all` continues after failures. A seed whose process or checker crashed has no verdict, and never stops a run.
  * - `--shrink` saves the failure as a scenario file. `--mutant` runs with a deliberate bug (`mutants.ts`).
  * - `--hashes` adds the hash of each transcript, which must not change when code is only moved or renamed.
@@ -161,6 +161,9 @@ const out = (text: string): boolean => process.stdout.write(text);
 const err = (text: string): boolean => process.stderr.write(text);
 const totals = { seeds: 0, failed: 0, acknowledged: 0, lost: 0, simulatedMs: 0, events: 0, large: 0, asBytes: 0 };
 const sometimes: Record<string, number> = {};
+/** For each cost model, the number of seeds that missed its estimate, and one of them. */
+const reports: Record<string, number> = {};
+const examples: Record<string, string> = {};
 /** The seed that took longest to settle after its last fault. */
 let slowest = { seed: 0, ms: 0 };
 let tablesServedMsMax = 0;
@@ -177,6 +180,10 @@ function add(outcome: SeedOutcome): void {
   tablesServedMsMax = Math.max(tablesServedMsMax, outcome.tablesServedMs ?? 0);
   const { seed, settledMs: ms = 0 } = outcome;
   if (ms > slowest.ms) slowest = { seed, ms };
+  for (const [model, message] of Object.entries(outcome.reports ?? {})) {
+    reports[model] = (reports[model] ?? 0) + 1;
+    examples[model] ??= `seed ${seed}: ${message.slice(0, LINE_CHARACTERS)}`;
+  }
   for (const [name, count] of Object.entries(outcome.sometimes)) sometimes[name] = (sometimes[name] ?? 0) + count;
 }
 
@@ -277,6 +284,7 @@ const summary = {
   seeds: totals.seeds,
   failed: totals.failed,
   failures: failures.toSorted((a, b) => a.seed - b.seed),
+  reports,
   acknowledged: totals.acknowledged,
   lost: totals.lost,
   ...(tables && { tables }),
@@ -311,6 +319,8 @@ else {
         `${tables.drops} drops (${tables.dropsAcrossLeaders} elections in the middle of one)\n`,
     );
   for (const [name, count] of Object.entries(summary.sometimes)) out(`  ${name}: ${count}\n`);
+  for (const [model, seeds] of Object.entries(reports))
+    out(`report: ${seeds} of ${summary.seeds} seeds missed the estimate of ${model}, such as ${examples[model]}\n`);
   if (neverReached.length > 0) out(`  never reached: ${neverReached.join(", ")}\n`);
 }
 process.exitCode = totals.failed > 0 || neverReached.length > 0 ? 1 : 0;

@@ -5,13 +5,13 @@
 
 import { Prng } from "../base/prng.ts";
 import { isGuestId } from "../core/access/person.ts";
-import type { Config } from "../core/protocol/config.ts";
 import type { Note, RecordStore, StoredRecord } from "../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { AnswerChecker } from "./checkers/answer-checker.ts";
 import { BackupChecker } from "./checkers/backup-checker.ts";
 import { CatchUpChecker } from "./checkers/catch-up-checker.ts";
 import { CopyChecker } from "./checkers/copy-checker.ts";
+import type { CostModels } from "./checkers/cost-models.ts";
 import { DormancyChecker } from "./checkers/dormancy-checker.ts";
 import type { Step } from "./checkers/end-to-end.ts";
 import { FollowChecker } from "./checkers/follow-checker.ts";
@@ -22,16 +22,16 @@ import { PlacementChecker } from "./checkers/placement-checker.ts";
 import { RemovalChecker } from "./checkers/removal-checker.ts";
 import { RoutingChecker } from "./checkers/routing-checker.ts";
 import { ShortcutChecker } from "./checkers/shortcut-checker.ts";
-import type { Sometimes } from "./checkers/sometimes.ts";
 import { StatisticsChecker } from "./checkers/statistics-checker.ts";
 import { ThrottlingChecker } from "./checkers/throttling-checker.ts";
+import type { Testbed } from "./workload.ts";
 import type { Simulator } from "./world/simulator.ts";
-import type { WriteLedger } from "./write-ledger.ts";
 
 const ARCHIVES = 0x0a_2c_417e;
 const FOLLOWERS = 0xf0_110e;
 
 export class SeedCheckers {
+  readonly costs: CostModels;
   readonly copies: CopyChecker;
   readonly placement: PlacementChecker;
   readonly routing: RoutingChecker;
@@ -50,16 +50,18 @@ export class SeedCheckers {
   readonly #simulator: Simulator;
   readonly #slowReplyMs: Millis;
 
-  constructor(simulator: Simulator, ledger: WriteLedger, seed: number, config: Config, sometimes: Sometimes) {
+  constructor({ simulator, ledger, seed, plan, sometimes, costs }: Testbed) {
+    const { config } = plan.cluster;
     const { history, records, budget } = ledger;
     this.#simulator = simulator;
+    this.costs = costs;
     this.#slowReplyMs = config.slowReplyMs;
     this.copies = new CopyChecker(simulator, history);
     this.placement = new PlacementChecker(simulator, budget);
-    this.routing = new RoutingChecker(simulator);
+    this.routing = new RoutingChecker(simulator, costs);
     this.links = new LinkChecker(simulator);
-    this.throttling = new ThrottlingChecker(simulator);
-    this.statistics = new StatisticsChecker(simulator);
+    this.throttling = new ThrottlingChecker(simulator, costs);
+    this.statistics = new StatisticsChecker(simulator, costs);
     // Use a separate random generator, so that exports do not affect the rest of the seed.
     const archives = Prng.fromNumber(seed ^ ARCHIVES);
     const keepsPast = Object.keys(config.history).length > 0;

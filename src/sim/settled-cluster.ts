@@ -24,8 +24,7 @@ import type { BucketChanges } from "./clients/bucket-changes.ts";
 import { type Callers, isSessionKey } from "./clients/bucket-callers.ts";
 import type { ClusterPlan } from "./faults/cluster-plan.ts";
 import type { FaultInjector } from "./faults/fault-injector.ts";
-import { RECORDED_VERSION } from "./faults/mixed-versions.ts";
-import { type Phase, waitFor } from "./phase.ts";
+import { type Phase, expectQuiet, waitFor } from "./phase.ts";
 import type { SeedCheckers } from "./seed-checkers.ts";
 import type { Simulator } from "./world/simulator.ts";
 import type { WriteLedger } from "./write-ledger.ts";
@@ -109,22 +108,13 @@ export class SettledCluster {
     const { simulator, checkers, plan } = this.#env;
     // A preview's count reads every partition, and goes on after its caller has stopped waiting.
     const counter = () => simulator.running.find((node) => (simulator.inspect(node)?.sizes.sizes ?? 0) > 0);
-    if (counter() !== undefined)
-      yield* waitFor(simulator, "quiet", 60_000, () => counter() && "a node still counts its records");
-    const groupsBefore = this.#groupsOnOlderNodes();
-    checkers.idle.start(simulator.now);
-    yield simulator.now + QUIET_MS;
-    // A leader of 0.3.0 splits a partition at its next wake-up, even if the load ended long ago.
-    if (this.#groupsOnOlderNodes() > groupsBefore) return yield* this.#checkQuiet();
-    checkers.idle.check(simulator.now, simulator.running.length + simulator.lights.length, plan.config.scrubMs);
-  }
-
-  /** How many table groups the running nodes of the recorded release have stored. */
-  #groupsOnOlderNodes(): number {
-    const { simulator } = this.#env;
-    const older = simulator.running.filter((node) => simulator.configOf(node).protocolMax === RECORDED_VERSION);
-    const keys = older.flatMap((node) => [...simulator.diskOf(node).tables.keys()]);
-    return new Set(keys.map((key) => key.split("/")[1])).size;
+    yield* waitFor(simulator, "quiet", 60_000, () => counter() && "a node still counts its records");
+    yield* expectQuiet(checkers.costs, "idle-nodes", function* () {
+      checkers.idle.start(simulator.now);
+      yield simulator.now + QUIET_MS;
+      const nodes = simulator.running.length + simulator.lights.length;
+      return checkers.idle.excess(simulator.now, nodes, plan.config.scrubMs);
+    });
   }
 
   /** Gets every key once, and puts and gets the first READ_BACK_KEYS of them. Then the cluster must settle again. */

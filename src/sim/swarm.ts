@@ -19,6 +19,7 @@ import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
 import { BucketWorkload } from "./bucket-workload.ts";
+import { CostModels, type CostReports } from "./checkers/cost-models.ts";
 import { stepOf } from "./checkers/end-to-end.ts";
 import { InvariantViolation } from "./checkers/invariant.ts";
 import { checkLimits } from "./checkers/limits-checker.ts";
@@ -62,6 +63,8 @@ export interface SeedOutcome {
   readonly seed: number;
   /** Undefined if all invariants held. */
   readonly failure: { readonly invariant: string; readonly message: string } | undefined;
+  /** The estimates that the seed has missed. A workload without cost models omits this. */
+  readonly reports?: CostReports;
   readonly acknowledged: number;
   /** The number of lost acknowledged puts; the first one ends the run. */
   readonly lost: number;
@@ -105,6 +108,7 @@ export class SeedRun {
   readonly simulator: Simulator;
   readonly #plan: SeedPlan;
   readonly #sometimes = new Sometimes();
+  readonly #costs = new CostModels("report");
   readonly #ledger: WriteLedger;
   /** Undefined if nothing is traced. */
   readonly #trace: SeedTrace | undefined;
@@ -164,6 +168,7 @@ export class SeedRun {
       prng,
       injector: this.#injector,
       ledger,
+      costs: this.#costs,
       sometimes,
       count,
       leavesOut: (part) => options.without?.includes(part) === true,
@@ -401,6 +406,7 @@ export class SeedRun {
     return {
       seed: this.seed,
       failure,
+      reports: this.#costs.reports,
       acknowledged: workloads.reduce((sum, each) => sum + (each.acknowledged ?? 0), this.#ledger.history.acknowledged),
       lost: failure?.invariant === "no-lost-write" ? 1 : 0,
       nodes: this.simulator.nodes.length,

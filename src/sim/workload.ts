@@ -7,6 +7,7 @@
 import type { Prng } from "../base/prng.ts";
 import type { RecordStore, StoredRecord } from "../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { CostModels } from "./checkers/cost-models.ts";
 import type { Step } from "./checkers/end-to-end.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";
 import type { FaultInjector } from "./faults/fault-injector.ts";
@@ -23,6 +24,7 @@ export interface Testbed {
   readonly prng: Prng;
   readonly injector: FaultInjector;
   readonly ledger: WriteLedger;
+  readonly costs: CostModels;
   readonly sometimes: Sometimes;
   /** Counts an occurrence of a situation in `sometimes`. */
   readonly count: (what: string) => void;

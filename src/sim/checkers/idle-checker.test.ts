@@ -47,8 +47,8 @@ const step = (...effects: Effect[]): void => idleChecker.onStep(ADA, WAKE, effec
 const often = (count: number, ...effects: Effect[]): void => {
   for (let i = 0; i < count; i++) step(...effects);
 };
-/** Runs the final check for two nodes after SECONDS seconds. */
-const check = (): void => idleChecker.check(SECONDS * 1_000, 2, SCRUB_MS);
+/** Ends the interval for two nodes after SECONDS seconds. */
+const excess = (): string | undefined => idleChecker.excess(SECONDS * 1_000, 2, SCRUB_MS);
 const told = (changes: number, upTo: number): NodeEvent => ({
   kind: "message-received",
   at: 0,
@@ -66,70 +66,70 @@ const told = (changes: number, upTo: number): NodeEvent => ({
 });
 
 test("a cluster within its limits is quiet", () => {
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
   often(2 * SECONDS * STEPS_PER_NODE_SECOND);
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
   step(...new Array<Effect>(2 * SECONDS * MESSAGES_PER_NODE_SECOND).fill(question));
-  check();
+  expect(excess()).toBeUndefined();
 });
 
 test("a cluster with too many steps or messages is not quiet", () => {
   often(2 * SECONDS * STEPS_PER_NODE_SECOND + 1);
-  expect(check).toThrow(/quiet: an idle cluster of 2 nodes took 1601 steps/);
+  expect(excess()).toMatch(/an idle cluster of 2 nodes took 1601 steps/);
   idleChecker.start(0);
   step(...new Array<Effect>(2 * SECONDS * MESSAGES_PER_NODE_SECOND + 1).fill(question));
-  expect(check).toThrow(/quiet: .* sent 961 messages/);
+  expect(excess()).toMatch(/sent 961 messages/);
 });
 
 test("a cluster that reads or writes records is not quiet, but history may be written", () => {
   step(store(past));
-  check();
+  expect(excess()).toBeUndefined();
   for (const effect of [store(record), store(past, record), load]) {
     idleChecker.start(0);
     step(effect);
-    expect(check).toThrow(/quiet: .* used its disks 1 times/);
+    expect(excess()).toMatch(/used its disks 1 times/);
   }
 });
 
 test("each node may write its metadata once for each peer", () => {
   often(2, store(meta));
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
   often(3, store(meta));
-  expect(check).toThrow(/quiet: .* saved metadata 3 times/);
+  expect(excess()).toMatch(/saved metadata 3 times/);
 });
 
 test("each node may read one scrub page per interval, and any history", () => {
   const pages = 2 * (1 + (SECONDS * 1_000) / SCRUB_MS);
   often(pages, scan("records"));
   often(10, scan("history"));
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
   often(pages + 1, scan("records"));
-  expect(check).toThrow(/quiet: .* read 7 pages/);
+  expect(excess()).toMatch(/read 7 pages/);
 });
 
 test("a node may look up each key once when a peer's log lists it", () => {
   idleChecker.onStep(ADA, told(2, 7), [load, load]);
   idleChecker.onStep(ADA, told(1, 8), [load]);
   idleChecker.onStep(BEN, told(2, 7), [load, load]);
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
   idleChecker.onStep(ADA, told(1, 7), [load, load]);
-  expect(check).toThrow(/used its disks 1 times/);
+  expect(excess()).toMatch(/used its disks 1 times/);
   idleChecker.start(0);
   idleChecker.onStep(ADA, told(1, 7), [load]);
   idleChecker.onStep(ADA, told(1, 7), [load]);
-  expect(check).toThrow(/used its disks 1 times/);
+  expect(excess()).toMatch(/used its disks 1 times/);
 });
 
-test("the checker counts only the steps between `start` and `check`", () => {
+test("the checker counts only the steps between `start` and `excess`", () => {
   step(load);
-  expect(check).toThrow();
+  expect(excess()).toBeDefined();
   step(load);
-  check();
+  expect(excess()).toBeUndefined();
   idleChecker.start(0);
-  check();
+  expect(excess()).toBeUndefined();
 });

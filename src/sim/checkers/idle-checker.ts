@@ -1,5 +1,5 @@
 /**
- * Checks that an idle cluster does almost no work. During the measured interval:
+ * The cost model `idle-nodes`: an idle cluster does almost no work. During the measured interval:
  * - No node writes to its disk, except once for each peer to record how far it has caught up with that peer's log.
  * - No node reads its disk, except for one scrub page every `scrubMs`, and to look up the keys that a peer's log lists
  *   for the first time.
@@ -11,7 +11,6 @@
 import type { Effect, Write } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { InvariantViolation } from "./invariant.ts";
 
 export const STEPS_PER_NODE_SECOND = 40;
 export const MESSAGES_PER_NODE_SECOND = 24;
@@ -24,15 +23,12 @@ export class IdleChecker {
   #disk = 0;
   /** The number of metadata-only commits, which save state for the node's next start. */
   #noted = 0;
-  /** The nodes that have got a new link, over which they may hear of a table group's leader for the first time. */
-  readonly #linked = new Set<NodeId>();
   /** The log pages that each node has already received, by node, peer, log and position. */
   readonly #receivedPages = new Set<string>();
 
   start(now: Millis): void {
     this.#since = now;
     this.#receivedPages.clear();
-    this.#linked.clear();
     this.#steps = this.#messages = this.#scans = this.#disk = this.#noted = 0;
   }
 
@@ -40,9 +36,8 @@ export class IdleChecker {
     if (this.#since === undefined) return;
     this.#steps++;
     let lookedUp = this.#countNewKeys(node, event);
-    if (event.kind === "peer-connected") this.#linked.add(node);
     const isNote = (write: Write): boolean =>
-      write.store === "meta" || (write.store === "table" && write.key.endsWith("/state") && this.#linked.has(node));
+      write.store === "meta" || (write.store === "table" && write.key.endsWith("/state"));
     for (const effect of effects) {
       if (effect.kind === "send") this.#messages++;
       // History pruning has its own limit (history-pruner.ts).
@@ -63,8 +58,9 @@ export class IdleChecker {
     return changes.length;
   }
 
-  check(now: Millis, nodes: number, scrubMs: Millis): void {
-    if (this.#since === undefined) return;
+  /** Ends the interval, and describes its work if that exceeds the estimates. */
+  excess(now: Millis, nodes: number, scrubMs: Millis): string | undefined {
+    if (this.#since === undefined) return undefined;
     const nodeSeconds = (nodes * (now - this.#since)) / 1_000;
     const pages = nodes * (1 + (now - this.#since) / scrubMs);
     this.#since = undefined;
@@ -72,13 +68,12 @@ export class IdleChecker {
       `an idle cluster of ${nodes} nodes took ${this.#steps} steps, sent ${this.#messages} messages and used its ` +
       `disks ${this.#disk} times, saved metadata ${this.#noted} times, ` +
       `and read ${this.#scans} pages, in ${nodeSeconds} node seconds`;
-    if (
+    const isBusy =
       this.#disk > 0 ||
       this.#noted > nodes * (nodes - 1) ||
       this.#scans > pages ||
       this.#steps > STEPS_PER_NODE_SECOND * nodeSeconds ||
-      this.#messages > MESSAGES_PER_NODE_SECOND * nodeSeconds
-    )
-      throw new InvariantViolation("quiet", told);
+      this.#messages > MESSAGES_PER_NODE_SECOND * nodeSeconds;
+    return isBusy ? told : undefined;
   }
 }

@@ -1,5 +1,6 @@
 /**
  * The invariants of the simulator. A checker that finds one broken throws an `InvariantViolation`, which ends the run.
+ * Where an invariant rests on an estimate, a random seed only reports a small miss (`cost-models.ts`).
  */
 
 export type Invariant =

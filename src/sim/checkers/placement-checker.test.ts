@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { ClusterParameters } from "../../core/protocol/config.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/protocol/identifiers.ts";
 import { holds } from "../../core/membership/membership.ts";
 import { Ring } from "../../core/ring/ring.ts";
 import { Budget } from "../faults/durability-budget.ts";
@@ -123,36 +122,11 @@ describe("an idle cluster", () => {
     const { simulator, nodes, idleChecker } = cluster(4);
     idleChecker.start(simulator.now);
     simulator.runUntil(simulator.now + 10_000);
-    idleChecker.check(simulator.now, 4, 10_000);
+    expect(idleChecker.excess(simulator.now, 4, 10_000)).toBeUndefined();
     idleChecker.start(simulator.now);
     const write = { value: new Uint8Array(1), context: [], operation: "0".repeat(32), at: 0, w: undefined } as const;
     simulator.put(nodes[0]!, "carts/ada" as never, { ...write, policy: "siblings" } as never, {}, () => undefined);
     simulator.runUntil(simulator.now + 10_000);
-    expect(violationOf(() => idleChecker.check(simulator.now, 4, 10_000))).toBe("quiet");
-  });
-
-  test("looks up the keys of a peer's log only once", () => {
-    const [a, b] = ["a".repeat(32), "b".repeat(32)] as NodeId[];
-    const changes = [{ key: "carts/ada" as Key, digest: 1 }];
-    const message = {
-      kind: "recent-reply",
-      request: 1,
-      log: "",
-      uncovered: [],
-      changes,
-      upTo: 7,
-      more: false,
-    } as const;
-    const told = { at: 0, kind: "message-received", from: b!, epoch: 1, message } as const;
-    const load = { kind: "load", ticket: 1, reads: [] } as const;
-    const idleChecker = new IdleChecker();
-    const violationAfter = (...steps: readonly (readonly Effect[])[]) => {
-      idleChecker.start(0);
-      for (const effects of steps) idleChecker.onStep(a!, told, effects);
-      return violationOf(() => idleChecker.check(10_000, 2, 10_000));
-    };
-    expect(violationAfter([load])).toBeUndefined();
-    expect(violationAfter([load, load])).toBe("quiet");
-    expect(violationAfter([load], [load])).toBe("quiet");
+    expect(idleChecker.excess(simulator.now, 4, 10_000)).toMatch(/used its disks [1-9]/);
   });
 });

@@ -9,6 +9,9 @@
  *   view.
  * - No member has a light client in its view, sends it records, or gossips with it after it has identified itself.
  *
+ * Any node can coordinate correctly, so the choice of a coordinator is a cost model (`coordinator-choice`). So are the
+ * rate of view requests and the age of a view (`view-refresh`).
+ *
  * Guests may send and receive other messages, which `guests/delivery-checker.ts` checks.
  */
 
@@ -21,10 +24,9 @@ import { type Member, type View, isDormant, mergeView } from "../../core/members
 import type { Message } from "../../core/protocol/message.ts";
 import type { NodeView } from "../../core/node.ts";
 import { type PreferenceList, digestOf, ringOf } from "../../core/ring/ring.ts";
-import { PROTOCOL_MIN } from "../../core/protocol/protocol-versions.ts";
 import { EXTRA_BURST, EXTRA_PER_SECOND } from "../../core/membership/view-refresh.ts";
+import { CostModels } from "./cost-models.ts";
 import { InvariantViolation } from "./invariant.ts";
-import { isOlder } from "../faults/mixed-versions.ts";
 import { noted } from "./noted.ts";
 import type { Simulator } from "../world/simulator.ts";
 
@@ -90,8 +92,6 @@ interface LightBook {
   answers: RingDigest[];
   /** The latest view request. The light client ignores late replies to earlier ones. */
   request?: RequestId;
-  /** The member that has replied to the latest view request, if it replied "busy". */
-  refusedBy?: NodeId | undefined;
   view: View | undefined;
   questions: number;
   at: Millis;
@@ -99,12 +99,14 @@ interface LightBook {
 
 export class RoutingChecker {
   readonly #simulator: Simulator;
+  readonly #costs: CostModels;
   readonly #books = new Map<NodeId, LightBook>();
   /** For each member: the peers that identified themselves as light clients on the current link. */
   readonly #introduced = new Map<NodeId, Set<NodeId>>();
 
-  constructor(simulator: Simulator) {
+  constructor(simulator: Simulator, costs = new CostModels("strict")) {
     this.#simulator = simulator;
+    this.#costs = costs;
   }
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
@@ -127,17 +129,12 @@ export class RoutingChecker {
 
   /** Checks that each light client has refreshed its view recently. Call this once the cluster has settled. */
   checkFreshness(): void {
-    const lights = [...this.#simulator.trustedLights];
-    const pollsPerSecond = lights.reduce((sum, each) => sum + 1_000 / this.#simulator.configOf(each).viewRefreshMs, 0);
-    for (const light of lights) {
-      // A member whose limit is below the clients' regular polls must refuse some, and does not take turns among them.
-      const refusedBy = this.#books.get(light)?.refusedBy;
-      if (refusedBy !== undefined && this.#simulator.configOf(refusedBy).viewsPerSecond < pollsPerSecond) continue;
+    for (const light of this.#simulator.trustedLights) {
       const { viewRefreshMs } = this.#simulator.configOf(light);
-      const ageMs = this.#simulator.inspect(light)?.light?.viewAgeMs;
+      const ageMs = this.#simulator.inspect(light)?.light?.viewAgeMs ?? Infinity;
+      const describe = () => `${this.#name(light)} has a view that was confirmed ${ageMs} ms ago`;
       // Allow for a clock drift of 10%, late timers and one retry.
-      if (ageMs === undefined || ageMs > 2 * viewRefreshMs + 10_000)
-        this.#complain(light, `has a view that was confirmed ${String(ageMs)} ms ago`);
+      this.#costs.expectAtMost("view-refresh", ageMs, 2 * viewRefreshMs + 10_000, describe);
     }
   }
 
@@ -165,7 +162,6 @@ export class RoutingChecker {
     const { message } = event;
     if (message.kind === "view-reply") book.digests.add(message.digest);
     if (message.kind === "view-reply" && message.request === awaited) {
-      book.refusedBy = message.outcome === "busy" ? event.from : undefined;
       if (message.outcome === "news") book.answers = [...book.answers, message.digest].slice(-LOST_ANSWERS);
       else if (message.outcome === "same") book.answers = [];
     }
@@ -198,7 +194,7 @@ export class RoutingChecker {
     const most = MESSAGES_PER_QUESTION * (EXTRA_BURST + 2);
     book.questions = Math.max(0, book.questions - ((at - book.at) * perSecond) / 1_000) + 1;
     book.at = at;
-    if (book.questions > most) this.#complain(light, "requests the view too often");
+    this.#costs.expectAtMost("view-refresh", book.questions, most, () => `${this.#name(light)} polls too often`);
   }
 
   #onMember(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
@@ -234,37 +230,24 @@ export class RoutingChecker {
     const view = this.#simulator.inspect(node);
     const { counted = [] } = listOf(view, message.key) ?? {};
     const other = counted.find((each) => each !== node && each !== from && reaches(view, each));
-    // The node may have forwarded the request to that member and lost the link in the same step.
-    if (other !== undefined && !noted(effects, "handed-on") && !noted(effects, "peer-down"))
-      this.#complain(
-        node,
-        `acted as a fallback for a put of ${message.key}, although it reaches quorum member ${this.#name(other)}`,
-      );
+    if (other !== undefined && !noted(effects, "handed-on")) this.#reportBypass(node, message.key, other);
   }
 
   #checkCoordinator(node: NodeId, request: RequestId, key: Key, prefer: NodeId, effects: readonly Effect[]): void {
-    // A put that needs strict commits is not forwarded to a build that does not support them.
-    if ([node, prefer].some((each) => this.#simulator.nodes.includes(each) && isOlder(this.#simulator.configOf(each))))
-      return;
     const view = this.#simulator.inspect(node);
-    // The node may still have the old protocol version on record for a peer that was just upgraded.
-    if (view?.peers.some((peer) => peer.node === prefer && peer.protocol === PROTOCOL_MIN) === true) return;
     const counts = listOf(view, key)?.counted.includes(prefer) === true;
     const refused = effects.some((effect) => effect.kind === "answer" && effect.what.kind === "reply");
-    if (!counts || refused || (prefer !== node && !reaches(view, prefer))) return;
-    // A light client reports members as up that it reaches only through others.
-    if (this.#simulator.isLight(node) && view?.peers.some((peer) => peer.node === prefer && !peer.linked)) return;
-    // A node that is about to drop the key is a quorum member but does not coordinate.
-    if (prefer === node) return;
+    if (!counts || refused || !reaches(view, prefer)) return;
     const asked = effects.some(
       (effect) => effect.kind === "send" && effect.to === prefer && effect.message.kind === "coordinate-put",
     );
     // A put that waits in the node's queue is routed in a later step.
-    if (!asked && !this.#simulator.isQueued(node, request))
-      this.#complain(
-        node,
-        `did not forward a put of ${key} to ${this.#name(prefer)}, which had answered the read first`,
-      );
+    if (!asked && !this.#simulator.isQueued(node, request)) this.#reportBypass(node, key, prefer);
+  }
+
+  #reportBypass(node: NodeId, key: Key, expected: NodeId): void {
+    const message = `${this.#name(node)} did not forward a put of ${key} to the quorum member ${this.#name(expected)}`;
+    this.#costs.report("coordinator-choice", message);
   }
 
   #name(node: NodeId): string {
@@ -281,7 +264,5 @@ function listOf(node: NodeView | undefined, key: Key): PreferenceList | undefine
 }
 
 function reaches(view: NodeView | undefined, node: NodeId): boolean {
-  const up = view?.peers.filter(({ reachability }) => reachability === "up") ?? [];
-  // A node that has just started can hear of live members before any link is ready to carry its own messages.
-  return up.some((peer) => peer.node === node) && up.some(({ linked }) => linked);
+  return view?.peers.some((peer) => peer.node === node && peer.reachability === "up" && peer.linked) === true;
 }

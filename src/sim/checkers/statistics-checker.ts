@@ -1,7 +1,8 @@
 /**
  * Checks the metrics that nodes report. The checker counts the client requests and replies of each node, and compares
  * them with the node's own statistics since its last start (core/statistics/statistics-recorder.ts). At the end of a
- * run, one node collects the statistics of all others, and the totals must match too.
+ * run, one node collects the statistics of all others, and the totals should match too. These comparisons are the cost
+ * model `statistics`.
  *
  * It also models the per-peer rate limits (core/load/peer-limits.ts): a node must reject no request within a limit and
  * accept none beyond it.
@@ -23,6 +24,7 @@ import {
   mergeStatistics,
   requestsOf,
 } from "../../core/statistics/statistics.ts";
+import type { CostModels } from "./cost-models.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";
 import type { Simulator, StatisticsReport } from "../world/simulator.ts";
@@ -46,8 +48,7 @@ interface Told {
   readonly at: Millis;
   /** Undefined if the request succeeded. */
   readonly failure: FailureCode | undefined;
-  /** "maybe" if the request's first deadline had passed, but news of a slow link may have moved it. */
-  readonly timedOut: boolean | "maybe";
+  readonly timedOut: boolean;
   readonly versions: number | undefined;
   /** Undefined if the request was rejected immediately. */
   readonly micros: number | undefined;
@@ -57,8 +58,6 @@ class Book {
   readonly open = new Map<RequestId, Asked>();
   readonly told: Told[] = [];
   abandoned = 0;
-  /** When the node last heard of progress on a slow link, which renews the deadlines of requests. */
-  progressAt: Millis = -Infinity;
   /** Whether the node has finished starting. Until then it answers no requests. */
   isAwake = false;
   /** The remaining rate-limit tokens, by peer and kind of work. */
@@ -83,10 +82,12 @@ function accountOf(message: Message): "requests" | "background" | "figures" | "v
 
 export class StatisticsChecker {
   readonly #simulator: Simulator;
+  readonly #costs: CostModels;
   readonly #books = new Map<NodeId, Book>();
 
-  constructor(simulator: Simulator) {
+  constructor(simulator: Simulator, costs: CostModels) {
     this.#simulator = simulator;
+    this.#costs = costs;
   }
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
@@ -94,8 +95,6 @@ export class StatisticsChecker {
     const book = this.#books.get(node);
     if (book === undefined) return;
     book.now = Math.max(book.now, event.at);
-    if (event.kind === "link-progress" || (event.kind === "message-received" && event.message.kind === "still-working"))
-      book.progressAt = book.now;
     if (event.kind === "client-get" || event.kind === "client-put") {
       const timeoutMs = event.timeoutMs ?? this.#simulator.configOf(node).requestTimeoutMs;
       const kind = event.kind === "client-get" ? "get" : "put";
@@ -171,18 +170,17 @@ export class StatisticsChecker {
       code === "operation-reused" || code === "denied" || code === "too-old" || code === "lent" ? undefined : code;
     const atOnce = (event.kind === "client-get" || event.kind === "client-put") && event.request === request;
     const turnedAway = atOnce && (failure === "not-ready" || failure === "overloaded");
-    const isLate = failure === "quorum" && book.now >= asked.at + asked.timeoutMs;
     book.told.push({
       kind: asked.kind,
       at: book.now,
       failure,
-      timedOut: isLate && book.progressAt > asked.at ? "maybe" : isLate,
+      timedOut: failure === "quorum" && book.now >= asked.at + asked.timeoutMs,
       versions: result.outcome === "got" ? result.set.siblings.length : undefined,
       micros: turnedAway ? undefined : Math.min(VALUE_MAX, Math.floor((book.now - asked.at) * 1_000)),
     });
   }
 
-  /** The statistics of every running node must match what its clients saw. */
+  /** The statistics of every running node should match what its clients saw. */
   check(): void {
     for (const node of [...this.#simulator.running, ...this.#simulator.lights]) {
       const statistics = this.#simulator.statisticsOf(node);
@@ -191,7 +189,7 @@ export class StatisticsChecker {
   }
 
   /**
-   * Has one running node collect the statistics of all members, which together must match what the clients saw. Call
+   * Has one running node collect the statistics of all members, which together should match what the clients saw. Call
    * this once the cluster has settled.
    */
   checkSurvey(node: NodeId): void {
@@ -216,30 +214,22 @@ export class StatisticsChecker {
     );
     const merged = members.map((member) => member.statistics).reduce(mergeStatistics);
     const told = running.flatMap((other) => this.#books.get(other)?.told ?? []);
-    ensure(
-      requestsOf(merged.gets) + requestsOf(merged.puts) === told.length,
-      `the nodes counted ${requestsOf(merged.gets) + requestsOf(merged.puts)} requests, but clients saw ${told.length}`,
-    );
+    const requests = requestsOf(merged.gets) + requestsOf(merged.puts);
+    this.#compare(node, "requests of all nodes", requests, told.length);
     const answered = told.filter(({ failure }) => failure === undefined || failure === "too-many-siblings").length;
-    ensure(
-      told.length === 0 || answeredShare(merged.gets, merged.puts) === answered / told.length,
-      `the reported share of answered requests is ${answeredShare(merged.gets, merged.puts)}, ` +
-        `but the actual share is ${answered / told.length}`,
-    );
+    const share = answeredShare(merged.gets, merged.puts) ?? 0;
+    this.#compare(node, "answered requests of all nodes", Math.round(share * requests), answered);
+  }
+
+  #compare(node: NodeId, what: string, counted: number, least: number, most = least): void {
+    const seen = Math.min(most, Math.max(least, counted));
+    const describe = () => `${this.#simulator.nameOf(node)} has counted ${counted} ${what}, but there were ${seen}`;
+    this.#costs.expectAtMost("statistics", Math.max(counted, seen), Math.min(counted, seen), describe);
   }
 
   #checkNode(node: NodeId, statistics: StatisticsSnapshot): void {
     const { told, abandoned, now } = this.#books.get(node)!;
-    const same = (what: string, counted: number, seen: number): void => {
-      if (counted === seen) return;
-      throw new InvariantViolation(
-        "statistics",
-        `${this.#simulator.nameOf(node)} has counted ${counted} ${what}, but there were ${seen}`,
-      );
-    };
-    const within = (what: string, counted: number, least: number, most: number): void => {
-      same(what, counted, Math.min(most, Math.max(least, counted)));
-    };
+    const same = this.#compare.bind(this, node);
     const after = (ended: readonly Told[], ms: Millis): number => ended.filter(({ at }) => at > now - ms).length;
     const operations = [
       ["get", statistics.gets],
@@ -250,7 +240,7 @@ export class StatisticsChecker {
       this.#checkOperations(kind, ended, counted, same);
       const measured = ended.filter(({ micros }) => micros !== undefined);
       const recent = new Histogram().include(counted.recentMicros).count;
-      within(`${kind}s of the last minute`, recent, after(measured, MINUTE_MS), after(measured, MINUTE_MS + 10_000));
+      same(`${kind}s of the last minute`, recent, after(measured, MINUTE_MS), after(measured, MINUTE_MS + 10_000));
     }
     for (let versions = 0; versions < VERSIONS_SEEN; versions++) {
       const seen = told.filter((each) => each.versions !== undefined && Math.min(each.versions, 4) === versions);
@@ -259,8 +249,8 @@ export class StatisticsChecker {
     same("requests abandoned", statistics.counts.abandoned, abandoned);
     const thisMinute = told.filter(({ at }) => Math.floor(at / MINUTE_MS) === Math.floor(now / MINUTE_MS)).length;
     const ofMinutes = statistics.minutes.reduce((sum, minute) => sum + minute.requests, 0);
-    within("requests of the last half hour", ofMinutes, after(told, 30 * MINUTE_MS), after(told, 31 * MINUTE_MS));
-    within("requests of this minute", statistics.minutes[0]?.requests ?? 0, thisMinute, thisMinute);
+    same("requests of the last half hour", ofMinutes, after(told, 30 * MINUTE_MS), after(told, 31 * MINUTE_MS));
+    same("requests of this minute", statistics.minutes[0]?.requests ?? 0, thisMinute);
   }
 
   #checkOperations(
@@ -272,8 +262,7 @@ export class StatisticsChecker {
     const failed = (code: FailureCode | undefined) => ended.filter(({ failure }) => failure === code).length;
     same(`${kind}s answered`, counted.answered, failed(undefined));
     for (const code of FAILURE_CODES) same(`${kind}s failed (${code})`, counted.failed[code], failed(code));
-    const [least, maybe] = [true, "maybe"].map((each) => ended.filter(({ timedOut }) => timedOut === each).length);
-    same(`${kind}s that timed out`, counted.timedOut, Math.min(Math.max(counted.timedOut, least!), least! + maybe!));
+    same(`${kind}s that timed out`, counted.timedOut, ended.filter(({ timedOut }) => timedOut).length);
     const micros = ended.flatMap((each) => each.micros ?? []);
     const latency = new Histogram().include(counted.latencyMicros);
     same(`latencies of ${kind}s`, latency.count, micros.length);

@@ -1,7 +1,7 @@
 /**
  * Checks that nodes do not overload clients, peers or disks:
- * - `admission`: background work (core/load/admission.ts) must be granted a slice before it runs. While there are
- *   client requests, a node grants no more slices than its share allows, but waiting work is never starved.
+ * - `admission`: waiting background work (core/load/admission.ts) is never starved. The cost model `background-work`
+ *   estimates the slices that a node's messages have cost, and how many its share allows it to grant.
  * - `accusation`: a node suspects a peer (core/membership/failure-detector.ts) only after probing it through another
  *   node, if there is one. A node that receives no messages at all lengthens its timeouts first.
  * - `insistence`: after its disk has rejected a write that the node itself initiated, the node backs off before it
@@ -14,6 +14,7 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId, Ticket } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
+import type { CostModels } from "./cost-models.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 
@@ -28,8 +29,6 @@ const LOOKED_AT_MS: Millis = 1_500;
 /** A node may briefly save unused slices, and a task may start with fewer slices than it costs. */
 const KEPT_MS: Millis = 50;
 const KEPT = 3;
-/** Drifting clocks run up to 10% fast. */
-const CLOCK_RATE_MAX = 1.1;
 /** How many writes a second may fail that the node issued although its disk had just rejected another write. */
 const REFUSALS_PER_SECOND = 20;
 const SECOND_MS: Millis = 1_000;
@@ -66,12 +65,14 @@ class Account {
 
 export class ThrottlingChecker {
   readonly #simulator: Simulator;
+  readonly #costs: CostModels;
   readonly #accounts = new Map<NodeId, Account>();
   /** How many checks found background work waiting. */
   waits = 0;
 
-  constructor(simulator: Simulator) {
+  constructor(simulator: Simulator, costs: CostModels) {
     this.#simulator = simulator;
+    this.#costs = costs;
   }
 
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
@@ -116,22 +117,16 @@ export class ThrottlingChecker {
     if (account === undefined || status === undefined) return;
     const spent = account.spent / 100;
     const name = this.#simulator.nameOf(node);
-    if (spent > status.granted + status.grantedIdle)
-      throw new InvariantViolation(
-        "admission",
-        `${name} did background work worth ${spent} slices, but was granted ${status.granted + status.grantedIdle}`,
-      );
+    const total = status.granted + status.grantedIdle;
+    const overspent = () => `${name} did background work worth ${spent} slices, but was granted ${total}`;
+    this.#costs.expectAtMost("background-work", spent, total, overspent);
     const granted = status.granted - account.granted;
     const perSecond = status.share * this.#simulator.configOf(node).backgroundPerSecond;
     const rate = Math.max(perSecond, account.perSecond) / 1_000;
-    const clockRate = Math.max(CLOCK_RATE_MAX, this.#simulator.clockRateOf(node));
-    const most = rate * ((now - account.at) * clockRate + KEPT_MS) + KEPT;
+    const most = rate * (now - account.at + KEPT_MS) + KEPT;
+    const tooFast = () => `${name} granted ${granted} slices in ${now - account.at} ms at ${perSecond} a second`;
     // Over a longer interval the share may have been higher in between.
-    if (now - account.at <= LOOKED_AT_MS && granted > most)
-      throw new InvariantViolation(
-        "admission",
-        `${name} granted ${granted} slices in ${now - account.at} ms at ${perSecond} a second`,
-      );
+    if (now - account.at <= LOOKED_AT_MS) this.#costs.expectAtMost("background-work", granted, most, tooFast);
     const held = this.#simulator.stateOf(node) !== "running" || this.#simulator.isThrottled(node);
     const waits = status.waiting.length > 0;
     if (waits) this.waits++;

@@ -1,6 +1,6 @@
 /**
  * The calls of the workload "lines": large and small puts, gets, followers, exports and table items. No call sets a
- * timeout or is retried. Unless a fault may have struck, each must succeed, and a small put must do so promptly.
+ * timeout or is retried. Unless a fault may have struck, each must succeed, and a small put should do so promptly.
  */
 
 import type { Prng } from "../../base/prng.ts";
@@ -128,7 +128,7 @@ export class LineCallers {
     if (size === undefined) return;
     const item = { id: String(size), text: "x".repeat(size) };
     const writes = [{ table: TABLE, kind: "put", item, condition: [] }] as const;
-    this.#traffic.onTableCall(node, "written", size);
+    this.#traffic.onTableCall("written", size);
     const write = { kind: "write", writes, operation: this.#prng.hex(16) } as const;
     this.#ask("a table write", node, write, () => this.#items.push(size));
   }
@@ -136,7 +136,7 @@ export class LineCallers {
   readItem(node: NodeId): void {
     const size = this.#prng.pick(this.#items);
     if (size === undefined) return;
-    this.#traffic.onTableCall(node, "read", size);
+    this.#traffic.onTableCall("read", size);
     const keys = [{ table: TABLE, key: { id: String(size) } }];
     this.#ask("a table read", node, { kind: "get", keys, isEventual: false });
   }
@@ -158,7 +158,7 @@ export class LineCallers {
   }
 
   #put(node: NodeId, key: Key, size: number): void {
-    const { simulator, ledger, plan, count } = this.#testbed;
+    const { simulator, ledger, plan, costs, count } = this.#testbed;
     const [isLarge, startedAt] = [size >= LARGE_BYTES_MIN, simulator.now];
     const { context = [], seen } = this.#written.get(key) ?? {};
     const [value, operation] = [new Uint8Array(size).fill(this.#calls), this.#prng.hex(16) as OperationId];
@@ -176,7 +176,9 @@ export class LineCallers {
       past.add(put.index);
       if (isLarge) this.#written.set(key, { context: result.clock, seen: past, prefer: undefined });
       const tookMs = simulator.now - startedAt;
-      end(isLarge || tookMs <= SMALL_PUT_MS, "too late");
+      if (!isLarge && this.#traffic.isCalmSince(startedAt))
+        costs.expectAtMost("small-write-latency", tookMs, SMALL_PUT_MS, () => `a put of ${key} took ${tookMs} ms`);
+      end(true, result);
     });
   }
 

@@ -9,6 +9,7 @@
 
 import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { ORDER_OF_MAGNITUDE } from "../checkers/cost-models.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { LARGE_BYTES_MIN, TrafficChecker } from "../checkers/traffic-checker.ts";
 import { type Phase, waitFor } from "../phase.ts";
@@ -48,7 +49,7 @@ export class LineWorkload implements Workload {
     this.#slowestKbit = prng.pick(SLOWEST_KBITS)!;
     this.#slowShare = prng.pick([0.4, 0.7, 1])!;
     this.#hasTables = prng.chance(0.4) && isAlone && !testbed.leavesOut("large-items");
-    this.#traffic = new TrafficChecker(testbed.simulator, testbed.plan, isAlone);
+    this.#traffic = new TrafficChecker(testbed.simulator, testbed.costs, testbed.plan, isAlone);
     const bytesMax = Math.min(BYTES_MAX, rateOf(this.#slowestKbit).up * FILLED_MS);
     this.#callers = new LineCallers(testbed, prng.fork(), this.#traffic, bytesMax);
   }
@@ -110,7 +111,8 @@ export class LineWorkload implements Workload {
     simulator.heal();
     for (const node of simulator.hosts) if (simulator.stateOf(node) !== "wiped") simulator.recover(node);
     this.#traffic.onHealed();
-    const msMax = SETTLE_MS + Math.ceil(this.#traffic.allowedBytes / rateOf(this.#slowestKbit).up);
+    const bytesMax = ORDER_OF_MAGNITUDE * this.#traffic.estimatedBytes;
+    const msMax = SETTLE_MS + Math.ceil(bytesMax / rateOf(this.#slowestKbit).up);
     const isBusy = () => simulator.now - simulator.network.progressedAt < QUIET_MS;
     yield* waitFor(
       simulator,

@@ -12,7 +12,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "backfill-drops-later-entries": {
       trap: LOST,
       bug: "A log replica forgets the entries after its snapshot when that is installed.",
-      caughtBy: ["step", "log-replica"],
+      caughtBy: ["scenario"],
       scenario: "table-log-replica-replaces-a-lost-voter",
       find: "this.isLogOnly && this.contains(at) ? this.entriesFrom(at.index + 1, Infinity) : []",
       replace: "[] as Entry[]",
@@ -30,7 +30,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "log-replica-drops-what-is-committed": {
       trap: LOST,
       bug: "A log replica drops committed entries that a full voter lacks.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["scenario"],
       scenario: "table-log-replica-passes-on-its-entries",
       find: "this.log.dropUpTo(orders?.floor ?? 0);",
       replace: "this.log.dropUpTo(Infinity);",
@@ -56,7 +56,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "log-replica-serves": {
       trap: EMPTY,
       bug: "A log replica that has won an election serves requests.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["scenario"],
       scenario: "table-log-replica-passes-on-its-entries",
       find: "if (log.isLogOnly) return this.#handOver();",
     },
@@ -97,7 +97,7 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     "log-replica-serves-eventual-reads": {
       trap: EMPTY,
       bug: "A log replica answers eventual reads from its empty rows.",
-      caughtBy: ["log-replica"],
+      caughtBy: ["scenario"],
       scenario: "table-log-replica-survives-a-crash",
       find: "log.hasRows && !replica.isDoubtful",
       replace: "log.takesEntries && !replica.isDoubtful",

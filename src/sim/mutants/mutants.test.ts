@@ -8,7 +8,15 @@ import { tableWorlds } from "../exhaustive/explored-table-worlds.ts";
 import { exploredWorlds } from "../exhaustive/explored-worlds.ts";
 import { patched, patchesOf } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
-import { makeTree, mutantNamed, mutants as seedMutants, removeTree, runSeeds, sourceOf } from "./run-mutated.ts";
+import {
+  makeTree,
+  mutantNamed,
+  mutants as seedMutants,
+  patchedFiles,
+  removeTree,
+  runSeeds,
+  sourceOf,
+} from "./run-mutated.ts";
 
 const mutants = [...seedMutants, ...exploredMutants];
 
@@ -42,10 +50,7 @@ describe("the list of mutants", () => {
   });
 
   test.each(mutants)("$name applies to the current source", (mutant) => {
-    const texts = new Map<string, string>();
-    for (const patch of patchesOf(mutant))
-      texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
-    for (const [file, text] of texts) expect(text).not.toBe(sourceOf(file));
+    for (const [file, text] of patchedFiles(mutant)) expect(text).not.toBe(sourceOf(file));
   });
 
   test("mutants for the exhaustive search name an existing world", () => {
@@ -53,10 +58,23 @@ describe("the list of mutants", () => {
     expect(exploredMutants.filter(({ world }) => !worlds.includes(world))).toEqual([]);
   });
 
-  test("mutants that only a scenario catches name an existing scenario", () => {
-    for (const { scenario } of seedMutants)
+  test("every scenario or test that a mutant names exists, and is what `caughtBy` expects", () => {
+    for (const { name, scenario, test: unit, caughtBy } of seedMutants) {
       if (scenario !== undefined)
         expect(existsSync(new URL(`../scenarios/${scenario}.txt`, import.meta.url)), scenario).toBe(true);
+      if (unit !== undefined) expect(sourceOf(unit.file).includes(unit.title), `the test of ${name}`).toBe(true);
+      if (unit ?? scenario) expect(caughtBy, name).toContain(unit ? "test" : "scenario");
+    }
+  });
+
+  test("every mutant names a scenario or a test, except for a list that only shrinks", () => {
+    const listed: string[] = sourceOf("sim/mutants/caught-by-seeds.txt").match(/^[a-z-]+/gm) ?? [];
+    const bySeeds = seedMutants.filter((mutant) => !mutant.scenario && !mutant.test).map(({ name }) => name);
+    const unlisted = bySeeds.filter((name) => !listed.includes(name));
+    const needless = listed.filter((name) => !bySeeds.includes(name));
+    expect(unlisted, "Write a scenario or a test that catches each of these mutants").toEqual([]);
+    expect(needless, "Remove these mutants from caught-by-seeds.txt").toEqual([]);
+    expect(listed.length, "Lower this number when the list shrinks, and never raise it").toBe(221);
   });
 
   test("no two mutants make the same change", () => {

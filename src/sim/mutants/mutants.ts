@@ -1,7 +1,10 @@
 /**
  * Deliberate bugs that test the simulator: each mutant is the real source with one plausible mistake, and some
- * invariant must catch it (`run-mutants.ts` runs them all). Mutants are text patches, not switches, so that the
+ * check must catch it (`run-mutants.ts` runs them all). Mutants are text patches, not switches, so that the
  * real source contains no trace of them.
+ *
+ * A new mutant must name a scenario or a test, because any change to the core changes the course of a seed. Only the
+ * mutants in `caught-by-seeds.txt` rely on seeds.
  *
  * A patch replaces a snippet that occurs exactly once in a file. If the source changes and a snippet no longer
  * matches, `mutants.test.ts` fails.
@@ -19,6 +22,14 @@ export interface Patch {
   readonly replace?: string | undefined;
 }
 
+/** A unit test that runs in Node, and calls the patched code in its own process. */
+export interface UnitTest {
+  /** The path below `src`. */
+  readonly file: string;
+  /** The test's title or a part of it, as it is written in the file. */
+  readonly title: string;
+}
+
 export interface Mutant extends Patch {
   readonly name: string;
   /** The danger: what goes wrong for the users of the store. */
@@ -27,18 +38,20 @@ export interface Mutant extends Patch {
   readonly bug: string;
   /**
    * The invariants that are expected to catch it; any other one counts too. "step": the node threw or woke
-   * without end. "scenario": a check of the scenario failed.
+   * without end. "scenario" and "test": its scenario or its test failed, for whatever reason.
    */
-  readonly caughtBy: readonly (Invariant | "step" | "scenario")[];
+  readonly caughtBy: readonly (Invariant | "step" | "scenario" | "test")[];
   /** It needs a rare combination of events, so it is run only with the focused seeds of this theme. */
   readonly theme?: ThemeName;
-  /** It needs one particular schedule, so this file of `scenarios/` must catch it. */
+  /** This file of `scenarios/` must catch it. */
   readonly scenario?: string;
-  /** It needs seeds with tables. This one catches it, and is tried first. */
+  /** This test must fail under the patch, and pass without it. */
+  readonly test?: UnitTest;
+  /** It needs seeds with tables. This one must catch it. */
   readonly tableSeed?: number;
-  /** It needs seeds with guests. This one catches it, and is tried first. */
+  /** It needs seeds with guests. This one must catch it. */
   readonly guestSeed?: number;
-  /** It needs these workloads, as `--workload` names them. This seed catches it, and is tried first. */
+  /** It needs these workloads, as `--workload` names them. This seed must catch it. */
   readonly combination?: { readonly workloads: string; readonly seed: number };
   /** Further patches, if the mistake affects several places. */
   readonly also?: readonly Patch[];
@@ -302,7 +315,8 @@ export const mutants = mutantsIn<Mutant>({
     "context-names-nobody": {
       trap: "A put misses the node that most likely has the newest version (paper, section 5).",
       bug: "A quorum member coordinates every put itself, even if the context names another node.",
-      caughtBy: ["routing"],
+      caughtBy: ["test"],
+      test: { file: "sim/light-clients-swarm.test.ts", title: "is the node that answered the preceding read first" },
       find: "if (countsHere && !this.#isElsewhere(what.key, prefer))",
       replace: "if (countsHere && (prefer === undefined || !this.#isElsewhere(what.key, undefined)))",
     },
@@ -316,7 +330,8 @@ export const mutants = mutantsIn<Mutant>({
     "nobody-hands-on": {
       trap: "A former owner answers although the present owners are reachable.",
       bug: "A node stands in for the owners instead of forwarding the request.",
-      caughtBy: ["routing"],
+      caughtBy: ["test"],
+      test: { file: "sim/light-clients-swarm.test.ts", title: "a former owner forwards the request" },
       find: "hops >= HOPS_MAX || (",
       replace: "hops >= HOPS_MAX - 9 || (",
     },
@@ -616,7 +631,8 @@ export const mutants = mutantsIn<Mutant>({
     "context-forgotten-when-forwarding": {
       trap: "A put misses the node that most likely has the newest version (paper, section 5).",
       bug: "A put is forwarded to the first quorum member instead of the node that its context names.",
-      caughtBy: ["routing"],
+      caughtBy: ["test"],
+      test: { file: "sim/light-clients-swarm.test.ts", title: "is the node that answered the preceding read first" },
       find: "if (prefer !== undefined && counted.includes(prefer) && this.#ask(forwarded, prefer)) {",
       replace: "if (prefer !== undefined && countsHere && counted.includes(prefer) && this.#ask(forwarded, prefer)) {",
     },
@@ -730,7 +746,11 @@ export const mutants = mutantsIn<Mutant>({
     "hints-take-no-slice": {
       trap: "Background work slows down client requests.",
       bug: "Hints are delivered without taking slices.",
-      caughtBy: ["admission"],
+      caughtBy: ["test"],
+      test: {
+        file: "core/handoff/hinted-handoff.test.ts",
+        title: "a delivery waits for background work to be allowed",
+      },
       find: '      if (!this.#env.mayWork("hints", SLICES_PER_HINT)) return;\n',
     },
   },
@@ -1430,14 +1450,16 @@ export const mutants = mutantsIn<Mutant>({
     "failure-counted-as-answer": {
       trap: "The store reports itself as healthy while its clients' requests fail.",
       bug: "A failed request is counted as answered.",
-      caughtBy: ["statistics"],
+      caughtBy: ["test"],
+      test: { file: "core/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
       find: "operations.failed[code]++;",
       replace: "operations.answered++;",
     },
     "time-out-at-its-deadline-not-counted": {
       trap: "The statistics hide timeouts.",
       bug: "A request that ends exactly at its deadline is not counted as timed out.",
-      caughtBy: ["statistics"],
+      caughtBy: ["test"],
+      test: { file: "core/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
       find: "now >= deadline) operations.timedOut++;",
       replace: "now > deadline) operations.timedOut++;",
     },
@@ -1446,7 +1468,8 @@ export const mutants = mutantsIn<Mutant>({
     "last-minute-forgets-late": {
       trap: "The statistics of the last minute cover more than a minute.",
       bug: "Old measurements are removed one slice too late.",
-      caughtBy: ["statistics"],
+      caughtBy: ["test"],
+      test: { file: "base/rolling-window.test.ts", title: "returns exactly the events within its slices" },
       find: "if (number > now - this.#slicesMax) break;",
       replace: "if (number >= now - this.#slicesMax) break;",
     },
@@ -1521,7 +1544,8 @@ export const mutants = mutantsIn<Mutant>({
     "admission-ignored": {
       trap: "Background work slows down client requests.",
       bug: "Slices are counted but not enforced.",
-      caughtBy: ["admission"],
+      caughtBy: ["test"],
+      test: { file: "core/load/admission.test.ts", title: "work never exceeds its share" },
       find: "    if (otherFirst || this.#slices < Math.min(1, slices)) {",
       replace: "    if (otherFirst && this.#slices < -1_000_000) {",
     },
@@ -1830,7 +1854,7 @@ export const mutants = mutantsIn<Mutant>({
     "hedges-without-a-budget": {
       trap: "Hedged reads double the load of an overloaded cluster.",
       bug: "Every slow get is hedged.",
-      caughtBy: ["bounded"],
+      caughtBy: ["scenario"],
       scenario: "hedges-have-a-budget",
       find: "return this.#saved >= HEDGED_ONE_IN;",
       replace: "return true;",
@@ -1894,7 +1918,8 @@ export const mutants = mutantsIn<Mutant>({
     "refreshes-surge": {
       trap: "Many light clients overload a member at once.",
       bug: "A light client asks the next member at once if one is busy or lost, without waiting and without a limit.",
-      caughtBy: ["routing"],
+      caughtBy: ["test"],
+      test: { file: "core/membership/view-refresh.test.ts", title: "is replaced by another one, with backoff" },
       find: "if (this.#extra?.tryTake(1, now) === true) this.#ask(peer);",
       replace: "if (now >= 0) this.#ask(peer);",
       also: [
@@ -1908,7 +1933,8 @@ export const mutants = mutantsIn<Mutant>({
     "light-client-gives-up-turns": {
       trap: "An idle light client loses touch with the cluster.",
       bug: "A light client refreshes its view only when it is told that it is outdated.",
-      caughtBy: ["routing", "convergence"],
+      caughtBy: ["test"],
+      test: { file: "core/membership/view-refresh.test.ts", title: "polls happen at the same rate" },
       find: "    if (this.#asking === undefined) this.#ask(undefined);\n",
     },
   },

@@ -2,15 +2,14 @@
  * `npm run sim:mutants -- [--json] [--only NAME,...] [--first 1] [--seeds-max 2000] [--jobs N] [--control 10]`
  * `[--tables] [--guests] [--splits] [--archive] [--application] [--pinned] [--budget SECONDS] [--changed-since REF]`
  *
- * Tests the checkers: runs each mutant until a seed fails, `jobs` mutants at a time (by default one for each
- * core), each in its own copy of the source. The exit code is 1 if a mutant is not caught. Most mutants run
- * with all seeds from `first`, some only with the seeds of their theme (`focused-faults.ts`) or with one
- * scenario. `seeds-max` limits the number of seeds for each; quick ones come first (`quick-first.ts`).
- * `--tables`, `--guests`, `--splits`, `--archive` and `--application` run only that topic's mutants. Each names its
- * scenario or seed.
+ * Tests the checks: runs `jobs` mutants at a time (by default one for each core), each in its own process. The exit
+ * code is 1 if a mutant is not caught. A mutant runs with the scenario, test or seed that it names. The others run with
+ * all seeds from `first`, or with those of their theme (`focused-faults.ts`), until one fails. `seeds-max` limits the
+ * number of seeds for each; quick ones come first (`quick-first.ts`). `--tables`, `--guests`, `--splits`, `--archive`
+ * and `--application` run only that topic's mutants, and `--pinned` only those that name a seed.
  *
- * A mutant that names a seed runs with that seed first. A change to the core changes the course of a seed, so it may
- * stop catching the mutant. The output then calls it stale, and the search continues. `--pinned` runs only those.
+ * A change to the core changes the course of a seed, so a named seed may stop catching its mutant. The seed is then
+ * stale, and the mutant counts as missed until it gets a scenario or a test.
  *
  * `--budget` stops after that time, and gives no mutant more than a tenth of it or a minute, whichever is longer. A
  * mutant whose time runs out is reported as unsettled, which is not a failure. `--changed-since` runs the mutants of
@@ -36,20 +35,21 @@ import type { Mutant } from "./mutants.ts";
 import { quickFirst } from "./quick-first.ts";
 import { CommandLine } from "../run-arguments.ts";
 import { changedFirst } from "./run-changed-first.ts";
-import { OverdueError, mutantNamed, mutants, runSeeds } from "./run-mutated.ts";
+import { OverdueError, mutantNamed, mutants, runSeeds, runTest } from "./run-mutated.ts";
 import type { FailedSeed, SeedsReport } from "./run-to-failure.ts";
 import { splitMutants } from "./split-mutants.ts";
 import { tableMutants } from "./table-mutants.ts";
 
 interface Finding extends Pick<Mutant, "name" | "trap"> {
-  /** It ran only with the focused seeds of this theme, or only with this scenario. */
+  /** It ran only with the focused seeds of this theme, or only with this scenario or test. */
   readonly theme: ThemeName | undefined;
   readonly scenario: string | undefined;
+  readonly test: Mutant["test"];
   readonly caught: boolean;
   /** The budget ended the search. */
   readonly isUnsettled?: boolean;
   /** The seed that the mutant names, if it no longer catches the mutant. */
-  readonly staleSeed: number | undefined;
+  readonly staleSeed?: number | undefined;
   /** The first seed that failed. */
   readonly seed: number | undefined;
   /** The number of seeds that ran. */
@@ -90,8 +90,8 @@ for (const flag of GROUP_FLAGS)
 
 /** Seeds that ran with the unchanged source, and whether they passed. */
 const controls = new Map<string, Promise<boolean>>();
-/** The same for scenarios. */
-const scenarioControls = new Map<string, Promise<SeedsReport>>();
+/** The same for scenarios and tests. */
+const fixedControls = new Map<string, Promise<SeedsReport>>();
 
 function passesAnyway(seed: number, flags: readonly string[]): Promise<boolean> {
   const words = [String(seed), ...flags];
@@ -115,18 +115,17 @@ function pinOf({ name, tableSeed, guestSeed, combination }: Mutant): Mutant["com
 }
 
 async function hunt(mutant: Mutant): Promise<Finding> {
-  const { name, trap, theme, scenario } = mutant;
+  const { name, trap, theme, scenario, test } = mutant;
   const { first, step } = theme === undefined ? { first: firstSeed, step: 1 } : seedsOfTheme(theme, firstSeed);
   const startedAt = performance.now();
   const until = Math.min(budgetMs, startedAt + Math.max(budgetMs / 10, 60_000));
-  let staleSeed: number | undefined;
   const finding = (seeds: number, failed: FailedSeed | undefined, message: string | undefined): Finding => ({
     name,
     trap,
     theme,
     scenario,
+    test,
     caught: failed !== undefined,
-    staleSeed,
     seed: failed?.seed,
     seeds,
     invariant: failed?.invariant,
@@ -135,35 +134,30 @@ async function hunt(mutant: Mutant): Promise<Finding> {
   });
   let seeds = 0;
   try {
-    if (scenario !== undefined) {
-      const control = scenarioControls.get(scenario) ?? runSeeds(undefined, ["--scenario", scenario]);
-      scenarioControls.set(scenario, control);
+    if (scenario !== undefined || test !== undefined) {
+      const run = (patch?: Mutant, msMax?: number): Promise<SeedsReport> =>
+        test === undefined ? runSeeds(patch, ["--scenario", scenario!], msMax) : runTest(patch, test, msMax);
+      const key = JSON.stringify(test ?? scenario);
+      const control = fixedControls.get(key) ?? run();
+      fixedControls.set(key, control);
       const [unfit] = (await control).failed;
-      const [failed] = (await runSeeds(mutant, ["--scenario", scenario], until - performance.now())).failed;
       if (unfit !== undefined)
         return finding(0, undefined, `the unchanged source fails it too: ${firstLine(unfit.message)}`);
-      return finding(0, failed, failed && firstLine(failed.message));
+      const [failed] = (await run(mutant, until - performance.now())).failed;
+      return finding(0, failed, failed ? firstLine(failed.message) : `its ${test ? "test" : "scenario"} passes`);
     }
     const pin = pinOf(mutant);
     const flags = pin === undefined ? [] : [`--workload=${pin.workloads}`];
-    // Only the seeds with the buckets' clusters differ much in their cost.
-    const usual =
-      pin === undefined || pin.workloads === "buckets,tables"
-        ? quickFirst(first, seedsMax, step)
-        : Array.from({ length: seedsMax }, (_, i) => first + i);
-    const order = pin === undefined ? usual : [pin.seed, ...usual].slice(0, seedsMax);
-    while (seeds < seedsMax) {
-      // The pinned seed runs alone, so that its result is known even if the budget ends the search that follows.
-      const isPinned = pin !== undefined && seeds === 0;
-      const batch = isPinned ? [pin.seed] : order.slice(seeds);
-      const report = await runSeeds(mutantNamed(name), [...batch.map(String), ...flags], until - performance.now());
+    const order = pin === undefined ? quickFirst(first, seedsMax, step) : [pin.seed];
+    while (seeds < order.length) {
+      const report = await runSeeds(mutant, [...order.slice(seeds).map(String), ...flags], until - performance.now());
       seeds += report.seeds;
       const [failed] = report.failed;
-      if (isPinned && failed === undefined) staleSeed = pin.seed;
       if (failed !== undefined && (await passesAnyway(failed.seed, flags)))
         return finding(seeds, failed, firstLine(failed.message));
     }
-    return finding(seeds, undefined, undefined);
+    const advice = pin && `its seed ${pin.seed} is stale. Write a scenario or a test that catches this mutant.`;
+    return { ...finding(seeds, undefined, advice), staleSeed: pin?.seed };
   } catch (error) {
     const isUnsettled = error instanceof OverdueError && budgetMs < Infinity;
     return { ...finding(seeds, undefined, error instanceof Error ? error.message : String(error)), isUnsettled };
@@ -179,20 +173,18 @@ function firstLine(text: string): string {
 }
 
 function row(finding: Finding): string {
-  const { name, scenario, caught, isUnsettled, staleSeed, seeds, seed, invariant, message, seconds } = finding;
-  const what = caught
-    ? `${scenario === undefined ? `seed ${seed}` : `scenario ${scenario}`}: ${message}`
-    : (message ?? "no invariant failed");
+  const { name, scenario, test, caught, isUnsettled, seeds, seed, invariant, message, seconds } = finding;
+  const by = test ? `test ${test.file}` : scenario === undefined ? `seed ${seed}` : `scenario ${scenario}`;
+  const what = caught ? `${by}: ${message}` : (message ?? "no invariant failed");
   const unexpected =
     invariant === undefined || (mutantNamed(name).caughtBy as readonly string[]).includes(invariant)
       ? ""
       : " (unexpected)";
-  const stale = staleSeed === undefined ? "" : ` (its seed ${staleSeed} is stale)`;
   // A process that is stopped does not report how many seeds it has run.
   const count = isUnsettled ? "?" : String(seeds);
   return (
     `${caught ? "caught" : isUnsettled ? "open  " : "MISSED"}  ${name.padEnd(40)} ${count.padStart(5)} seeds ` +
-    `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}${stale}\n`
+    `${String(seconds).padStart(6)} s  ${what.slice(0, 150)}${unexpected}\n`
   );
 }
 
@@ -214,7 +206,7 @@ const ofTopics = [
   ...(line.has("archive") ? archiveMutants : []),
   ...(line.has("application") ? applicationMutants : []),
   ...(line.has("pinned")
-    ? mutants.filter((mutant) => mutant.scenario === undefined && pinOf(mutant) !== undefined)
+    ? mutants.filter((mutant) => (mutant.scenario ?? mutant.test) === undefined && pinOf(mutant) !== undefined)
     : []),
 ];
 // Each seed that catches a mutant is run on the unchanged source anyway, so a short run saves the time of these.
@@ -242,13 +234,13 @@ const caught = found.length;
 const unsettled = findings.filter((finding) => finding.isUnsettled === true).length;
 const missed = findings.length - caught - unsettled;
 const unreached = hunted.length - findings.length;
-const counts = found.flatMap(({ scenario, seeds }) => (scenario === undefined ? [seeds] : [])).sort((a, b) => a - b);
+const counts = found.flatMap(({ seeds }) => (seeds > 0 ? [seeds] : [])).sort((a, b) => a - b);
 const medianSeeds = counts[(counts.length - 1) >> 1] ?? 0;
 const maxSeeds = counts.at(-1) ?? 0;
 process.stdout.write(
   isJson
     ? `${JSON.stringify({ mutants: findings, caught, missed, unsettled, unreached, medianSeeds, maxSeeds })}\n`
-    : `${caught} of ${findings.length} mutants caught, ${caught - counts.length} by their scenario, ` +
+    : `${caught} of ${findings.length} mutants caught, ${caught - counts.length} by their scenario or test, ` +
         `the others within ${medianSeeds} seeds (median), ${maxSeeds} at most` +
         `${budgetMs < Infinity ? `; out of time for ${unsettled} that had begun and ${unreached} others` : ""}\n`,
 );

@@ -10,7 +10,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { buildSync } from "esbuild";
+import { buildSync, transformSync } from "esbuild";
 import { applicationMutants } from "./application-mutants.ts";
 import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
@@ -29,7 +29,7 @@ import { lendingMutants } from "./lending-mutants.ts";
 import { limitMutants } from "./limit-mutants.ts";
 import { userMutants } from "./user-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
-import { type Mutant, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
+import { type Mutant, type UnitTest, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
 import { slowRequestMutants } from "./slow-request-mutants.ts";
 import { slowBackgroundMutants } from "./slow-background-mutants.ts";
@@ -94,6 +94,14 @@ export function sourceOf(file: string): string {
   return readFileSync(join(SOURCE, file), "utf8");
 }
 
+/** The new text of each file that the mutant changes. */
+export function patchedFiles(mutant: Mutant | undefined): Map<string, string> {
+  const texts = new Map<string, string>();
+  for (const patch of mutant === undefined ? [] : patchesOf(mutant))
+    texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
+  return texts;
+}
+
 /**
  * Copies the source and applies the mutant; undefined leaves the source unchanged. Returns the copy of `src`, which
  * `removeTree` deletes. The folders and the files of patches are relative to `src`, and may be its siblings.
@@ -102,15 +110,15 @@ export function sourceOf(file: string): string {
  */
 export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string {
   // Apply the patches before copying anything, so that a patch that does not match leaves no folder behind.
-  const texts = new Map<string, string>([WITHOUT_RECORDED_BUILD]);
-  if (mutant !== undefined)
-    for (const patch of patchesOf(mutant))
-      texts.set(patch.file, patched(texts.get(patch.file) ?? sourceOf(patch.file), patch));
+  const texts = new Map([WITHOUT_RECORDED_BUILD, ...patchedFiles(mutant)]);
   mkdirSync(SCRATCH, { recursive: true });
   const tree = join(mkdtempSync(join(SCRATCH, `${mutant?.name ?? "control"}-`)), "src");
   for (const folder of folders)
     cpSync(join(SOURCE, folder), join(tree, folder), { recursive: true, filter: (path) => !path.endsWith(".test.ts") });
-  for (const [file, text] of texts) writeFileSync(join(tree, file), text);
+  for (const [file, text] of texts) {
+    mkdirSync(dirname(join(tree, file)), { recursive: true });
+    writeFileSync(join(tree, file), text);
+  }
   return tree;
 }
 
@@ -177,28 +185,49 @@ export async function runSeeds(
   words: readonly string[],
   msMax = Infinity,
 ): Promise<SeedsReport> {
-  const limitMs = Math.max(1, Math.min(msMax, MINUTES_MAX * 60_000));
   const tree = makeTree(mutant, hasWholeStores(words) ? STORE_FOLDERS : FOLDERS);
   try {
     const script = "sim/mutants/run-to-failure.ts";
     // A bundle lacks the module that `run-order.ts` loads by name.
     const program = hasWholeStores(words) ? ["--import", "tsx", join(tree, script)] : [bundleIn(tree, script)];
-    const child = startIn(tree, mutant, [...program, ...words], "pipe");
-    const overdue = setTimeout(() => child.kill("SIGKILL"), limitMs);
-    let output = "";
-    child.stdout?.setEncoding("utf8").on("data", (text: string) => (output += text));
-    const signal = await new Promise<string | null>((resolve, reject) => {
-      child.once("error", reject);
-      child.once("close", (_code, by) => resolve(by));
-    });
-    clearTimeout(overdue);
-    const line = output.trim().split("\n").at(-1) ?? "";
-    if (line.startsWith("{")) return JSON.parse(line) as SeedsReport;
-    if (signal === "SIGKILL") throw new OverdueError(`the process did not end within ${Math.round(limitMs / 1_000)} s`);
-    throw new Error("the process printed no report");
+    return await reportOf(startIn(tree, mutant, [...program, ...words], "pipe"), msMax);
   } finally {
     removeTree(tree);
   }
+}
+
+/**
+ * Runs a unit test with the mutant's patches. Like a scenario, it counts as seed 0.
+ *
+ * @throws Error if the mutant does not match or compile, or the test did not run. OverdueError after `msMax`.
+ */
+export async function runTest(mutant: Mutant | undefined, test: UnitTest, msMax = Infinity): Promise<SeedsReport> {
+  const texts = patchedFiles(mutant);
+  // A syntax error in a lazily loaded module would otherwise fail the test, and count as a catch.
+  for (const [sourcefile, text] of texts) transformSync(text, { loader: "ts", sourcefile });
+  const tree = makeTree(mutant, []);
+  try {
+    const args = ["--import", "tsx", "src/sim/mutants/run-unit-test.ts", test.file, test.title, tree, ...texts.keys()];
+    return await reportOf(startIn(tree, mutant, args, "pipe"), msMax);
+  } finally {
+    removeTree(tree);
+  }
+}
+
+async function reportOf(child: ChildProcess, msMax: number): Promise<SeedsReport> {
+  const limitMs = Math.max(1, Math.min(msMax, MINUTES_MAX * 60_000));
+  const overdue = setTimeout(() => child.kill("SIGKILL"), limitMs);
+  let output = "";
+  child.stdout?.setEncoding("utf8").on("data", (text: string) => (output += text));
+  const signal = await new Promise<string | null>((resolve, reject) => {
+    child.once("error", reject);
+    child.once("close", (_code, by) => resolve(by));
+  });
+  clearTimeout(overdue);
+  const line = output.trim().split("\n").at(-1) ?? "";
+  if (line.startsWith("{")) return JSON.parse(line) as SeedsReport;
+  if (signal === "SIGKILL") throw new OverdueError(`the process did not end within ${Math.round(limitMs / 1_000)} s`);
+  throw new Error(line || "the process printed no report");
 }
 
 /**

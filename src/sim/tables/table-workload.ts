@@ -14,9 +14,10 @@ import { Prng } from "../../base/prng.ts";
 import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import { isDropMarker } from "../../core/tables/plain/drop.ts";
 import { votersOf } from "../../core/tables/raft/quorum.ts";
+import type { CostModels } from "../checkers/cost-models.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
-import type { Phase } from "../phase.ts";
+import { type Phase, expectQuiet } from "../phase.ts";
 import type { Testbed, Workload } from "../workload.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { EngineLoader } from "./engine-loader.ts";
@@ -47,6 +48,7 @@ export class TableWorkload implements Workload {
   servedMsMax: Millis = 0;
   readonly #testbed: Testbed;
   readonly #simulator: Simulator;
+  readonly #costs: CostModels;
   readonly #plan: TablePlan;
   readonly #prng: Prng;
   readonly #count: (what: string) => void;
@@ -69,6 +71,7 @@ export class TableWorkload implements Workload {
     this.#testbed = testbed;
     this.#isShared = otherTables.length > 0;
     this.#simulator = simulator;
+    this.#costs = testbed.costs;
     this.#plan = plan;
     this.#prng = prng;
     this.#count = count;
@@ -162,13 +165,12 @@ export class TableWorkload implements Workload {
     yield* this.#awaitService();
     yield* this.#checkStreams();
     yield* this.#checkRest();
-    const { activity } = this.#checker;
-    yield simulator.now + QUIET_MS;
-    if (this.#checker.activity > activity)
-      throw new InvariantViolation(
-        "quiet",
-        "the table group sends messages or writes to disk while it has no requests",
-      );
+    const checker = this.#checker;
+    yield* expectQuiet(this.#costs, "idle-tables", function* () {
+      const { activity } = checker;
+      yield simulator.now + QUIET_MS;
+      return checker.activity > activity ? "the table group sends messages or writes without a request" : undefined;
+    });
     yield* this.#checkFailover();
   }
 

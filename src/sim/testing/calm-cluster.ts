@@ -2,7 +2,7 @@
 
 import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
 import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { DynamoNode } from "../../core/dynamo-node.ts";
+import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Observer } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
@@ -23,7 +23,7 @@ export function calmCluster(
 ): { readonly simulator: Simulator; readonly nodes: readonly NodeId[] } {
   const { parameters, config, observer } = options;
   const simulator = new Simulator(1, {
-    makeNode: (nodeOptions) => new DynamoNode(nodeOptions),
+    makeNode: (own, light) => (light ? new DynamoClient(own) : new DynamoNode(own)),
     network: calmNetwork,
     storage: calmStorage,
     ...(observer === undefined ? {} : { observer }),

@@ -67,6 +67,7 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
   return {
     seed,
     failure,
+    reports: history.costs.reports,
     acknowledged: history.writes.filter(({ outcome }) => typeof outcome === "object").length,
     lost: failure?.invariant === "no-lost-write" ? 1 : 0,
     nodes: plan.servers + plan.browsers.length,

@@ -8,6 +8,7 @@
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { ApplicationPoint } from "../../sim/application-points.ts";
+import { CostModels } from "../../sim/checkers/cost-models.ts";
 import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant.ts";
 import { Sometimes } from "../../sim/checkers/sometimes.ts";
 import { Transcript, formatTime } from "../../sim/transcript.ts";
@@ -96,6 +97,7 @@ export const formatWrite = ({ token, verb, subject, visit }: Write): string =>
 export class History {
   readonly writes: Write[] = [];
   readonly sometimes = new Sometimes();
+  readonly costs = new CostModels("report", (invariant, message) => this.fail(invariant, message));
   readonly transcript = new Transcript(1);
   readonly now: () => Millis;
   /** True once the servers have a short horizon, or have been asked to purge. */

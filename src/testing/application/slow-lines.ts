@@ -67,10 +67,11 @@ async function write(world: World, browsers: readonly Browser[], writer: Browser
   void app.write(small, "put");
   const beside = history.writes.at(-1)!;
   await clock.pass(SMALL_WRITE_MS);
-  if (beside.leftAt === undefined)
-    history.fail("served", `${formatWrite(beside)} waits for more than ${SMALL_WRITE_MS} ms behind a large value`);
   if (prng.chance(0.3)) changeLine(world, writer);
   await drain(world, browsers);
+  const tookMs = (beside.leftAt ?? Infinity) - beside.calledAt;
+  const describe = () => `${formatWrite(beside)} waits for ${tookMs} ms behind a large value`;
+  history.costs.expectAtMost("small-write-latency", tookMs, SMALL_WRITE_MS, describe);
   await rest(world);
 }
 

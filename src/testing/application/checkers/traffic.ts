@@ -18,15 +18,13 @@ const IDLE_MS_MIN: Millis = 10_000;
 /** Checks all traffic from now until the next call. */
 export function expectTraffic(world: World, browsers: readonly Browser[], what: string, neededBytes: number): void {
   const { network, history, clock } = world;
-  const [account, startedAt] = [new Account(), clock.now()];
+  const [account, startedAt] = [new Account(history.costs, `${what}, which`), clock.now()];
   const nameOf = ({ line }: Endpoint) => browsers.find((browser) => browser.line === line)?.plan.name ?? "server";
   history.note(`${what}, for which ${neededBytes} bytes must move`);
   network.meter = (from, to, message, bytes) => {
     if (nameOf(from) === nameOf(to)) return;
-    account.add(`${nameOf(from)}>${nameOf(to)} ${kindOfMessage(message)}`, bytes);
     const idle = (IDLE_BYTES_PER_SECOND * browsers.length * (clock.now() - startedAt + IDLE_MS_MIN)) / 1_000;
-    const excess = account.excessOver(MULTIPLE * neededBytes + idle);
-    if (excess !== undefined) history.fail("traffic", `${what}, which ${excess}`);
+    account.charge(`${nameOf(from)}>${nameOf(to)} ${kindOfMessage(message)}`, bytes, MULTIPLE * neededBytes + idle);
   };
   network.onDisconnect = () => history.fail("only-slow", `${what}, and a node gives up a link that is only slow`);
 }
