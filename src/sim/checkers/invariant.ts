@@ -32,7 +32,7 @@ export type Invariant =
   // A purge leaves no tombstone on a server (testing/application/forgetting.ts).
   | "forgotten"
   // Eventually all owners have identical records, all nodes have the same ring, and no hint for a live node is
-  // undelivered (convergence-checker.ts).
+  // undelivered (convergence-checker.ts). All replicas of an idle table group are equal (table-workload.ts).
   | "convergence"
   // A healthy core answers every request without the other nodes (healthy-core.ts).
   | "served"
@@ -94,8 +94,8 @@ export type Invariant =
   // The replicated logs of the tables agree, and committed entries stay committed (log-tree.ts).
   | "same-log"
   | "committed-stays"
-  // A term has one leader, and any node that could be elected has all committed entries. Item expiry relies on more
-  // than one clock, and a recovery loses no more than its plan stated (group-checker.ts).
+  // A term has one leader, and any node that could be elected has all committed entries, even after a power failure.
+  // Item expiry relies on more than one clock, and a recovery loses no more than its plan stated (group-checker.ts).
   | "one-leader"
   | "nothing-overwritten"
   | "seats-meet"
@@ -104,7 +104,8 @@ export type Invariant =
   | "recovery"
   // A guest is sent nothing outside its rights (delivery-checker.ts).
   | "no-leak"
-  // Whatever is stored or heard was allowed, and names its real author (author-checker.ts).
+  // Every stored version, table item and delivered channel message was allowed. Versions and messages name their real
+  // author (author-checker.ts).
   | "guest-rights"
   // A guest's false context, timestamp or operation id does not affect other writers (author-checker.ts).
   | "guest-claims"
@@ -122,7 +123,8 @@ export type Invariant =
   | "drained"
   // A value that was computed from a guess never hides the real value (`src/testing/application`).
   | "no-guess"
-  // Values of two schema versions are never mixed, and an old page is told so (`src/testing/application`).
+  // Every value is read in the schema of its reader's release. An old page that cannot read a record has
+  // `status.outdated` (`src/testing/application`).
   | "schemas"
   // A file that is listed, or that a page has shown, can be read (`src/testing/application`).
   | "files"
