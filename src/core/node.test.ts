@@ -18,6 +18,25 @@ function phases(bench: Bench): string[] {
   return [...bench.nodes.values()].map((node) => node.inspect().phase);
 }
 
+test("a node does not finish starting until it has listed the hints on its disk", () => {
+  const node = new DynamoNode({ id: id(1), config: defaultConfig, meta: undefined, seed: [1, 2, 3, 4], seeds: [] });
+  const delayed: EventBody[] = [];
+  const step = (event: EventBody): void => {
+    for (const effect of node.step({ ...event, at: 0 }))
+      if (effect.kind === "store") step({ kind: "stored", ticket: effect.ticket });
+      else if (effect.kind === "load-leaves") step({ kind: "leaves-loaded", ticket: effect.ticket, leaves: [] });
+      else if (effect.kind === "scan") {
+        const page = { kind: "scanned", ticket: effect.ticket, entries: [], done: true } as const;
+        if (effect.store === "hints") delayed.push(page);
+        else step(page);
+      }
+  };
+  step({ kind: "started" });
+  expect(node.inspect().phase).toBe("starting");
+  delayed.forEach(step);
+  expect(node.inspect().phase).toBe("waiting");
+});
+
 // Paper: D1.
 describe("a cluster of one", () => {
   test("a get returns what was put", () => {

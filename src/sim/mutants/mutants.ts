@@ -584,7 +584,8 @@ export const mutants = mutantsIn<Mutant>({
     "answers-before-hints-are-known": {
       trap: "New hints overwrite older ones.",
       bug: "A node accepts requests before it has read its list of hints.",
-      caughtBy: ["disk-monotonic", "bounded"],
+      caughtBy: ["test"],
+      test: { file: "core/node.test.ts", title: "until it has listed the hints on its disk" },
       find: "      this.#parts.handoff.started &&\n",
     },
     "answer-crosses-a-restart": {
@@ -1293,7 +1294,8 @@ export const mutants = mutantsIn<Mutant>({
     "older-member-asked-to-watch": {
       trap: "An older node receives messages that it cannot read.",
       bug: "Reaping asks all members, whatever their version.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/older-peers.test.ts", title: "does not begin while one member's build" },
       find: 'if (!this.#env.reads(node, "reap-watch-request")) this.#stop(node, "older");',
       replace: 'if (node === "") this.#stop(node, "older");',
       also: [
@@ -1423,7 +1425,8 @@ export const mutants = mutantsIn<Mutant>({
     "older-peer-asked-for-its-log": {
       trap: "An older node receives messages that it cannot read.",
       bug: "A returning peer is asked for its log of recent writes, whatever its version.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/older-peers.test.ts", title: "is not requested from an older peer" },
       find: 'if (!this.#env.reads(peer, "recent-request")) {',
       replace: "if (peer === this.#env.self) {",
     },
@@ -1652,7 +1655,8 @@ export const mutants = mutantsIn<Mutant>({
     "older-member-asked-for-its-archive": {
       trap: "An older node receives messages that it cannot read.",
       bug: "An export asks all members, whatever their version.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/older-peers.test.ts", title: "whose build does not support archives" },
       find: 'if (this.#env.reads(node, "archive-request")) return this.#env.send(node, asked, "background");',
       replace: 'if (node !== "") return this.#env.send(node, asked, "background");',
     },
@@ -1942,14 +1946,16 @@ export const mutants = mutantsIn<Mutant>({
     "greeting-ignored": {
       trap: "An older node receives messages that it cannot read.",
       bug: "The version from the handshake of a link is ignored.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/protocol/protocol-versions.test.ts", title: "the handshake takes precedence over gossip" },
       find: "return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);",
       replace: "return Math.min(PROTOCOL_VERSION, own, Math.max(greeted ?? 0, gossiped ?? 0, PROTOCOL_VERSION));",
     },
     "gossip-believed-before-the-greeting": {
       trap: "A downgraded node receives messages that it cannot read.",
       bug: "The gossiped version has priority over the one from the handshake of the present link.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/protocol/protocol-versions.test.ts", title: "the handshake takes precedence over gossip" },
       find: "greeted ?? gossiped ?? PROTOCOL_VERSION",
       replace: "(view && memberOf(view, peer)?.protocolMax) ?? greeted ?? PROTOCOL_VERSION",
     },
