@@ -26,6 +26,7 @@ import {
   isOlder,
   olderConfig,
 } from "./mixed-versions.ts";
+import { calmCluster } from "../testing/calm-cluster.ts";
 import { Simulator } from "../world/simulator.ts";
 import { Sometimes } from "../checkers/sometimes.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -110,6 +111,19 @@ test("random upgrades and downgrades lose no data, and nodes use the newest vers
     ),
     { numRuns: sample(12) },
   );
+});
+
+test("beside a member of protocol 1, the other members store only metadata that its build can read", () => {
+  const { simulator, nodes } = calmCluster(["a", "b"], { config: { writesProtocol: 1 } });
+  simulator.add({ name: "old", config: olderConfig(defaultConfig, 1), seeds: nodes });
+  simulator.runUntil(20_000);
+  for (const node of nodes) {
+    simulator.crash(node);
+    simulator.reconfigure(node, { ...simulator.configOf(node), writesProtocol: Infinity });
+    simulator.restart(node);
+  }
+  simulator.runUntil(120_000);
+  for (const node of nodes) expect(canGoBack(simulator.diskOf(node).meta, 1)).toBe(true);
 });
 
 describe("the checker", () => {

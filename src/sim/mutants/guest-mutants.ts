@@ -580,8 +580,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-put-forwarded-to-an-old-build": {
       trap: "A guest's value appears to be a member's.",
       bug: "A put is forwarded in a format without its actor.",
-      caughtBy: ["guest-rights"],
-      guestSeed: 4,
+      caughtBy: ["test"],
+      test: { file: "core/older-peers.test.ts", title: "a build that would drop its author" },
       find: 'isByGuest && !this.#env.reads(node, "follow-request")',
       replace: "false",
     },

@@ -1066,7 +1066,8 @@ export const mutants = mutantsIn<Mutant>({
     "disk-ahead-of-the-ring": {
       trap: "A node can no longer be downgraded during an upgrade of the cluster.",
       bug: "A node writes the newer disk format before all members can read it.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "sim/faults/mixed-versions.test.ts", title: "store only metadata that its build can read" },
       find: "const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;",
       replace: "const caughtUp = this.#node.caughtUp();",
       also: [
@@ -1080,7 +1081,8 @@ export const mutants = mutantsIn<Mutant>({
     "silent-members-forgotten": {
       trap: "An older node receives messages that it cannot read when it returns.",
       bug: "The common version ignores members that are away.",
-      caughtBy: ["protocol"],
+      caughtBy: ["test"],
+      test: { file: "core/older-peers.test.ts", title: "a member that is downgraded lowers the shared version" },
       find: "sharedVersion(view, ceiling);",
       replace:
         "sharedVersion({ ...view, members: view.members.filter(({ node }) => this.#env.reachable(node)) }, ceiling);",

@@ -18,6 +18,7 @@ import { combinedMutants } from "./combined-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
+import { guardMutants } from "./guard-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { logReplicaMutants } from "./log-replica-mutants.ts";
@@ -40,7 +41,7 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
-/** A recorded build cannot contain the mutant, so the nodes that would run release 0.3.0 run the copied source. */
+/** A recorded build cannot contain the mutant, so the nodes that would run the previous release run the copy. */
 const WITHOUT_RECORDED_BUILD = [
   "sim/older-builds/release-node.ts",
   'export * from "../../core/dynamo-node.ts";\n',
@@ -76,6 +77,7 @@ export const mutants = [
   ...combinedMutants,
   ...archiveMutants,
   ...applicationMutants,
+  ...guardMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

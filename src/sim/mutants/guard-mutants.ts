@@ -1,0 +1,51 @@
+/** Each of these mutants removes a guard against an edge case that seeds rarely or never reach. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+const by = (file: string, title: string) => ({ caughtBy: ["test"], test: { file, title } }) as const;
+
+export const guardMutants = mutantsIn<Mutant>({
+  "core/access/guest-requests.ts": {
+    "unreadable-key-is-checked-as-new": {
+      trap: "A guest takes over another person's key.",
+      bug: "A bucket's check runs although the key could not be read.",
+      caughtBy: ["scenario"],
+      scenario: "guest-check-of-an-unreadable-key",
+      find: "take it over.\n    if (request.isUnread)",
+      replace: "take it over.\n    if (false)",
+    },
+  },
+  "store/access/user-calls.ts": {
+    "scope-change-is-not-flushed": {
+      trap: "A user regains a removed scope after a power failure.",
+      bug: "A change of scopes does not wait for a strict commit.",
+      ...by("store/access/user-calls.test.ts", "the removal of a scope is flushed"),
+      find: "    dw: 1,\n",
+    },
+  },
+  "core/forgetting/old-writes.ts": {
+    "old-delete-is-always-accepted": {
+      trap: "A repeated delete hides a later value.",
+      bug: "A delete from before the floor is accepted even if the key has a value.",
+      ...by("core/forgetting/old-writes.test.ts", "a delete from before the floor is refused"),
+      find: " && values.length === 0",
+    },
+  },
+  "offline/holds.ts": {
+    "hold-ignores-a-clock-set-back": {
+      trap: "A closed tab's writes stay unsent until the clock has caught up.",
+      bug: "A lease holds an entry however far in the future it ends.",
+      ...by("offline/holds.test.ts", "once the clock has been set back"),
+      find: "leftMs > HELD_MS_MAX ? 0 : ",
+    },
+  },
+  "core/dynamodb/streams/recording.ts": {
+    "stream-records-expire-out-of-order": {
+      trap: "A stream has a gap.",
+      bug: "A record's expiry follows the leader's clock even if that has gone back.",
+      ...by("core/dynamodb/streams/streams.test.ts", "a record does not expire before an earlier one"),
+      find: "Math.max(before.expiresAt, wall + KEPT_MS)",
+      replace: "wall + KEPT_MS",
+    },
+  },
+});
