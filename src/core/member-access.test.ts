@@ -8,7 +8,7 @@ import { KnownRecords, RANGES_MAX } from "./follow/known-ranges.ts";
 import type { Actor, Key, NodeId, OperationId } from "./protocol/identifiers.ts";
 import type { ClientResult, ClientWrite, KnownRanges, Message } from "./protocol/message.ts";
 import type { Clock } from "./replica/dvvset.ts";
-import { type Bench, cluster, text, values } from "./testing/node-bench.ts";
+import { type Bench, type EventBody, cluster, text, values } from "./testing/node-bench.ts";
 
 const PERSON = "a".repeat(20);
 const hex = (n: number, digits: number) => n.toString(16).padStart(digits, "0");
@@ -46,9 +46,10 @@ class RawGuest {
       .filter((message): message is Extract<Message, { kind: Kind }> => message.kind === kind);
   }
 
-  send(message: Message) {
+  /** The member handles the `next` events before any reply of its peers or its disk. */
+  send(message: Message, ...next: EventBody[]) {
     const epoch = this.received("ping").at(-1)?.epoch ?? 0;
-    this.#bench.deliver(this.#member, { kind: "message-received", from: this.node, epoch, message });
+    this.#bench.deliver(this.#member, { kind: "message-received", from: this.node, epoch, message }, ...next);
   }
 
   greet() {
@@ -175,6 +176,18 @@ describe("what a guest's requests cost", () => {
 });
 
 describe("what a guest claims", () => {
+  test("a write to a replica is not stored, whether it is sent directly or routed in a member's name", () => {
+    const { bench, a, b, guest } = classroom();
+    bench.put(a, "source", "value");
+    const record = { key: "p/bob" as Key, set: setOf(bench.get(a, "source")), hintFor: undefined };
+    const header = { request: 1, ring: 0, ttlMs: 5_000 };
+    const message = { kind: "replica-put", ...header, ...record, purpose: "write", durability: "strict" } as const;
+    const sender = { node: a, epoch: 1 } as Extract<Message, { kind: "routed" }>["sender"];
+    guest.send(message);
+    guest.send({ kind: "routed", to: b, epoch: 1, sender, relays: [], lane: "foreground", message });
+    expect(setOf(bench.get(b, "p/bob", 3)).siblings).toEqual([]);
+  });
+
   test("invented actors do not enter the key's clock", () => {
     const { bench, a, guest } = classroom();
     for (const from of [0, 25_000]) expect(guest.put("shared/k", { context: invented(25_000, from) })).toBe("put");
@@ -390,6 +403,16 @@ describe("revocation and expiry", () => {
     expect(guest.put("shared/k")).toBe("put");
     bench.run(2_500);
     expect([guest.put("shared/k"), guest.standing]).toEqual([undefined, { type: "refused", why: "expired" }]);
+  });
+
+  test("a get is denied if the role loses the key while the get runs", () => {
+    const { bench, a, guest } = classroom();
+    bench.put(a, "p/ada", "value");
+    guest.send(
+      { kind: "coordinate-get", request: 1, ring: 0, ttlMs: 5_000, hops: 0, key: "p/ada" as Key, r: 2 },
+      { kind: "change-access", request: 1_000, change: { kind: "set-role", name: "pupil", role: { read: ["x/"] } } },
+    );
+    expect(guest.received("coordinate-reply")).toMatchObject([{ result: { failure: { code: "denied" } } }]);
   });
 
   test("a changed role applies to a guest that is already linked", () => {

@@ -1,4 +1,4 @@
-/** Bugs in the cache, outbox, files, sign-outs and clocks. Each names a seed of the workload "application". */
+/** Bugs in the cache, outbox, files, sign-outs and clocks. Most name a seed of the workload "application". */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
@@ -148,7 +148,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "cursor-outlives-its-history": {
       trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
       bug: "A change cursor names only an index, which the restored server uses again.",
-      ...by(10, "convergence"),
+      caughtBy: ["test"],
+      test: { file: "store/restored-server.test.ts", title: "are refused only if their history is lost" },
       find: "wall === undefined ? cursor :",
       replace: "cursor !== undefined || wall === undefined ? cursor :",
     },
@@ -175,7 +176,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "clock-jump-is-believed": {
       trap: "A clock that jumps ahead by a year deletes expiring items.",
       bug: "The wall clock follows the system's, although the jump was noticed.",
-      ...by(29, "expiry"),
+      caughtBy: ["test"],
+      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "return system - Math.max(0, this.#jump?.byMs ?? 0);",
       replace: "return system;",
     },
@@ -189,7 +191,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "measured-jump-stays-in-doubt": {
       trap: "A clock that jumps ahead locks every guest out.",
       bug: "A jump that the uptime has measured is treated like one that may be real time.",
-      ...by(29, "guest-served"),
+      caughtBy: ["test"],
+      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "isMeasured && byMs > 0 ? 0 : Math.abs(byMs)",
       replace: "Math.abs(byMs)",
     },
@@ -207,7 +210,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "grant-is-dated-by-the-jump": {
       trap: "A grant for a day lasts a year.",
       bug: "A grant is dated by the system's clock, although that has jumped ahead.",
-      ...by(29, "revocation"),
+      caughtBy: ["test"],
+      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "if (jump === undefined || jump.doubtMs === 0) return wall;",
       replace: "if (jump === undefined || jump.doubtMs === 0) return wall + (jump?.byMs ?? 0);",
     },

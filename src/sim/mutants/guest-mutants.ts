@@ -1,5 +1,5 @@
 /**
- * Deliberate bugs in access control; see `mutants.ts`. Each names the seed or the scenario that catches it.
+ * Deliberate bugs in access control; see `mutants.ts`. Each names the seed, scenario or test that catches it.
  *
  * The gate checks most data twice, when it is requested and when it leaves. Either check alone would hide a bug in the
  * other, so such mutants also remove the second one.
@@ -35,8 +35,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-writes-to-replicas": {
       trap: "A guest stores any record under any author.",
       bug: "The gate passes `replica-put`.",
-      caughtBy: ["guest-rights", "no-fabrication"],
-      guestSeed: 4,
+      caughtBy: ["test"],
+      test: { file: "core/member-access.test.ts", title: "a write to a replica is not stored" },
       ...passing("replica-put"),
     },
     "guest-reads-from-replicas": {
@@ -57,8 +57,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-routes-as-a-member": {
       trap: "A guest sends any message in a member's name.",
       bug: "The gate unwraps `routed`, and so also skips the overlay's own check.",
-      caughtBy: ["guest-rights", "no-fabrication"],
-      guestSeed: 4,
+      caughtBy: ["test"],
+      test: { file: "core/member-access.test.ts", title: "a write to a replica is not stored" },
       ...passing("routed", "message.sender.node, message.message"),
     },
     "guest-sends-an-access-list": {
@@ -220,8 +220,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "value-sent-after-a-role-change": {
       trap: "A guest reads a key after losing the right.",
       bug: "A get is checked only before it runs.",
-      caughtBy: ["no-leak"],
-      guestSeed: 19,
+      caughtBy: ["test"],
+      test: { file: "core/member-access.test.ts", title: "the role loses the key while the get runs" },
       find: 'request.asked.kind === "coordinate-put" || this.#isAllowed(request)',
       replace: "true",
     },
@@ -230,8 +230,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-follows-any-key": {
       trap: "A guest follows another person's values.",
       bug: "A follow request is not checked.",
-      caughtBy: ["no-leak"],
-      guestSeed: 2,
+      caughtBy: ["test"],
+      test: { file: "core/member-access.test.ts", title: "following p/ada delivers nothing of p/adam" },
       find: "asked.window === undefined || !mayFollow(rights, asked)",
       replace: "asked.window === undefined",
       also: [unchecked("follow-")],

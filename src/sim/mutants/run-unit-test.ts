@@ -29,7 +29,10 @@ const vitest = await createVitest(
     provide: { propertySeed: 2_007 },
     server: { deps: { external: [/older-builds\/.*\.js$/] } },
   },
-  { plugins: [{ name: "mutant", enforce: "pre", load: (id) => texts.get(resolve(id)) }] },
+  {
+    resolve: { tsconfigPaths: true },
+    plugins: [{ name: "mutant", enforce: "pre", load: (id) => texts.get(resolve(id)) }],
+  },
 );
 const { testModules } = await vitest.runTestSpecifications([
   vitest.getRootProject().createSpecification(resolve("src", file)),
