@@ -81,14 +81,14 @@ export const BUNDLED_PROJECTS = {
   "first.js": FIRST_JS,
   "every.mts": EVERY_ENTRY_POINT,
   "every.cts": EVERY_ENTRY_POINT,
-  // The declarations of unstorage import packages that it does not install, so they alone are not checked.
+  // The declarations of other packages are not checked: unstorage's import packages that it does not install.
   "check-every.js": `
     import assert from "node:assert/strict";
     import ts from "typescript";
     const options = { strict: true, module: ts.ModuleKind.NodeNext, types: ["node"] };
-    const program = ts.createProgram(["every.mts", "every.cts"], options);
+    const program = ts.createProgram(["every.mts", "every.cts", "recipes/vitest/keyv-versions.spec.ts"], options);
     const errors = program.getSourceFiles()
-      .filter((file) => !program.isSourceFileDefaultLibrary(file) && !file.fileName.includes("node_modules/unstorage/"))
+      .filter((file) => !program.isSourceFileDefaultLibrary(file) && !/node_modules.(?!tabring)/.test(file.fileName))
       .flatMap((file) => [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)]);
     assert.equal(ts.formatDiagnostics(errors, ts.createCompilerHost(options)), "");`,
   "in-node.js": `

@@ -1,12 +1,16 @@
-/** The adapter under both major versions of Keyv, which divide the work on namespaces and expiry differently. */
+/**
+ * The adapter under both major versions of Keyv, which divide the work on namespaces and expiry differently.
+ *
+ * Keyv 6 declares that it needs Node 22, so npm would warn on Node 20 if the repository depended on it. Only
+ * `projects/package.json` does, and this file is type-checked and run there, against the installed package.
+ */
 
 import { Keyv as Keyv5 } from "keyv";
 import { Keyv as Keyv6 } from "keyv-6";
+import { NotReadyError, type Store } from "tabring";
+import { keyvTabring } from "tabring/keyv";
+import { type TestCluster, testCluster } from "tabring/testing";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import type { Store } from "../api.ts";
-import { NotReadyError } from "../base/errors.ts";
-import { keyvTabring } from "../keyv.ts";
-import { type TestCluster, testCluster } from "../testing.ts";
 
 let cluster: TestCluster;
 beforeAll(async () => void (cluster = await testCluster()));
