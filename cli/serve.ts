@@ -25,10 +25,18 @@ const CERTIFICATE_NOTE =
   'The certificate is self-signed, so each browser warns once that the connection is "not private" or a risk.\n' +
   'Choose "Advanced" or "Show Details", then continue. A trusted certificate (--cert and --key) avoids this.';
 
-function welcomeLines(server: TabringServer, pages: string | undefined, { keep, https }: Settings): string[] {
+function welcomeLines(
+  server: TabringServer,
+  pages: string | undefined,
+  { keep, https, staticFolder }: Settings,
+): string[] {
   const lines: string[] = [];
   const { address, network, invite } = server;
   lines.push(`Tabring is at ${address.href}`);
+  // Only a clone serves pages without --static. Programs read the other output, so its lines keep their order.
+  const isBuiltInDemo = pages !== undefined && staticFolder === undefined;
+  if (isBuiltInDemo)
+    lines.push('Open that address and press "Try it in one minute".', "", "For more tabs, phones or a class:");
   if (pages !== undefined) lines.push(...inviteLines(server, isDemo(pages) ? "#/shop" : "./"));
   else {
     // The fragment includes the server's address, so it can be appended to the URL of any page.
@@ -54,7 +62,7 @@ function welcomeLines(server: TabringServer, pages: string | undefined, { keep, 
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
-  if (pages !== undefined && isDemo(pages))
+  if (pages !== undefined && isDemo(pages) && !isBuiltInDemo)
     lines.push(`New here? Start with three nodes in one page: ${address.href}#/try`);
   lines.push("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
   return lines;
