@@ -1,19 +1,20 @@
 /**
- * `npm start`: installs missing packages, rebuilds the demo if its sources have changed, and starts the server, which
- * prints its address and the invite link. Arguments after `npm start --` are passed to the server, for example `--port
- * 9000`, `--https` or `--help`.
+ * `npm start`: installs the demo's packages, rebuilds the demo if its sources have changed, and starts the server,
+ * which prints its address and the invite link. Arguments after `npm start --` are passed to the server, for example
+ * `--port 9000`, `--https` or `--help`.
  */
 
 import { join } from "node:path";
 import { isDemoStale } from "./tool/demo-build.mjs";
-import { installPackages, requireNode, root, runTool } from "./tool/packages.mjs";
+import { installDemoPackages, requireNode, root, runTool } from "./tool/packages.mjs";
 
 requireNode();
-await installPackages();
+await installDemoPackages();
 
 if (isDemoStale()) {
   console.log("Building the demo …");
-  const { code } = await runTool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"]);
+  const env = { TABRING_OMIT_BROWSER_CHECK: "1" };
+  const { code } = await runTool("vite/bin/vite.js", ["build", "app", "--logLevel", "warn"], { env });
   if (code !== 0) {
     console.error("The demo could not be built; see above.");
     process.exit(1);

@@ -18,7 +18,8 @@ export default defineConfig({
     withSlimSimplePeer(),
     demoManual(),
     offlineBuild(),
-    supportedBrowsers(),
+    // This check takes a third of the build's time and does not change the output, so `npm start` omits it.
+    process.env["TABRING_OMIT_BROWSER_CHECK"] !== "1" && supportedBrowsers(),
   ],
   build: {
     outDir: "dist",
