@@ -9,12 +9,12 @@ import { outside, USER_ENV } from "./folders.ts";
 
 const PROJECTS = {
   tarball: ["vite", "deep-import", "sveltekit", "webpack", "esbuild"],
-  git: ["script-tag", "import-map"],
+  plain: ["script-tag", "import-map"],
 };
 
-for (const [source, projects] of Object.entries(PROJECTS))
-  test(`installed from ${source}, two tabs share a value: ${projects.join(", ")}`, async ({ npx, open }) => {
-    const { invite } = await npx(outside(source), "tabring", "--static", "site", "--port", "0");
+for (const [folder, projects] of Object.entries(PROJECTS))
+  test(`with the installed package, two tabs share a value: ${projects.join(", ")}`, async ({ npx, open }) => {
+    const { invite } = await npx(outside(folder), "tabring", "--static", "site", "--port", "0");
     for (const project of projects)
       await test.step(project, async () => {
         const address = new URL(`/${project}/`, invite).href;

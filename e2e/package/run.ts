@@ -1,8 +1,10 @@
 /**
- * Installs the package as users do, from a tarball and from a git URL, into fresh folders outside the repository.
- * Checks the installed package, and builds the examples and one project for each bundler, which the Playwright project
- * "package" then runs, and the starter, which `run-starter.ts` tests. The folders remain until the next run; `--clean`
- * removes them and does nothing else.
+ * Installs the package as users do, from a tarball, into fresh folders outside the repository. Checks the installed
+ * package, and builds the examples and one project for each bundler, which the Playwright project "package" then runs,
+ * and the starter, which `run-starter.ts` tests. The folders remain until the next run; `--clean` removes them and does
+ * nothing else.
+ *
+ * TABRING_FULL=1 adds the steps that build the package again, and those that repeat a check with a second tool.
  *
  * All versions are pinned: the package's dependencies by the repository's lock file, the tools by that of `projects/`,
  * and the starter's packages by its own.
@@ -10,14 +12,20 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { publint } from "publint";
+import { FULL } from "../support/full.ts";
 import { checkContainerRecipe } from "./container-recipe.ts";
+import { checkFirstStart } from "./first-start.ts";
 import { makeFolder, outside, removeFolder, ROOT, USER_ENV } from "./folders.ts";
 import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
-import { assertFrames, TRACES } from "./stack-traces.ts";
+import { assertTrace, BUNDLE_TRACES, MODULE_TRACES } from "./stack-traces.ts";
+
+/** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
+const BYTES_MAX = 20_000_000;
+const FILES_MAX = 1_800;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
 const ONLY_ON_REQUEST = [
@@ -33,17 +41,21 @@ const ONLY_ON_REQUEST = [
   "@tanstack/db",
 ];
 
-function run(cwd: string, command: string, ...args: string[]): string {
+function runWith(variables: object, cwd: string, command: string, ...args: string[]): string {
+  const env = { ...USER_ENV, ...variables };
   const shell = command === "npm" && process.platform === "win32";
-  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, env: USER_ENV, encoding: "utf8", shell });
+  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, env, encoding: "utf8", shell });
   if (status !== 0)
     throw new Error(`${command} ${args.join(" ")} failed in ${cwd}:\n${error?.message ?? stdout + stderr}`);
   return stdout;
 }
 
+const run = (cwd: string, command: string, ...args: string[]): string => runWith({}, cwd, command, ...args);
 const node = (cwd: string, ...args: string[]): string => run(cwd, process.execPath, ...args);
 const tool = (script: string): string => outside("tarball", "node_modules", script);
 const readJson = (path: string): object => JSON.parse(readFileSync(path, "utf8")) as object;
+const filesIn = (folder: string): string[] =>
+  readdirSync(join(folder, "node_modules/tabring/dist"), { recursive: true, encoding: "utf8" }).sort();
 
 function copySources(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter: (path) => !GENERATED.has(basename(path)) });
@@ -57,7 +69,7 @@ function writeFiles(folder: string, files: Record<string, string>): void {
 }
 
 /** Overrides pin a dependency's version without installing it, so an undeclared dependency is still detected. */
-function install(folder: string, manifest: object, source: string): void {
+function install(folder: string, manifest: object, source: string, variables = {}): void {
   const { packages } = readJson(join(ROOT, "package-lock.json")) as {
     packages: Record<string, { version: string; dev?: true; devOptional?: true }>;
   };
@@ -65,7 +77,7 @@ function install(folder: string, manifest: object, source: string): void {
     .filter(([path, { dev, devOptional }]) => path.lastIndexOf("node_modules/") === 0 && !dev && !devOptional)
     .map(([path, { version }]) => [path.replace("node_modules/", ""), version] as const);
   writeFiles(folder, { "package.json": JSON.stringify({ ...manifest, overrides: Object.fromEntries(versions) }) });
-  run(folder, "npm", "install", source);
+  runWith(variables, folder, "npm", "install", source);
 }
 
 /** A failed step sets the exit code, and the remaining steps still run. */
@@ -80,10 +92,14 @@ async function step(title: string, go: () => unknown): Promise<void> {
   }
 }
 
+async function fullStep(title: string, go: () => unknown): Promise<void> {
+  if (FULL) await step(title, go);
+}
+
 removeFolder();
 if (process.argv.includes("--clean")) process.exit();
 makeFolder();
-const [fromTarball, fromGit] = [outside("tarball"), outside("git")];
+const [fromTarball, plain, clone] = [outside("tarball"), outside("plain"), outside("clone")];
 const tarball = (): string => outside(readdirSync(outside()).find((name) => name.endsWith(".tgz"))!);
 
 await step("npm pack", () => run(ROOT, "npm", "pack", "--pack-destination", outside()));
@@ -93,37 +109,40 @@ await step("installs from the tarball", () => {
   copySources(join(ROOT, "examples"), join(fromTarball, "examples"));
   copySources(join(ROOT, "e2e/package/recipes"), join(fromTarball, "recipes"));
   writeFiles(fromTarball, BUNDLED_PROJECTS);
-  install(fromTarball, readJson(join(fromTarball, "package.json")), tarball());
+  const manifest = readJson(join(fromTarball, "package.json")) as { devDependencies: Record<string, string> };
+  if (!FULL) delete manifest.devDependencies["jest-29"];
+  install(fromTarball, manifest, tarball());
 });
 
-await step("installs from a git URL", () => {
-  // A fresh repository includes uncommitted changes, and does not depend on this clone's history or git settings.
-  const repository = outside("repository");
-  copySources(ROOT, repository);
-  const settings = ["user.name=Test", "user.email=test@example.org", "commit.gpgsign=false", "core.hooksPath=none"];
-  for (const words of ["init -q", "add -A", "commit -qm package"])
-    run(repository, "git", ...settings.flatMap((setting) => ["-c", setting]), ...words.split(" "));
-  writeFiles(fromGit, PLAIN_PROJECT);
-  install(fromGit, { type: "module" }, `git+${pathToFileURL(repository).href}`);
-  const dist = join(fromGit, "node_modules/tabring/dist");
-  cpSync(join(dist, "tabring.min.js"), join(fromGit, "site/script-tag/tabring.min.js"));
-  cpSync(join(dist, "browser"), join(fromGit, "site/import-map"), { recursive: true });
+await step("installs from the tarball with nothing else", () => {
+  writeFiles(plain, PLAIN_PROJECT);
+  install(plain, { type: "module" }, tarball());
+  const dist = join(plain, "node_modules/tabring/dist");
+  cpSync(join(dist, "tabring.min.js"), join(plain, "site/script-tag/tabring.min.js"));
+  cpSync(join(dist, "browser"), join(plain, "site/import-map"), { recursive: true });
 });
 if (process.exitCode === 1) process.exit();
 
-await step("both installations have the same files, including licences but no demo or test code", () => {
-  const filesIn = (folder: string): string[] =>
-    readdirSync(join(folder, "node_modules/tabring/dist"), { recursive: true, encoding: "utf8" }).sort();
-  assert.deepEqual(filesIn(fromGit), filesIn(fromTarball));
+await step("the package is within its size limit", () => {
+  const installed = join(plain, "node_modules/tabring");
+  const files = readdirSync(installed, { recursive: true, encoding: "utf8" })
+    .map((path) => statSync(join(installed, path)))
+    .filter((file) => file.isFile());
+  const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  assert(bytes <= BYTES_MAX, `The package has ${bytes} bytes, but BYTES_MAX is ${BYTES_MAX}.`);
+  assert(files.length <= FILES_MAX, `The package has ${files.length} files, but FILES_MAX is ${FILES_MAX}.`);
+});
+
+await step("the package includes licences, but no demo or test code", () => {
   assert.deepEqual(
-    filesIn(fromGit).filter((path) => /\.test\.|^(sources.)?(app|e2e|src.(sim|lab|paper))\b/.test(path)),
+    filesIn(plain).filter((path) => /\.test\.|^(app|e2e|src.(sim|lab|paper))\b/.test(path)),
     [],
   );
   assert.deepEqual(
-    ONLY_ON_REQUEST.filter((name) => existsSync(join(fromGit, "node_modules", name))),
+    ONLY_ON_REQUEST.filter((name) => existsSync(join(plain, "node_modules", name))),
     [],
   );
-  const licences = readFileSync(join(fromGit, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
+  const licences = readFileSync(join(plain, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
   for (const name of ["@noble/hashes", "idb", "simple-peer"]) assert(licences.includes(`==== ${name} (`), name);
 });
 
@@ -141,36 +160,54 @@ await step("the package includes the manual, and every page and image that the m
   assert.deepEqual(missing, []);
 });
 
-for (const { title, program, frames } of TRACES)
-  await step(`a stack trace through ${title} points into the original TypeScript`, () => {
-    const args = ["--enable-source-maps", "--input-type=module", "--eval", program];
-    assertFrames(spawnSync(process.execPath, args, { cwd: fromGit, env: USER_ENV, encoding: "utf8" }).stderr, frames);
-  });
+await step("npm start serves the demo in a fresh clone", () => {
+  copySources(ROOT, clone);
+  return checkFirstStart(clone);
+});
+await fullStep("after npm start, npx installs the remaining packages and builds the command", () => {
+  const { version } = readJson(join(ROOT, "package.json")) as { version: string };
+  assert.equal(run(clone, "npm", "exec", "--no", "--", "tabring", "--version").trim(), version);
+});
+
+await fullStep("installs the same files from a git URL, with source maps that point into the TypeScript", () => {
+  // A fresh repository includes uncommitted changes, and does not depend on this clone's history or git settings.
+  const [repository, fromGit] = [outside("repository"), outside("git")];
+  copySources(ROOT, repository);
+  const settings = ["user.name=Test", "user.email=test@example.org", "commit.gpgsign=false", "core.hooksPath=none"];
+  for (const words of ["init -q", "add -A", "commit -qm package"])
+    run(repository, "git", ...settings.flatMap((setting) => ["-c", setting]), ...words.split(" "));
+  install(fromGit, { type: "module" }, `git+${pathToFileURL(repository).href}`, { TABRING_SOURCE_MAPS: "1" });
+  assert.deepEqual(
+    filesIn(fromGit).filter((path) => !/^sources\b|\.map$/.test(path)),
+    filesIn(plain),
+  );
+  for (const trace of [...MODULE_TRACES, ...BUNDLE_TRACES]) assertTrace(fromGit, trace);
+});
 
 await step("publint reports nothing", async () => {
   const { messages } = await publint({ pack: { tarball: new Uint8Array(readFileSync(tarball())).buffer } });
   assert.deepEqual(messages, []);
 });
-await step("arethetypeswrong reports nothing", () =>
+await fullStep("arethetypeswrong reports nothing", () =>
   node(ROOT, "node_modules/@arethetypeswrong/cli/dist/index.js", tarball()),
 );
-await step("runs in Node without the optional peers", () => node(fromGit, "in-node.js"));
+await step("runs in Node without the optional peers", () => node(plain, "in-node.js"));
 await step("import and require load every entry point", () => node(fromTarball, "in-node.js"));
-await step("Jest 29 and 30 load the package with their default configuration", () => {
-  for (const jest of ["jest-29", "jest"])
-    node(join(fromTarball, "recipes/jest"), tool(`${jest}/bin/jest.js`), "--runInBand", "--testTimeout=60000");
-});
-await step("the manual's recipes for Vitest pass", () =>
+const jest = (name: string): string =>
+  node(join(fromTarball, "recipes/jest"), tool(`${name}/bin/jest.js`), "--runInBand", "--testTimeout=60000");
+await step("Jest 30 loads the package with its default configuration", () => jest("jest"));
+await fullStep("Jest 29 loads the package with its default configuration", () => jest("jest-29"));
+await step("the manual's recipes for Vitest, and the tests with Keyv 5 and 6, pass", () =>
   node(join(fromTarball, "recipes/vitest"), tool("vitest/vitest.mjs"), "run", "--testTimeout=60000"),
 );
 await step("the command of the manual's container serves its service name", () => checkContainerRecipe(fromTarball));
 await step("the types pass TypeScript 7 in strict mode, with nothing else installed", () =>
-  node(fromGit, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
+  node(plain, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
 );
 await step("the types of every entry point pass in strict mode", () => node(fromTarball, "check-every.js"));
 await step("the installed command creates the starter, which installs, builds and passes the lint rules", () => {
   const starter = outside("starter");
-  node(outside(), join(fromGit, "node_modules/tabring/dist/signaling/main.js"), "create", "starter");
+  node(outside(), join(plain, "node_modules/tabring/dist/signaling/main.js"), "create", "starter");
   const namesIn = (folder: string): string[] => readdirSync(folder).map((name) => name.replace(/^\./, ""));
   assert.deepEqual(namesIn(starter).sort(), [...namesIn(join(ROOT, "starter")), basename(tarball())].sort());
   run(starter, "npm", "install");

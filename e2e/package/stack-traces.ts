@@ -1,9 +1,10 @@
-/** Checks that the source maps of the installed package turn stack traces back into TypeScript files and lines. */
+/** Checks that the source maps of the package turn stack traces back into TypeScript files and lines. */
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "./folders.ts";
+import { ROOT, USER_ENV } from "./folders.ts";
 
 /** A stack frame: the function's original name, its source file, and the code that its line and column point to. */
 type Frame = readonly [name: string | undefined, file: string, code: string];
@@ -24,7 +25,7 @@ const INVALID_LINK: readonly Frame[] = [
 /** Node restores a minified function's name only if its caller is in the same file, so names are not compared. */
 const INVALID_LINK_MINIFIED = INVALID_LINK.map(([, file, code]): Frame => [undefined, file, code]);
 
-export const TRACES: readonly Trace[] = [
+export const MODULE_TRACES: readonly Trace[] = [
   {
     title: "a module",
     program: 'import { parseInvite } from "tabring"; parseInvite(5);',
@@ -41,6 +42,9 @@ export const TRACES: readonly Trace[] = [
       ["piecesOf", "src/store/backup/archive-source.ts", "push(bytes)"],
     ],
   },
+];
+
+export const BUNDLE_TRACES: readonly Trace[] = [
   {
     title: "tabring.min.js",
     program: 'import { parseInvite } from "tabring/tabring.min.js"; parseInvite(5);',
@@ -57,8 +61,10 @@ export const TRACES: readonly Trace[] = [
 
 const FRAME = /^ +at (?:async )?(.+) \((.+[\\/]dist[\\/]sources[\\/](.+)):(\d+):(\d+)\)$/gm;
 
-/** `output` is what Node printed for the uncaught error. */
-export function assertFrames(output: string, expected: readonly Frame[]): void {
+/** In the folder `cwd`, the name "tabring" must resolve to a build with source maps. */
+export function assertTrace(cwd: string, { program, frames: expected }: Trace): void {
+  const args = ["--enable-source-maps", "--input-type=module", "--eval", program];
+  const output = spawnSync(process.execPath, args, { cwd, env: USER_ENV, encoding: "utf8" }).stderr;
   const frames = [...output.matchAll(FRAME)].slice(0, expected.length).map(([, name, copy, file, line, column], i) => {
     const source = readFileSync(join(ROOT, file!), "utf8");
     assert.equal(readFileSync(copy!, "utf8"), source, `The package's copy of ${file} differs from the original.`);

@@ -3,7 +3,7 @@
  * it packs, and twice when it installs the package from git.
  *
  *   src/, signaling/, playwright/
- *                      one module, source map and declaration file for each source file; see `compile.ts`
+ *                      the modules and declarations that the entry points use; see `compile.ts`
  *   signaling/main.js, command/
  *                      the `tabring` command; see `command-bundle.ts`
  *   tabring.min.js     the whole library in one file, for a script tag
@@ -11,17 +11,20 @@
  *   commonjs/          the library for loaders that cannot `require` an ES module; see `commonjs.ts`
  *   trace-viewer/      the page that `tabring trace` serves; see `trace-viewer.ts`
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
- *   sources/           the original files, which all source maps point to
+ *   sources/           with TABRING_SOURCE_MAPS=1, the original files, which all source maps point to
  */
 
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, posix, relative, resolve } from "node:path";
 import { licencesOf } from "./licences.mjs";
-import { root, runTool } from "../packages.mjs";
+import { installPackages, root, runTool } from "../packages.mjs";
 
 const LICENCES = "THIRD-PARTY-LICENSES.txt";
 const STAMP = "dist/.digest";
+const COMPILER = "@typescript/native/bin/tsc";
+/** Source maps and their sources double the size of the package, so they are built only on request. */
+const HAS_MAPS = process.env.TABRING_SOURCE_MAPS === "1";
 
 const read = (path) => readFileSync(join(root, path), "utf8");
 const manifest = JSON.parse(read("package.json"));
@@ -36,9 +39,22 @@ function digestOfSources() {
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
     .filter((path) => /\.(ts|mjs|svelte|css|html)$/.test(path) && !/^app.(dist|node_modules)\b/.test(path));
   const settings = readdirSync(root).filter((name) => name.endsWith(".json"));
-  const hash = createHash("sha256");
+  const hash = createHash("sha256").update(String(HAS_MAPS));
   for (const path of [...settings, ...scripts]) hash.update(path).update(read(path));
   return hash.digest("hex");
+}
+
+const declarationOf = (module) => join("dist", module.replace(/\.[jt]s$/, ".d.ts"));
+
+function readDeclaration(module) {
+  return existsSync(join(root, declarationOf(module))) ? read(declarationOf(module)) : undefined;
+}
+
+/** TypeScript emits a declaration for every source file. This deletes all but those of `modules`. */
+function keepDeclarations(modules) {
+  const kept = new Set([...modules].map(declarationOf));
+  for (const name of readdirSync(join(root, "dist"), { recursive: true }))
+    if (name.endsWith(".d.ts") && !kept.has(join("dist", name))) rmSync(join(root, "dist", name));
 }
 
 /** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
@@ -88,7 +104,7 @@ async function bundle(names, output, plugins = []) {
     build: {
       lib: { entry: names.map((name) => join(root, "dist", "src", `${name}.js`)), formats: ["es"] },
       write: false,
-      sourcemap: "hidden",
+      sourcemap: HAS_MAPS && "hidden",
       target: "es2022",
       rolldownOptions: {
         checks: { bundlerTimings: false },
@@ -101,30 +117,34 @@ async function bundle(names, output, plugins = []) {
 
 const digest = digestOfSources();
 if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
+  // After `npm start`, only the demo's packages are installed.
+  if (!existsSync(join(root, "node_modules", COMPILER))) await installPackages();
   rmSync(join(root, "dist"), { recursive: true, force: true });
-  const { code } = await runTool("@typescript/native/bin/tsc", ["-p", "tsconfig.package.json"]);
+  const { code } = await runTool(COMPILER, ["-p", "tsconfig.package.json"]);
   if (code !== 0) process.exit(code);
   const { register } = await import("tsx/esm/api");
   const unregister = register();
   const { compile } = await import("./compile.ts");
   const { bundleCommand } = await import("./command-bundle.ts");
-  const { filesOf, generated, traced } = await import("./source-maps.ts");
+  const { filesOf, traced } = await import("./source-maps.ts");
   const { buildCommonJs } = await import("./commonjs.ts");
-  const { DEEP, REQUIRED } = await import("./entries.ts");
+  const { DEEP, ENTRIES, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   const { buildTraceViewer } = await import("./trace-viewer.ts");
+  const { reachable } = await import("./reachable.ts");
   await unregister();
-  const modules = await compile();
+  const modules = await compile(HAS_MAPS);
   const files = filesOf(modules);
   // The client for Node is exempt, because it never runs in a browser.
   assertSupported(new Map([...files].filter(([path]) => /^src\/(?!node\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
-  const command = await bundleCommand();
-  for (const [path, text] of filesOf(command)) write(`dist/${path}`, text);
+  const command = await bundleCommand(HAS_MAPS);
+  for (const [path, text] of filesOf(command.modules)) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
-  write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
   write("dist/src/node/index.d.ts", 'export * from "../index.js";\n');
+  keepDeclarations(reachable(ENTRIES, readDeclaration));
+  write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   writeCommonJs(REQUIRED);
   const commonJs = await buildCommonJs(REQUIRED);
   for (const [path, text] of commonJs.files) write(`dist/commonjs/${path}`, text);
@@ -138,14 +158,10 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   });
   const chunks = [...whole, ...split];
   const inputOf = (source) => modules.get(source.replace(/^dist\//, ""));
-  const bundles = chunks.map(({ fileName, code, map }) => [
-    fileName,
-    map ? traced(code, map, inputOf) : generated(code),
-  ]);
+  const bundles = chunks.map(({ fileName, code, map }) => [fileName, traced(code, map, inputOf)]);
   for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
-  const inCommand = [...command.values()].flatMap(({ map }) => map.sources.map((source) => join(root, source)));
   const inViewer = await buildTraceViewer(join(root, "dist", "trace-viewer"));
-  const inBundles = [...chunks, commonJs].flatMap((chunk) => chunk.moduleIds);
-  write(`dist/${LICENCES}`, licencesOf([...inBundles, ...inCommand, ...inViewer]));
+  const inBundles = [...chunks, command, commonJs].flatMap((chunk) => chunk.moduleIds);
+  write(`dist/${LICENCES}`, licencesOf([...inBundles, ...inViewer]));
   write(STAMP, digest);
 }

@@ -15,18 +15,19 @@ import { z } from "zod";
 import { compile } from "./compile.ts";
 import { filesOf } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
+import { assertTrace, MODULE_TRACES } from "../../e2e/package/stack-traces.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
 
-const files = filesOf(await compile());
+const files = filesOf(await compile(true));
 const folder = mkdtempSync(join(tmpdir(), "tabring-"));
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
 copyFileSync(join(ROOT, "package.json"), join(folder, "package.json"));
 for (const [path, text] of files)
-  for (const copy of path.endsWith(".lazy.js") ? ["dist"] : ["dist", "offline"]) {
+  for (const copy of /(?<!\.lazy)\.js$/.test(path) ? ["dist", "offline"] : ["dist"]) {
     mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
     writeFileSync(join(folder, copy, path), text);
   }
@@ -149,6 +150,10 @@ test("a page that imports only json loads less than 1 kB", async () => {
   const bytes = bytesOf(loadedWith(await chunksOf("json")));
   console.log(`Gzipped kB: ${kilobytes(bytes)} for json alone.`);
   expect(bytes).toBeLessThan(1_000);
+});
+
+test.each(MODULE_TRACES)("with source maps, a stack trace through $title points into the TypeScript", (trace) => {
+  assertTrace(folder, trace);
 });
 
 const tableRowsOf = ({ disks }: MemoryCluster): string[] =>

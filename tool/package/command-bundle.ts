@@ -6,7 +6,7 @@
 
 import { dirname, relative, resolve } from "node:path";
 import { type Rolldown, build } from "vite";
-import { type Mapped, generated, traced } from "./source-maps.ts";
+import { type Mapped, traced } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
 
 /** The command uses little of these packages. All others stay outside, so that their fixes need no new release. */
@@ -22,8 +22,10 @@ const CHUNKS = {
   server: /cli[\\/]serve\.ts$/,
 };
 
-/** Returns the chunks by their paths in `dist`. */
-export async function bundleCommand(): Promise<Map<string, Mapped>> {
+/** Returns the chunks by their paths in `dist`, and the ids of the modules that they include. */
+export async function bundleCommand(
+  hasMaps: boolean,
+): Promise<{ modules: Map<string, Mapped>; moduleIds: readonly string[] }> {
   const { output } = (await build({
     configFile: false,
     root: ROOT,
@@ -35,7 +37,7 @@ export async function bundleCommand(): Promise<Map<string, Mapped>> {
       write: false,
       // Minifying would save a fifteenth of the start, but make stack traces unreadable.
       minify: false,
-      sourcemap: "hidden",
+      sourcemap: hasMaps && "hidden",
       target: "node20",
       rolldownOptions: {
         checks: { bundlerTimings: false, ineffectiveDynamicImport: false },
@@ -53,9 +55,9 @@ export async function bundleCommand(): Promise<Map<string, Mapped>> {
       },
     },
   })) as Rolldown.RolldownOutput;
-  return new Map(
-    output
-      .filter((each) => each.type === "chunk")
-      .map(({ fileName, code, map }) => [fileName, map ? traced(code, map, () => undefined) : generated(code)]),
-  );
+  const chunks = output.filter((each) => each.type === "chunk");
+  return {
+    modules: new Map(chunks.map(({ fileName, code, map }) => [fileName, traced(code, map, () => undefined)])),
+    moduleIds: chunks.flatMap(({ moduleIds }) => moduleIds),
+  };
 }

@@ -1,7 +1,7 @@
 /**
- * Compiles each source file into one module of the package. Besides removing types, it makes three changes that reduce
- * what a page loads: dynamic imports go through lazy chunks, simple-peer comes without polyfills, and the `memory`
- * getters are removed.
+ * Compiles each source file into one module of the package. Besides removing types and comments, it makes three changes
+ * that reduce what a page loads: dynamic imports go through lazy chunks, simple-peer comes without polyfills, and the
+ * `memory` getters are removed.
  */
 
 import { readFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import MagicString from "magic-string";
 import { transformWithOxc } from "vite";
 import { ENTRIES } from "./entries.ts";
 import { buildLazyChunk, redirectDynamicImports, staticImportsOf } from "./lazy-chunks.ts";
+import { reachable } from "./reachable.ts";
 import { PREBUILT, slimSimplePeer } from "./slim-simple-peer.ts";
 import { type Mapped, generated, traced, withEdits } from "./source-maps.ts";
 import { ROOT, type Source, importOf, nameOf, parse } from "./syntax.ts";
@@ -16,12 +17,14 @@ import { ROOT, type Source, importOf, nameOf, parse } from "./syntax.ts";
 const SLIM = "simple-peer-slim.js";
 
 /** Returns every module by its path in `dist`. */
-export async function compile(): Promise<Map<string, Mapped>> {
-  const sources = await transpile(ENTRIES.map((entry) => entry.replace(/ts$/, "js")));
+export async function compile(hasMaps: boolean): Promise<Map<string, Mapped>> {
+  const entries = ENTRIES.map((entry) => entry.replace(/ts$/, "js"));
+  const sources = await transpile(entries, hasMaps);
   const modules = new Map<string, Mapped>([[`src/browser/${SLIM}`, generated(await slimSimplePeer())]]);
   const lazyEntries = new Set<string>();
   for (const source of sources.values()) {
     const edits = new MagicString(source.text);
+    removeComments(source, edits);
     for (const path of redirectDynamicImports(sources, source, edits)) lazyEntries.add(path);
     for (const node of source.nodes)
       if (node.type === "ImportExpression" && importOf(node, source.path) === PREBUILT)
@@ -32,27 +35,41 @@ export async function compile(): Promise<Map<string, Mapped>> {
   const atStart = staticImportsOf(sources, "src/index.js");
   for (const entry of lazyEntries)
     for (const [path, module] of await buildLazyChunk(modules, atStart, entry)) modules.set(path, module);
-  return modules;
+  // Many modules are now used only through their copy in a lazy chunk.
+  const used = reachable(entries, (path) => modules.get(path)?.code);
+  return new Map([...modules].filter(([path]) => used.has(path)));
 }
 
 type Transpiled = Source & { readonly transpiled: Mapped };
 
 /** Removes the types from the entries and from every file that they import. All paths end in `.js`. */
-async function transpile(entries: readonly string[]): Promise<Map<string, Transpiled>> {
+async function transpile(entries: readonly string[], sourcemap: boolean): Promise<Map<string, Transpiled>> {
   const sources = new Map<string, Transpiled>();
   const paths = new Set(entries);
-  const options = { target: "es2022", sourcemap: true, typescript: { rewriteImportExtensions: true } };
+  const options = { target: "es2022", sourcemap, typescript: { rewriteImportExtensions: true } };
   for (const path of paths) {
     const file = path.replace(/js$/, "ts");
     const { code, map } = await transformWithOxc(readFileSync(ROOT + file, "utf8"), ROOT + file, options);
     const source = parse(path, code);
-    sources.set(path, { ...source, transpiled: traced(code, { ...map!, sources: [file] }, () => undefined) });
+    sources.set(path, { ...source, transpiled: traced(code, map && { ...map, sources: [file] }, () => undefined) });
     for (const node of source.nodes) {
       const from = importOf(node, path) ?? "";
       if (/^(src|signaling|cli|playwright)\//.test(from)) paths.add(from);
     }
   }
   return sources;
+}
+
+/** Comments that instruct a bundler, or that a licence requires. */
+const KEPT_COMMENT = /[@#]__[A-Z_]+__|@vite-ignore|webpack[A-Z]|@license|^!/;
+
+/** Editors show the comments of the declarations, so the modules need none. */
+function removeComments({ text, comments }: Source, edits: MagicString): void {
+  for (const { start, end, value } of comments) {
+    if (KEPT_COMMENT.test(value)) continue;
+    const lineStart = text.lastIndexOf("\n", start) + 1;
+    if (text.slice(lineStart, start).trim() === "" && text[end] === "\n") edits.remove(lineStart, end + 1);
+  }
 }
 
 /** Only the simulator's exhaustive explorer reads these getters, but bundlers never remove an unused getter. */

@@ -15,7 +15,7 @@
 import { dirname, posix, relative, resolve } from "node:path";
 import MagicString from "magic-string";
 import { type Rolldown, build } from "vite";
-import { type Mapped, generated, traced, withEdits } from "./source-maps.ts";
+import { type Mapped, generated, hasMap, traced, withEdits } from "./source-maps.ts";
 import { type Source, type Sources, importOf, nameOf, parse } from "./syntax.ts";
 
 /** A page uses little or none of these modules at startup. They are stateless, so each lazy chunk gets its own copy. */
@@ -134,10 +134,10 @@ async function bundle(
     build: {
       write: false,
       minify: false,
-      sourcemap: "hidden",
+      sourcemap: [...modules.values()].some(hasMap) && "hidden",
       target: "es2022",
       rolldownOptions: { input, preserveEntrySignatures: "strict", output: { sourcemapPathTransform } },
     },
   })) as Rolldown.RolldownOutput;
-  return traced(output[0].code, output[0].map!, (id) => modules.get(id));
+  return traced(output[0].code, output[0].map, (id) => modules.get(id));
 }

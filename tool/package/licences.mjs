@@ -35,8 +35,8 @@ export function licencesOf(files) {
     texts.add(`==== ${name} (${license})\n\n${text.trim()}\n`);
   }
   return [
-    "tabring.min.js and the files in browser/, command/, commonjs/, trace-viewer/ and sources/third-party/ contain " +
-      "code from these packages.\n",
+    "tabring.min.js and the files in browser/, command/, commonjs/, trace-viewer/ and, if present, " +
+      "sources/third-party/ contain code from these packages.\n",
     ...[...texts].sort((a, b) => (a < b ? -1 : 1)),
   ].join("\n");
 }

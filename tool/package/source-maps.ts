@@ -1,5 +1,5 @@
 /**
- * Carries source maps through the steps of the package build, and writes them out.
+ * Carries source maps through the steps of the package build, and writes them out, if the build was asked for them.
  *
  * During the build, a map names its sources by their paths from the repository's root. In the package, all maps point
  * into `dist/sources`, which holds each source file once. The sources cannot sit next to the modules, because
@@ -29,7 +29,12 @@ interface ToolMap {
  * Extends the map of one build step back to the original sources. `inputOf` returns the result of the previous step
  * for each of the map's sources, or undefined if that source is an original file.
  */
-export function traced(code: string, map: ToolMap, inputOf: (source: string) => Mapped | undefined): Mapped {
+export function traced(
+  code: string,
+  map: ToolMap | null | undefined,
+  inputOf: (source: string) => Mapped | undefined,
+): Mapped {
+  if (!map) return generated(code);
   const step: EncodedSourceMap = {
     version: 3,
     sources: [...map.sources],
@@ -45,9 +50,12 @@ export function traced(code: string, map: ToolMap, inputOf: (source: string) => 
   return { code, map: { version: 3, sources, names, mappings: mappings as string } };
 }
 
+export const hasMap = ({ map }: Mapped): boolean => map.sources.length > 0;
+
 /** Applies `edits`, which were made on the code of `input`. */
 export function withEdits(input: Mapped, edits: MagicString): Mapped {
   if (!edits.hasChanged()) return input;
+  if (!hasMap(input)) return generated(edits.toString());
   return traced(edits.toString(), edits.generateMap({ source: "input", hires: "boundary" }), () => input);
 }
 
@@ -61,7 +69,6 @@ export function filesOf(modules: ReadonlyMap<string, Mapped>): Map<string, strin
       if (!files.has(copy)) files.set(copy, readFileSync(ROOT + source, "utf8"));
       return posix.relative(posix.dirname(path), copy);
     });
-    // A module without sources is generated glue code, or only re-exports other modules.
     const comment = sources.length === 0 ? "" : `//# sourceMappingURL=${posix.basename(path)}.map\n`;
     files.set(path, `${code.trimEnd()}\n${comment}`);
     if (sources.length > 0) files.set(`${path}.map`, JSON.stringify({ ...map, sources }));
@@ -69,7 +76,7 @@ export function filesOf(modules: ReadonlyMap<string, Mapped>): Map<string, strin
   return files;
 }
 
-/** Code that has no counterpart in the sources. */
+/** Code that has no counterpart in the sources, or that was built without source maps. */
 export const generated = (code: string): Mapped => ({
   code,
   map: { version: 3, sources: [], names: [], mappings: "" },

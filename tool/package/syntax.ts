@@ -2,7 +2,7 @@
 
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type ESTree, parseSync } from "vite";
+import { type ESTree, type ParseResult, parseSync } from "vite";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -14,6 +14,7 @@ export interface Source {
   readonly text: string;
   readonly program: ESTree.Program;
   readonly nodes: readonly Node[];
+  readonly comments: ParseResult["comments"];
 }
 
 /** Parsed modules by path. */
@@ -35,9 +36,9 @@ export function nodesOf(root: Node, enters: (node: Node) => boolean = () => true
 }
 
 export function parse(path: string, text: string): Source {
-  const { program, errors } = parseSync(path, text);
+  const { program, comments, errors } = parseSync(path, text);
   if (errors.length > 0) throw new Error(`${path}: ${errors[0]!.message}`);
-  return { path, text, program, nodes: nodesOf(program) };
+  return { path, text, program, comments, nodes: nodesOf(program) };
 }
 
 export const nameOf = (node: Node | null): string => (node?.type === "Identifier" ? node.name : "");

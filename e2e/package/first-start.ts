@@ -1,0 +1,33 @@
+/** Runs `npm start` as a newcomer does, in a copy of the repository in which nothing is installed or built. */
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { USER_ENV } from "./folders.ts";
+
+export async function checkFirstStart(clone: string): Promise<void> {
+  const args = ["start.mjs", "--host", "127.0.0.1", "--port", "0"];
+  const child = spawn(process.execPath, args, { cwd: clone, env: USER_ENV });
+  const closed = once(child, "close");
+  let output = "";
+  const started = new Promise<void>((resolve) => {
+    for (const stream of [child.stdout, child.stderr])
+      stream.setEncoding("utf8").on("data", (text: string) => {
+        output += text;
+        if (output.includes("Ctrl-C stops")) resolve();
+      });
+  });
+  try {
+    await Promise.race([started, closed]);
+    const address = /^Tabring is at (\S+)\nOpen that address/m.exec(output)?.[1];
+    assert(address !== undefined, `Check DEMO_PACKAGES in tool/packages.mjs. The demo did not start:\n${output}`);
+    assert.doesNotMatch(output, /EBADENGINE|deprecat/i);
+    assert.match(await (await fetch(address)).text(), /<title>Tabring/);
+    assert(!existsSync(join(clone, "node_modules/vitest")), "The demo installed the test tools.");
+  } finally {
+    child.kill();
+    await closed;
+  }
+}
