@@ -806,7 +806,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
       "src/wire/codec.ts",
     ],
     scenarios: ["old-tab-and-new-ones"],
-    points: ["mixed ring served", "upgraded", "downgraded", "fell back for an older peer"],
+    points: ["mixed ring served", "upgraded", "downgraded"],
     invariants: ["protocol"],
     commands: ["sim"],
     limits:
