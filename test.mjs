@@ -138,8 +138,10 @@ function stepsOf(rows, command) {
 function withBrowserTests(steps, command, parts) {
   const inTabs = parts.filter((part) => part in PROJECTS);
   if (inTabs.length === 0) return steps;
+  // Like `npm start`, the quick suite omits the check for older browsers, so the other suites always build again.
+  const env = command === "quick" ? { TABRING_OMIT_BROWSER_CHECK: "1" } : {};
   return [
-    ...(isDemoStale() ? [["e2e", "build of the demo", () => buildDemo(QUIET)]] : []),
+    ...(command !== "quick" || isDemoStale() ? [["e2e", "build of the demo", () => buildDemo({ ...QUIET, env })]] : []),
     ...steps,
     [inTabs.join(", "), "tests in real tabs", () => browserTests(command, inTabs)],
   ];

@@ -128,6 +128,7 @@ const STEPS = [
   ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
   ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
   ["full", "slow browser tests, and those at full size", classroom],
+  ["package", "the package, also from git and with source maps", () => program(["e2e/package/run.ts"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
   ["terraform", "the manual's recipe for Terraform", () => program(["e2e/package/run-terraform.ts"])],

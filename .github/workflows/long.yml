@@ -32,6 +32,7 @@ jobs:
           - { part: load, minutes: 55 }
           - { part: chaos, minutes: 100 }
           - { part: full, minutes: 160 }
+          - { part: package, minutes: 40 }
           - { part: firefox, minutes: 55 }
           - { part: webkit, minutes: 55 }
           - { part: terraform, minutes: 55 }

@@ -5,8 +5,11 @@
 import { expect } from "@playwright/test";
 import { PAUSED_LAB, PLACES, assertNoViolations, assertWidth, look, test } from "../support/lab-page.ts";
 
-for (const width of [360, 1280])
-  test(`at ${width} px, axe finds nothing, and nothing is wider than the page`, async ({ openLab }) => {
+for (const [width, tag] of [
+  [360, ""],
+  [1280, " @long"],
+] as const)
+  test(`at ${width} px, axe finds nothing, and nothing is wider than the page${tag}`, async ({ openLab }) => {
     const page = await openLab({ viewport: { width, height: 900 }, reducedMotion: "reduce" });
     await page.goto("/#/");
     const check = async (what: string, within?: string) => {

@@ -63,7 +63,7 @@ test("an owner and a fallback that are cut off together return a stale read", as
   await check(page, true, "sloppy quorum");
 });
 
-test("a write is lost with two faults, and starting again resets the count", async ({ openPage }) => {
+test("a write is lost with two faults, and starting again resets the count @long", async ({ openPage }) => {
   const { page, posed, state } = await open(openPage, "lose-write");
   const side = posed.before.find((move) => move.do === "cut")!.side;
   await press(page, side[0]!, "Write here", "Crash");
@@ -83,7 +83,7 @@ test("a write is lost with two faults, and starting again resets the count", asy
   await assertAccessible(page);
 });
 
-test("three clients that take turns leave three siblings, and an idle clock stops", async ({ openPage }) => {
+test("three clients that take turns leave three siblings, and an idle clock stops @long", async ({ openPage }) => {
   const { page, state, owners } = await open(openPage, "three-siblings");
   const [a, b, c] = owners as [string, string, string];
   await press(page, a, "Cut off", "Read here", "Write here");

@@ -80,6 +80,12 @@ function install(folder: string, manifest: object, source: string, variables = {
   runWith(variables, folder, "npm", "install", source);
 }
 
+/** Lints code whose packages the repository lacks, so that its types are known only in `folder`. */
+function lint(folder: string): void {
+  cpSync(join(ROOT, ".oxlintrc.json"), join(folder, ".oxlintrc.json"));
+  run(folder, "npm", "exec", "--prefix", ROOT, "--no", "--", "oxlint", "--max-warnings", "0");
+}
+
 /** A failed step sets the exit code, and the remaining steps still run. */
 async function step(title: string, go: () => unknown): Promise<void> {
   const startedMs = performance.now();
@@ -212,9 +218,15 @@ await step("the installed command creates the starter, which installs, builds an
   assert.deepEqual(namesIn(starter).sort(), [...namesIn(join(ROOT, "starter")), basename(tarball())].sort());
   run(starter, "npm", "install");
   run(starter, "npm", "run", "build");
-  // The repository lacks the starter's packages, so its types are known only here.
-  cpSync(join(ROOT, ".oxlintrc.json"), join(starter, ".oxlintrc.json"));
-  run(starter, "npm", "exec", "--prefix", ROOT, "--no", "--", "oxlint", "--max-warnings", "0");
+  lint(starter);
+});
+await step("the test with Keyv 5 and 6 passes the lint rules", () => {
+  const folder = join(fromTarball, "keyv-lint");
+  writeFiles(folder, {
+    "tsconfig.json": JSON.stringify({ compilerOptions: { module: "preserve", skipLibCheck: true, types: ["node"] } }),
+    "keyv.spec.ts": readFileSync(join(fromTarball, "recipes/vitest/keyv-versions.spec.ts"), "utf8"),
+  });
+  lint(folder);
 });
 await step("the examples pass the type check", () =>
   node(

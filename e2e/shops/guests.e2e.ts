@@ -121,8 +121,11 @@ async function assertConfined(eve: Page, teacher: Page, classmate: string): Prom
   expect(await members()).toEqual(before);
 }
 
-for (const scheme of ["http", "https"])
-  test(`on ${scheme}, members confine a pupil to its own answers, also while the server is down @full`, async () => {
+for (const [scheme, tag] of [
+  ["http", "@full"],
+  ["https", "@long"],
+] as const)
+  test(`on ${scheme}, members confine a pupil to its own answers, also while the server is down ${tag}`, async () => {
     const address = room.forPhones.replace("http", scheme);
     const teacher = await teachAt(scheme === "http" ? room.here : address);
     const link = await linkOfCode(teacher);

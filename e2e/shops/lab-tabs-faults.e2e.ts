@@ -79,7 +79,7 @@ function lastAnswer(key: string): Promise<{ readonly tookMs: number; readonly ou
   }, key);
 }
 
-test("added latency shows in the waterfall until the line at the top of the page ends it", async () => {
+test("added latency shows in the waterfall until the line at the top of the page ends it @long", async () => {
   const [writer] = await ownersOf(cart);
   await choose(writer!.name);
   await press("latency");
@@ -108,7 +108,7 @@ test("added latency shows in the waterfall until the line at the top of the page
   await expect.poll(async () => (await lastAnswer("notes/prompt"))?.outcome).toBe("ok");
 });
 
-test("while a tab is frozen another one keeps its writes, and it gets them when it runs again", async () => {
+test("while a tab is frozen another one keeps its writes, and it gets them when it runs again @long", async () => {
   const [writer, frozen] = await ownersOf(cart);
   const node = await frozen!.tab.node();
   const seen = async (): Promise<string | undefined> =>
@@ -223,7 +223,7 @@ test("a dropped, duplicated or delayed write is recorded, and a read repairs the
   await expect.poll(async () => (await reader!.tab.get(cart)).values).toEqual(["dropped once", "late", "twice"]);
 });
 
-test("the tabs work without the server and find it again, and one button ends all faults", async () => {
+test("the tabs work without the server and find it again, and one button ends all faults @long", async () => {
   const seeds = (): Promise<(string | undefined)[]> =>
     Promise.all(cluster.tabs.map(async (tab) => (await tab.status())?.seed));
   await tabsLab.look("World");

@@ -103,7 +103,7 @@ test("the lab shows the owners that the tabs see, draws every message of a put, 
   });
 });
 
-test("writes on both sides of a cut leave the same siblings in real tabs and in the simulation", async () => {
+test("writes on both sides of a cut leave the same siblings in real tabs and in the simulation @long", async () => {
   const real = await namesOfTabs();
   const simulated = await cluster.context.newPage();
   await simulated.goto(`${tabring.server.address.href}${PAUSED_LAB}`);

@@ -45,7 +45,9 @@ const OUTAGES: Record<string, Link> = {
 
 for (const role of ROLES) {
   for (const [outage, link] of Object.entries(OUTAGES)) {
-    const tag = role === "guest" && link === SILENT ? " @smoke" : "";
+    // Every push tests each role on a silent link, and a guest in both outages.
+    const [silentTag, lostTag] = role === "guest" ? [" @smoke", ""] : ["", " @long"];
+    const tag = link === SILENT ? silentTag : lostTag;
     test(`a ${role}'s writes ${outage} survive a reload after 200 ms, and arrive once${tag}`, async ({ tabring }) => {
       const writer = await preparedWriter(tabring, role);
       await setLink(writer.page, link);

@@ -25,7 +25,7 @@ const readAll = (device: Device, name: string, keys: readonly string[]) =>
     { name, keys, seal: SEAL },
   );
 
-test("100 sealed offline writes from two tabs arrive once, and a refused one survives a reload", async ({
+test("100 sealed offline writes from two tabs arrive once, and a refused one survives a reload @long", async ({
   tabring,
 }) => {
   const member = await tabring.device("member");

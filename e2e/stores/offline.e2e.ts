@@ -33,7 +33,7 @@ const appendToAll = (device: Device, name: string, text: string) =>
     { name, text, keys: KEYS },
   );
 
-test("an offline light client or member edits 30 entries, reloads, and delivers each edit once", async ({
+test("an offline light client or member edits 30 entries, reloads, and delivers each edit once @long", async ({
   tabring,
 }) => {
   const other = await tabring.device("other");

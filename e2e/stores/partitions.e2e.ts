@@ -12,7 +12,7 @@ test.beforeEach(() => {
 });
 test.afterEach(() => stage.close());
 
-test("after a table has split and its browser was killed, one new tab reads and writes every item", async () => {
+test("after a table has split and its browser was killed, one new tab reads and writes every item @long", async () => {
   await stage.open();
   const [first, browser] = [stage.tabs[0]!, stage.browsers[0]!];
   await first.page.evaluate(async (names) => {

@@ -13,7 +13,9 @@ test.use({
   tabringOptions: { staticFolder: TEST_PAGES, path: "notes/", capacity: 1, timeoutMs: 90_000, trace: "off" },
 });
 
-test("at 1 Mbit, a join and a large put move their bytes once, and a small write overtakes", async ({ tabring }) => {
+test("at 1 Mbit, a join and a large put move their bytes once, and a small write overtakes @long", async ({
+  tabring,
+}) => {
   const laptop = await tabring.device("laptop");
   await files(tabring.server.store, "photos").put("photo", new Blob([randomBytes(FILE_BYTES)]));
   await tabring.converged();

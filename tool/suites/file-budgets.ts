@@ -1,7 +1,4 @@
-/**
- * How long a test file may take before the summary names it. The budgets leave room for a machine that is half as fast
- * as the one in `docs/testing.md`.
- */
+/** How long a test file may take before the summary names it. The budgets leave room for slow machines. */
 
 import { suiteOf } from "./unit-suites.ts";
 

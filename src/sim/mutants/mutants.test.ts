@@ -99,7 +99,7 @@ describe("a mutated tree", () => {
 });
 
 // Paper: E13.
-test("a seed catches a mutant and passes without it", async () => {
+test("a seed catches a mutant and passes without it @long", async () => {
   const caught = await runSeeds(mutantNamed(QUICK), quickFirst(1, 20).map(String));
   expect(caught.failed).toMatchObject([{ invariant: "no-vanishing" }]);
   expect(await runSeeds(undefined, ["--each", String(caught.failed[0]!.seed)])).toEqual({ seeds: 1, failed: [] });

@@ -26,7 +26,7 @@ const vitest = await createVitest(
     restoreMocks: true,
     unstubGlobals: true,
     setupFiles: ["./tool/checks/property-tests.setup.ts"],
-    provide: { propertySeed: 2_007 },
+    provide: { propertySeed: 2_007, isFullSize: true },
     server: { deps: { external: [/older-builds\/.*\.js$/] } },
   },
   {
