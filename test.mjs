@@ -134,7 +134,7 @@ function stepsOf(rows, command) {
     .map(([, part, title, run]) => [part, title, () => run(command)]);
 }
 
-/** Puts the build of the demo before `steps` and the tests in real tabs after them, if any of `parts` has such tests. */
+/** Puts the demo's build before `steps` and the tests in real tabs after them, if any of `parts` has such tests. */
 function withBrowserTests(steps, command, parts) {
   const inTabs = parts.filter((part) => part in PROJECTS);
   if (inTabs.length === 0) return steps;

@@ -32,7 +32,7 @@ export function* waitFor(
   }
 }
 
-/** A retry loop with a long backoff leaves single intervals quiet, so one quiet interval does not show that it ended. */
+/** A retry loop with a long backoff leaves single intervals quiet, so one quiet interval proves too little. */
 const QUIET_INTERVALS = 6;
 
 /**

@@ -28,7 +28,7 @@ test("a put that would grow a key beyond 8 MiB is rejected by name, unless it re
   expect((await light.put("big/key", new Uint8Array(MIB), { context })).siblings).toBe(1);
 });
 
-test("a key that merges to over 16 MiB is repaired, read, listed, exported, transferred and replaced @long", async () => {
+test("a key merged to over 16 MiB is repaired, read, listed, exported, transferred and replaced @long", async () => {
   const cluster = await testCluster(3);
   onTestFinished(() => cluster.close());
   const [a, b, c] = cluster.stores as [Store, Store, Store];
@@ -64,7 +64,7 @@ test("a key that merges to over 16 MiB is repaired, read, listed, exported, tran
   expect((await b.get("big/key", { r: 3 })).siblings.length).toBe(1);
 });
 
-test("a key that is too large for 0.3.0 is named, blocks no other key there, and can be deleted there @long", async () => {
+test("a key too large for 0.3.0 is named, blocks no other key there, and can be deleted there @long", async () => {
   const cluster = await TableCluster.bare(3);
   const named = new Set<string>();
   for (const store of cluster.stores) store.on("warning", ({ key }) => named.add(key));

@@ -123,6 +123,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/api.ts",
       "src/open/invite-text.ts",
       "src/open/testing/invite-variants.ts",
+      "src/base/testing/sample.ts",
       "src/testing.ts",
       "src/reconcile/",
       "src/sim/",

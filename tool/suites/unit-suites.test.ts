@@ -14,10 +14,9 @@ test("each file of the command `all` runs in exactly one of `quick` and `rest`",
   expect(filesRunBy("rest")).toContain("e2e/node/servers.test.ts");
 });
 
-test("the scenarios and the checks of the source are quick, and the tests in a browser are not", () => {
+test("the checks of the source are quick, and the tests in a browser are not", () => {
   const quick = filesRunBy("quick");
   expect(quick).toEqual(expect.arrayContaining(files.filter((path) => path.startsWith("tool/checks/"))));
-  expect(quick).toContain("src/sim/scenarios/scenario.test.ts");
   expect(quick.filter((path) => path.endsWith(".browser.test.ts"))).toEqual([]);
 });
 

@@ -14,7 +14,6 @@ export const QUICK = [
   "src/base/",
   "src/core/",
   "src/reconcile/",
-  "src/sim/scenarios/",
   "src/wire/frame.test.ts",
   "src/wire/link.test.ts",
   // Tests of whole stores and servers cost more, so each file is chosen by name.

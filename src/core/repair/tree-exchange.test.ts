@@ -6,7 +6,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import { sample } from "../../base/testing/sample.ts";
 import type { Config } from "../protocol/config.ts";
 import type { Key, Partition } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
@@ -215,7 +214,7 @@ describe("an exchange", () => {
           expect(carried("put").sort()).toEqual(direction === "pull" ? [] : lacking.sort());
         },
       ),
-      { numRuns: sample(150) },
+      { numRuns: 150 },
     );
   });
 
@@ -236,7 +235,7 @@ describe("an exchange", () => {
         expect(messages[1]!.message).toMatchObject({ refused: [], differing: [] });
         expect(here.ended[1]).toMatchObject({ outcome: "settled", differing: 0 });
       }),
-      { numRuns: sample(30) },
+      { numRuns: 30 },
     );
   });
 
@@ -460,7 +459,7 @@ describe("during an exchange", () => {
           for (const side of [here, there]) expectCountedRight(side);
         },
       ),
-      { numRuns: sample(300) },
+      { numRuns: 300 },
     );
     // Both outcomes must be frequent, or this test would prove little.
     expect(settled).toBeGreaterThan(50);

@@ -5,7 +5,6 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { sample } from "../../base/testing/sample.ts";
 import type { Config } from "../protocol/config.ts";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { nextMergeMark } from "../membership/buckets.ts";
@@ -651,7 +650,7 @@ describe("with random events", () => {
         expect(fixture.opened.toSorted((a, b) => a - b)).toEqual(PARTITIONS);
         expect(memberOf(fixture.env.ring!.view, fixture.env.self)?.version).toBe(version);
       }),
-      { numRuns: sample(800) },
+      { numRuns: 800 },
     );
     // Make sure that the random events open partitions, too.
     expect(early).toBeGreaterThan(200);
