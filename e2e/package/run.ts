@@ -223,7 +223,9 @@ await step("the installed command creates the starter, which installs, builds an
 await step("the test with Keyv 5 and 6 passes the lint rules", () => {
   const folder = join(fromTarball, "keyv-lint");
   writeFiles(folder, {
-    "tsconfig.json": JSON.stringify({ compilerOptions: { module: "preserve", skipLibCheck: true, types: ["node"] } }),
+    "tsconfig.json": JSON.stringify({
+      compilerOptions: { module: "preserve", skipLibCheck: true, noUncheckedIndexedAccess: true, types: ["node"] },
+    }),
     "keyv.spec.ts": readFileSync(join(fromTarball, "recipes/vitest/keyv-versions.spec.ts"), "utf8"),
   });
   lint(folder);
