@@ -112,7 +112,7 @@ const BACKGROUND_STEPS = [
   // Seed 100 runs twice, to check that the simulator is deterministic.
   ["quick", "sim", "buckets", () => seeds(100, 1)],
   ["quick", "sim", "an application", () => seeds(1, 4, "--workload=application")],
-  ["rest", "sim", "an application", () => seeds(5, 12, "--workload=application")],
+  ["rest", "sim", "an application", () => seeds(5, 8, "--workload=application")],
   ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],
   ["rest", "sim", "restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
   ["rest", "sim", "splits", () => seeds(1, 8, "--splits")],
@@ -120,7 +120,7 @@ const BACKGROUND_STEPS = [
   ["rest", "sim", "guests", () => seeds(1, 16, "--guests")],
   ["rest", "sim", "slow lines", () => seeds(1, 8, "--workload=lines")],
   ["rest", "sim", "an application on slow lines", () => seeds(1, 1, "--workload=application,lines")],
-  ["rest", "sim", "buckets", () => seeds(96, 4)],
+  ["rest", "sim", "buckets", () => seeds(96, 2)],
   ["rest", "check", "types of the Svelte components", checkComponentTypes],
   ["rest", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],

@@ -72,7 +72,7 @@ function withExitCode({ passed, failed }, code) {
 /** Runs Vitest, without the tests whose titles contain the tag `without`. Any other skipped test counts as failed. */
 export async function vitest(args, { report: name = "unit", without, ...options } = {}) {
   const path = join(REPORTS, `${name}.json`);
-  const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
+  const reporters = ["--silent=passed-only", "--reporter=default", "--reporter=json", `--outputFile.json=${path}`];
   const filter = without === undefined ? [] : [`--testNamePattern=^(?![^]*${without})`];
   const command = ["run", ...reporters, ...filter, ...args];
   const { code, report } = await runWithReport(path, "vitest/vitest.mjs", command, options);

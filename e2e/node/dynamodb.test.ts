@@ -31,7 +31,9 @@ function configIn(text: string) {
   return { endpoint, region, credentials: { accessKeyId, secretAccessKey } };
 }
 
-test("1,000 ADDs sum to 1,000 when every tenth answer is dropped and the server crashes once", async ({ annotate }) => {
+test("1,000 ADDs sum to 1,000 when every tenth answer is dropped and the server crashes once @long", async ({
+  annotate,
+}) => {
   const data = await folder();
   let server = await launch(data);
   await server.printed(VARIABLES);

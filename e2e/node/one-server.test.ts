@@ -91,7 +91,7 @@ function watch(store: Store) {
   return () => list.current.map(({ key }) => key);
 }
 
-test("four servers share the guests of one link and the keys, and one of them can retire", async (context) => {
+test("four servers share the guests of one link and the keys, and one of them can retire @long", async (context) => {
   const { expect } = context;
   const { servers, notices, guest, light, server, folder } = await cluster(context.onTestFinished, 4);
   const guests = await Promise.all(Array.from({ length: 12 }, () => guest(servers[0]!, new Device(), 200)));

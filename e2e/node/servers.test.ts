@@ -125,7 +125,7 @@ test("a server copies all data when it gets a capacity, and keeps it while no ta
   expect((await notes(running.store).get("a")).value).toBe("kept");
 });
 
-test("a server keeps more light clients than a tab does, and has what each of them wrote", async ({
+test("a server keeps more light clients than a tab does, and has what each of them wrote @long", async ({
   expect,
   onTestFinished,
 }) => {

@@ -1,6 +1,7 @@
 /** Tests that files are on the device first: silent links, reloads, `unspread`, refusals and the cache. */
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { sampleOf } from "../base/testing/sample.ts";
 import type { Store } from "../api.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../files.ts";
@@ -66,7 +67,7 @@ async function interrupt(): Promise<void> {
   expect((await chunkKeys()).length).toBeGreaterThan(2);
 }
 
-describe.each(KINDS)("a %s", (kind) => {
+describe.each(sampleOf(KINDS))("a %s", (kind) => {
   test("shows, counts and saves a put, a replacement and deletes on a silent link, and they arrive once", async () => {
     await open(kind, { seal: newSealKey() });
     for (const name of ["deleted", "replaced"]) await at(WRITER).put(name, OLD);

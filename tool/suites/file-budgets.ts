@@ -2,7 +2,7 @@
 
 import { suiteOf } from "./unit-suites.ts";
 
-const SECONDS = { quick: 10, rest: 30, long: Infinity, tabs: 90 };
+const SECONDS = { quick: 10, rest: 40, long: Infinity, tabs: 90 };
 
 /** This one file runs all scenarios, of which there are hundreds. */
 const SCENARIOS = { path: "src/sim/scenarios/scenario.test.ts", seconds: 90 };

@@ -4,7 +4,6 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { SchemaError } from "../../base/errors.ts";
-import { sample } from "../../base/testing/sample.ts";
 import { WrongKindError, conflictsOf, edited, record, resolving } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { newSealKey } from "../../open/secret.ts";
@@ -274,6 +273,6 @@ test("with partitions, restarts and the outbox, a field holds exactly the writes
     }
     await cluster.close();
   });
-  await fc.assert(property, { numRuns: sample(15) });
+  await fc.assert(property, { numRuns: 15 });
   expect(met).toEqual(new Set(["outbox", "conflict"]));
 });

@@ -92,7 +92,7 @@ describe("the measurement", () => {
     expect(measure({ slowness, waitMs: 3_000, trials: 30 }, { r: 1, w: 1 }).stale).toBe(0);
   });
 
-  test("is close to the model with coordinators among the owners, on a healthy network @long", () => {
+  test("is close to the model with coordinators among the owners, on a healthy network", () => {
     const trials = 400;
     const found = measure({ trials }, { r: 1, w: 1 });
     const said = predict({ n: 3, r: 1, w: 1 }, even(5), { waitMs: 0, trials: 20_000, seed: 1, coordinators: "owners" });

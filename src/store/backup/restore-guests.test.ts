@@ -83,7 +83,7 @@ test.each(["member", "light client"])("a %s exports and restores roles and revoc
   expect(await fresh.cluster.stores[1]!.roles()).toEqual(await teacher.roles());
 });
 
-test("an export whose roles cannot be read records that", async () => {
+test("an export whose roles cannot be read records that @long", async () => {
   const { cluster, teacher } = await classroom();
   const light = await cluster.add({ light: true });
   cluster.cut([0], [1]);
