@@ -3,7 +3,7 @@ import { SeedRun, runSeed } from "./swarm.ts";
 
 // Paper: D48, E13, E15.
 test("seeds hold every invariant", () => {
-  // `npm test` runs many more seeds through `npm run sim`.
+  // The long checks run many more seeds through `npm run sim`.
   for (const seed of [111, 173, 180, 205]) expect([seed, runSeed(seed).failure]).toEqual([seed, undefined]);
 }, 120_000);
 

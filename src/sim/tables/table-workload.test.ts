@@ -4,7 +4,7 @@ import { describeOptions, parseOptions } from "../shrink.ts";
 
 const workloads = ["buckets", "tables"] as const;
 
-// `npm test` runs more seeds by `npm run sim -- --tables`.
+// The long checks run more seeds through `npm run sim -- --tables`.
 test("a seed with tables holds every invariant, and always writes the same transcript", () => {
   const options = { workloads, trace: true, without: ["dormancy"] };
   const first = runAnySeed(5, options);
