@@ -61,8 +61,21 @@ export interface TestClusterTimes {
 
 /** The option of `testCluster` that stands in for a server's. */
 export interface TestClusterChecks {
-  /** As for `startServer`. The first members get the checks; those that you add later lack them, as tabs do. */
+  /**
+   * As for `startServer`. The `servers` get the checks, or all of the first members if there is no server. Members that
+   * you add later lack them, as tabs do.
+   */
   readonly checks?: Readonly<Record<string, Check>> | undefined;
+}
+
+/** The option of `testCluster` that adds keeping servers. */
+export interface TestClusterServers {
+  /**
+   * How many of the members are servers that keep a copy of the data; 0 by default. They come first in `stores`, and
+   * the other members are tabs. As with `startServer`, a server has no cache or outbox, and if it is the only member,
+   * its acknowledgement is a write's quorum.
+   */
+  readonly servers?: number | undefined;
 }
 
 /** A cluster of stores in one process, each of which behaves like a separate device. */
@@ -84,6 +97,9 @@ export interface TestCluster extends AsyncDisposable {
   /**
    * Partitions the network into groups, given as indexes into `stores`. Replaces any earlier partition. Stores that you
    * do not list form one additional group. Throws an `InvalidArgumentError` if an index is unknown or listed twice.
+   *
+   * No store is notified. Messages wait, and arrive after `heal` unless their link has timed out, so a short partition
+   * also models a server that pauses.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -121,9 +137,9 @@ export interface TestCluster extends AsyncDisposable {
    */
   throttle(index: number, speed: { readonly kbps?: number; readonly latencyMs?: number } | null): void;
   /**
-   * Closes a store if it is open and reopens it on the same disk, like a page reload. The new store replaces the old
-   * one in `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and with a `NotReadyError` after
-   * `close`.
+   * Closes a store if it is open and reopens it on the same disk, like a page reload or a server's restart. The new
+   * store replaces the old one in `stores`. Rejects with an `InvalidArgumentError` if the index is unknown, and with a
+   * `NotReadyError` after `close`.
    *
    * ```ts
    * import { testCluster } from "tabring/testing";
@@ -187,19 +203,19 @@ export interface TestCluster extends AsyncDisposable {
  */
 export async function testCluster(
   size = 3,
-  options?: Partial<ClusterParameters> & TestClusterTimes & TestClusterChecks,
+  options?: Partial<ClusterParameters> & TestClusterTimes & TestClusterChecks & TestClusterServers,
 ): Promise<TestCluster> {
   parseArgument("The size of testCluster", size, whole(1, SIZE_MAX), NOT_OPENED);
-  const kinds = { ...PARAMETERS, now: SPAN, ttlDelayMs: DELAY, checks: CHECKS };
+  const kinds = { ...PARAMETERS, now: SPAN, ttlDelayMs: DELAY, checks: CHECKS, servers: whole(0, size) };
   const own = parseOptions<NonNullable<typeof options>>("testCluster", options, kinds, NOT_OPENED, "refused");
-  const { now, ttlDelayMs, checks, ...parameters } = own;
+  const { now, ttlDelayMs, checks, servers = 0, ...parameters } = own;
   const found = parametersOf(parameters);
   const nodes = new TestNodes();
   const { clock, stores } = nodes;
   if (now !== undefined) clock.wallStart = Math.floor(now) - clock.time;
   // oxlint-disable-next-line no-console -- a test has no `onNotice`, and must still show the error of a check
   const ofServers = checks && nodeChecks(checks, "test", (text) => console.warn(text));
-  nodes.partsOf = (n) => ({ ttlDelayMs, checks: n < size ? ofServers : undefined });
+  nodes.partsOf = (n) => ({ ttlDelayMs, checks: n < (servers || size) ? ofServers : undefined });
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>
@@ -218,7 +234,8 @@ export async function testCluster(
   };
   const close = () => (closing ??= nodes.close().then(() => clock.stop()));
 
-  for (let index = 0; index < size; index++) await open(undefined, index === 0 ? { found } : {});
+  for (let index = 0; index < size; index++)
+    await open(undefined, { isServer: index < servers, ...(index === 0 && { found }) });
   await untilJoined();
   return {
     stores,

@@ -158,12 +158,17 @@ export class ClusterContact {
     return hasServer ? Math.min(view.parameters.w, this.presentHolders) : view.parameters.w;
   }
 
-  /** Whether a keeping server is among the nodes that have a write, and the write asks for no quorum of its own. */
+  /**
+   * Whether a keeping server is among the nodes that have a write, and the write asks for no quorum of its own. In a
+   * cluster without a server, a lone member takes that role for its guests and light clients: the write has left their
+   * store, and there is no other node to send it to.
+   */
   isOnServer(key: Key, { w, pw, dw }: Pick<ClientWrite, "w" | "pw" | "dw">, answered: readonly NodeId[]): boolean {
     const { members = [], buckets = [] } = this.view ?? {};
     const own = bucketOf(buckets, key)?.properties;
     if ([w, pw, dw, own?.w, own?.pw, own?.dw].some(Boolean)) return false;
-    return members.some((member) => isKeeper(member) && answered.includes(member.node));
+    if (members.some((member) => isKeeper(member) && answered.includes(member.node))) return true;
+    return this.isLight && answered.length > 0 && this.presentHolders === 1 && !this.missesServer;
   }
 
   /** Whether a read includes the replica of a keeping server that owns the key. */

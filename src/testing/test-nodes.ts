@@ -12,6 +12,7 @@ import { MemoryNodes, randomBytes } from "./memory-nodes.ts";
 import { TestClock } from "./test-clock.ts";
 
 export interface TestNodeOptions {
+  readonly isServer?: boolean;
   readonly light?: boolean;
   readonly cache?: boolean;
   readonly grant?: string | Login;
@@ -50,7 +51,8 @@ export class TestNodes extends MemoryNodes {
     const random = this.#random;
     const before = this.#nodes[at ?? -1];
     const options = before?.options ?? asked;
-    const { grant, light = grant !== undefined, cache = !light || grant !== undefined } = options;
+    const { grant, isServer = false, light = grant !== undefined } = options;
+    const { cache = light ? grant !== undefined : !isServer } = options;
     const neighbour = before ?? this.#nodes[asked.sameBrowserAs ?? -1];
     const browser = neighbour?.browser ?? this.#zones.push(`device-${this.#nodes.length}`) - 1;
     const guest = grant === undefined ? undefined : await this.logIn(browser, grant, cache, random);
@@ -60,12 +62,13 @@ export class TestNodes extends MemoryNodes {
     const kept = before && !light && !this.discarded.includes(before.n) ? before : undefined;
     const n = kept?.n ?? this.disks.size;
     this.shareDevice(n, browser, guest);
+    const identity = guest ? { guest } : { node: kept?.id ?? (toHex(random(16)) as NodeId) };
     const { id, store, transport } = this.assemble(n, "test", {
-      ...(guest ? { guest } : { node: kept?.id ?? (toHex(random(16)) as NodeId) }),
+      ...identity,
       random,
       light,
       cache,
-      zone: this.#zones[browser]!,
+      zone: isServer ? `keeper:${identity.node}` : this.#zones[browser]!,
       present: () => this.#openMembers(),
       setCut: (cut) => {
         node.cut = cut;
