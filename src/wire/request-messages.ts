@@ -46,6 +46,7 @@ import {
 } from "./fields.ts";
 import { readChoice, readUint, writeByte, writeChoice } from "./primitives.ts";
 import {
+  OPERATION_BYTES,
   actor,
   clock,
   dvvSet,
@@ -246,13 +247,25 @@ export const hintOffer = message<HintOffer>("hint-offer", {
   hash: hex("a hash", 16),
 });
 
+const spared = list("spared siblings", SIBLINGS_DECODED_MAX, OPERATION_BYTES, operationId);
+const siblingLimit = optional("whether siblings are limited", uint("a limit of siblings", 0, 1));
+
+/** Before form 6, a coordinator would count the spared siblings and reject every attempt, so it gets no condition. */
+const siblingsMax: Field<number | undefined, ClientWrite> = {
+  ...siblingLimit,
+  write(encoder, limit, form, write) {
+    const isDropped = form < 6 && limit === 1 && (write.spared?.length ?? 0) > 0;
+    siblingLimit.write(encoder, isDropped ? undefined : limit, form, write);
+  },
+};
+
 export const coordinatePut = message<CoordinatePut>("coordinate-put", {
   request,
   ring,
   ttlMs,
   hops,
   key,
-  write: struct<ClientWrite>({
+  write: struct<Omit<ClientWrite, "isPinned">>({
     value,
     context: clock,
     operation: operationId,
@@ -262,11 +275,12 @@ export const coordinatePut = message<CoordinatePut>("coordinate-put", {
     dw: fromForm(2, optional("whether there is a dw", strictQuorum), undefined),
     policy: optional("whether there is a policy", choice("a conflict policy", ["siblings", "last-write-wins"])),
     actor: fromForm(3, optional("whether there is an actor", actor), undefined),
-    siblingsMax: fromForm(3, optional("whether siblings are limited", uint("a limit of siblings", 0, 1)), undefined),
+    siblingsMax: fromForm(3, siblingsMax, undefined),
     omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
     since: fromForm(5, optional("whether there is a stamp", uint("a generation")), undefined),
     after: fromForm(5, optional("whether the actor is lent", uint("a counter")), undefined),
     lendAbove: fromForm(5, optional("whether a dot may be lent", uint("a number of entries")), undefined),
+    spared: fromForm(6, optional("whether siblings are spared", spared), undefined),
   }),
 });
 

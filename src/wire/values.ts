@@ -95,7 +95,7 @@ import {
 
 export const NODE_BYTES = 16;
 const ACTOR_BYTES = 24;
-const OPERATION_BYTES = 16;
+export const OPERATION_BYTES = 16;
 /** The minimum encoded size of each item. Readers use these to bound the counts that they accept. */
 const DOT_BYTES_MIN = ACTOR_BYTES + 1;
 const SIBLING_BYTES_MIN = 1 + DOT_BYTES_MIN + OPERATION_BYTES + 2;

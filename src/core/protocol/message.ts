@@ -776,6 +776,16 @@ export interface ClientWrite {
    */
   readonly siblingsMax?: number | undefined;
   /**
+   * Since protocol 6, with `siblingsMax` 1: versions with these operation ids may stay beside the new one. At most
+   * SIBLINGS_DECODED_MAX ids. If there are any, an older node is sent the put without its condition.
+   */
+  readonly spared?: readonly OperationId[] | undefined;
+  /**
+   * Only the node that the client prefers is asked to coordinate the put, and its refusals go to the client. If it is
+   * unreachable or silent, the put fails with "quorum". Has no effect without a preferred node, and is never sent.
+   */
+  readonly isPinned?: boolean | undefined;
+  /**
    * Since protocol 5, with `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
    * that another write with the same operation id is not taken for this one.
    */

@@ -31,10 +31,11 @@
  *       coordinators and gates lend actors; clocks may exceed 65,536 entries
  *       log replicas of tables
  *       dated grants; stored scopes in a guest's standing, which may be abridged
+ *   6   a conditional put names the siblings that it leaves in place
  *
  * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
- * change to what nodes send each other, including the JSON inside table and access messages, needs version 6, with a
- * line above. `sim/older-builds` has a recorded build of each frozen version.
+ * change to what nodes send each other, including the JSON inside table and access messages, belongs to version 6, with
+ * a line above. `sim/older-builds` has a recorded build of each frozen version.
  */
 
 import type { NodeId } from "./identifiers.ts";
@@ -42,7 +43,7 @@ import { type View, isGone, memberOf } from "../membership/membership.ts";
 import type { Message, RoutableMessage } from "./message.ts";
 
 /** The newest version that this build reads and writes. */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 /** The oldest version that this build reads. Older peers are rejected with an error that names both ranges. */
 export const PROTOCOL_MIN = 1;
 
@@ -74,7 +75,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "replica-get": [1, 3],
   "replica-get-reply": [1, 3, 5],
   "coordinate-get": [1, 2],
-  "coordinate-put": [1, 2, 3, 5],
+  "coordinate-put": [1, 2, 3, 5, 6],
   "coordinate-reply": [1, 2, 3, 4, 5],
   "still-working": [5],
   "transfer-request": [1],
@@ -119,7 +120,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "view-request": [2],
   "view-reply": [2, 4],
   liveness: [4],
-  routed: [4, 5],
+  routed: [4, 5, 6],
   unlink: [4],
 };
 

@@ -92,12 +92,21 @@ export function mint(all: DvvSet, write: ClientWrite, actor: Actor, checksum: nu
  * Whether a write leaves too many siblings, or too many bytes in them. A write that shrinks the record never does,
  * because its writer may have been able to read only a part of the siblings (`oversized.ts`).
  */
-export function isBloated(before: DvvSet, after: DvvSet, { actor, value, siblingsMax }: ClientWrite): boolean {
-  const count = after.siblings.length;
-  if (count > (siblingsMax ?? Math.max(SIBLINGS_MAX, before.siblings.length - 1))) return true;
+export function isBloated(before: DvvSet, after: DvvSet, write: ClientWrite): boolean {
+  const { actor, value, siblingsMax } = write;
+  if (failsCondition(after, write)) return true;
+  // Merges can exceed the limit. A conditional write may then keep the number of siblings, and others must lower it.
+  const countMax = Math.max(SIBLINGS_MAX, before.siblings.length - (siblingsMax === 1 ? 0 : 1));
+  if (after.siblings.length > countMax) return true;
   if (value === null) return false;
   const bytesMax = SIBLING_BYTES_MAX[actor !== undefined && isGuestId(actor) ? "guest" : "member"];
   return valueBytes(after) > bytesMax && valueBytes(after) >= valueBytes(before);
+}
+
+function failsCondition({ siblings }: DvvSet, { operation, siblingsMax, spared }: ClientWrite): boolean {
+  if (siblingsMax === undefined || siblings.length <= siblingsMax) return false;
+  const expected = new Set(spared).add(operation);
+  return siblingsMax !== 1 || siblings.some((sibling) => !expected.has(sibling.operation));
 }
 
 const valueBytes = ({ siblings }: DvvSet): number => siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);

@@ -57,7 +57,13 @@ type Caller = {
   /** Undefined while the request is queued. */
   begunAt: Millis | undefined;
 } & (
-  | { readonly kind: "client"; readonly prefer: NodeId | undefined; retried: boolean; choseDot: boolean }
+  | {
+      readonly kind: "client";
+      readonly prefer: NodeId | undefined;
+      readonly pinnedTo: NodeId | undefined;
+      retried: boolean;
+      choseDot: boolean;
+    }
   | { readonly kind: "peer"; readonly from: NodeId; readonly epoch: Epoch; readonly hops: number }
 );
 
@@ -121,7 +127,7 @@ export class ClientRequests {
     }
     this.#node.taken();
     const startedAt = this.#env.now;
-    const timed = this.#timed(this.#stamped(what));
+    const timed = this.#timed(this.#stamped(withoutPin(what)));
     this.#accept({
       kind: "client",
       request,
@@ -131,6 +137,7 @@ export class ClientRequests {
       limitMs: Math.min(limitMs, BACKLOG_MS_MAX),
       begunAt: undefined,
       prefer,
+      pinnedTo: what.kind === "put" && what.write.isPinned === true ? prefer : undefined,
       retried: false,
       choseDot: false,
     });
@@ -200,7 +207,8 @@ export class ClientRequests {
     caller.begunAt = this.#env.now;
     const timeoutMs = caller.timeoutMs - (caller.begunAt - caller.startedAt);
     const preferred = this.#node.preferred?.(what);
-    const countsHere = !this.#isLight && this.#node.mayCoordinate(what);
+    const isPinned = caller.kind === "client" && caller.pinnedTo !== undefined;
+    const countsHere = !isPinned && !this.#isLight && this.#node.mayCoordinate(what);
     if (caller.kind === "peer") {
       const { from, hops } = caller;
       const prefer = preferred === from ? undefined : preferred;
@@ -210,6 +218,7 @@ export class ClientRequests {
       const plan = { prefer, countsHere, tried: [from], hops: hops + 1 };
       return this.#node.forward(own, this.#repeatable(what), plan, timeoutMs);
     }
+    if (caller.pinnedTo === this.#env.self && !this.#isLight) return this.#node.coordinate(own, what, timeoutMs);
     const prefer = preferred ?? caller.prefer;
     if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");
@@ -226,7 +235,12 @@ export class ClientRequests {
       what = { ...what, write: { ...what.write, lendAbove } };
     }
     const leftMs = Math.max(1, caller.startedAt + caller.timeoutMs - this.#env.now);
-    this.#node.forward(own, what, { prefer, countsHere, hops: this.#isLight ? 0 : 1 }, leftMs);
+    this.#node.forward(
+      own,
+      what,
+      { prefer, pinnedTo: caller.pinnedTo, countsHere, hops: this.#isLight ? 0 : 1 },
+      leftMs,
+    );
   }
 
   #answerPeer({ from, request, epoch }: Caller & { kind: "peer" }, result: ClientResult): void {
@@ -257,7 +271,8 @@ export class ClientRequests {
       }
     }
     const deadline = caller.startedAt + caller.timeoutMs;
-    if (!this.#isLight && mayTryElsewhere(result) && !caller.retried && now < deadline) {
+    const mayFailOver = !this.#isLight && caller.pinnedTo === undefined;
+    if (mayFailOver && mayTryElsewhere(result) && !caller.retried && now < deadline) {
       caller.retried = true;
       caller.what = this.#repeatable(caller.what);
       this.#node.forward(request, caller.what, { hops: 1 }, deadline - now);
@@ -352,6 +367,12 @@ function failure(code: "not-ready" | "overloaded"): ClientResult & { readonly ou
 /** True if the local disk failed or the key has moved. Nothing was sent yet, so another node may coordinate. */
 function mayTryElsewhere(result: ClientResult): boolean {
   return result.outcome === "failed" && (result.failure.code === "storage" || result.failure.code === "not-ready");
+}
+
+function withoutPin(what: ForwardedRequest): ForwardedRequest {
+  if (what.kind === "get" || what.write.isPinned === undefined) return what;
+  const { isPinned: _, ...write } = what.write;
+  return { ...what, write };
 }
 
 function requestIn(message: CoordinateGet | CoordinatePut): ForwardedRequest {

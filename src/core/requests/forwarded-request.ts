@@ -17,6 +17,8 @@ export type ForwardedRequest =
 export interface ForwardingPlan {
   /** The node to ask first, if it is a quorum member. */
   readonly prefer?: NodeId | undefined;
+  /** The only node that may be asked, whether or not it is a quorum member. This node then never coordinates. */
+  readonly pinnedTo?: NodeId | undefined;
   /** Nodes that must not be asked. */
   readonly tried?: readonly NodeId[];
   /** True if this node is also a quorum member. It then tries only `prefer` before coordinating itself. */

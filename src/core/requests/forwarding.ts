@@ -9,6 +9,8 @@
  *   completed  A large put that was sent before goes without its value, which follows if the coordinator lacks it.
  *   answered   The first answer is used.
  *
+ * A pinned put goes to one node only, and is neither retried nor relayed.
+ *
  * Limits: `requestsMax` requests, each with a timeout that progress on a slow link renews.
  */
 
@@ -60,6 +62,7 @@ interface Forwarded {
   /** The time at which the next coordinator is tried, regardless of the hedging budget. */
   slowAt: Millis;
   hedged: boolean;
+  readonly pinnedTo: NodeId | undefined;
   readonly countsHere: boolean;
   readonly hops: number;
   relayed: boolean;
@@ -124,8 +127,12 @@ export class Forwarding {
   }
 
   start(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void {
-    const { prefer, tried = [], countsHere = false, hops } = plan;
+    const { prefer, pinnedTo, tried = [], countsHere = false, hops } = plan;
     assert(hops <= HOPS_MAX, "a request is forwarded too many times");
+    const counted = this.#env.listOf(what.key)?.counted ?? [];
+    // With HOPS_MAX, the receiver does not hand a pinned put on. A quorum member has no reason to, and must see that a
+    // light client's put has made no hop, or it would exempt the put from load shedding.
+    const isLastHop = pinnedTo !== undefined && !(this.#isLight && counted.includes(pinnedTo));
     const forwarded: Forwarded = {
       request,
       what,
@@ -134,8 +141,9 @@ export class Forwarding {
       deadline: this.#env.now + timeoutMs,
       tried: new Set([this.#env.self, ...tried]),
       sent: new Map(),
+      pinnedTo,
       countsHere,
-      hops,
+      hops: isLastHop ? HOPS_MAX : hops,
       slowAt: Infinity,
       hedged: false,
       relayed: false,
@@ -145,7 +153,7 @@ export class Forwarding {
     this.#requests.set(request, forwarded);
     if (what.kind === "get") this.#hedging.earn();
     this.#env.timers.set(`forward-timeout:${request}`, forwarded.deadline);
-    const counted = this.#env.listOf(what.key)?.counted ?? [];
+    if (pinnedTo !== undefined) return this.#askPinned(forwarded, pinnedTo);
     const usual = countsHere ? this.#env.self : counted.find((node) => this.#env.reachable(node));
     if (prefer !== undefined && counted.includes(prefer) && this.#ask(forwarded, prefer)) {
       if (prefer !== usual) this.#env.note({ what: "coordinator-preferred", key: what.key, node: prefer });
@@ -183,7 +191,7 @@ export class Forwarding {
         result.failure.code === "storage" ||
         result.failure.code === "overloaded" ||
         isUnchecked(result.failure));
-    if (retry) {
+    if (retry && forwarded.pinnedTo === undefined) {
       if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSole(forwarded);
       forwarded.refusal = result;
       this.#next(forwarded);
@@ -273,13 +281,24 @@ export class Forwarding {
     const forwarded = this.#requests.get(request);
     if (forwarded === undefined) return;
     const { self, ring } = this.#env;
-    const asked = [...forwarded.sent.values()].map(({ node }) => node);
+    const { pinnedTo, sent } = forwarded;
+    const asked = pinnedTo === undefined ? [...sent.values()].map(({ node }) => node) : [pinnedTo];
     const report = ring === undefined ? undefined : unansweredReport(self, ring.view, forwarded.what, asked);
     this.#end(forwarded);
     this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "quorum" }, report });
   }
 
+  #askPinned(forwarded: Forwarded, node: NodeId): void {
+    if (forwarded.sent.size > 0) return;
+    // The link was lost, and the node may have the put. A refusal of a second copy would suggest that it does not.
+    if (forwarded.unanswered > 0) return this.onTimeout(forwarded.request);
+    if (this.#ask(forwarded, node)) return;
+    if (this.#isLight) this.#env.timers.set(`forward-slow:${forwarded.request}`, this.#env.now + ASK_AGAIN_MS);
+    else this.onTimeout(forwarded.request);
+  }
+
   #next(forwarded: Forwarded): void {
+    if (forwarded.pinnedTo !== undefined) return this.#askPinned(forwarded, forwarded.pinnedTo);
     if (forwarded.countsHere) {
       this.#exhaust(forwarded);
       return;

@@ -233,6 +233,7 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   policy: fc.constantFrom("siblings", "last-write-wins", undefined),
   actor: maybe(actor),
   siblingsMax: maybe(fc.nat(1)),
+  spared: maybe(fc.array(operationId, { maxLength: 3 })),
   omittedChecksum: maybe(fc.nat()),
   since: maybe(fc.nat()),
   after: maybe(fc.nat()),
