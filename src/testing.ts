@@ -258,7 +258,7 @@ export async function testCluster(
     async add(options) {
       const sameBrowserAs = whole(0, stores.length - 1);
       const kinds = { light: FLAG, cache: FLAG, grant: GRANT, sameBrowserAs, throttle: SPEED };
-      const asked = parseOptions<TestNodeOptions>("add", options, kinds, NOTHING, "refused");
+      const asked = parseOptions<Omit<TestNodeOptions, "isServer">>("add", options, kinds, NOTHING, "refused");
       // A test whose grant is missing must not get a member, which may do everything.
       if (options && "grant" in options) parseArgument("The option `grant` of add", asked.grant, GRANT, NOTHING);
       if (asked.grant !== undefined && asked.light === false)
