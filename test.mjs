@@ -113,6 +113,8 @@ const BACKGROUND_STEPS = [
   ["quick", "sim", "buckets", () => seeds(100, 1)],
   ["quick", "sim", "an application", () => seeds(1, 4, "--workload=application")],
   ["rest", "sim", "an application", () => seeds(5, 8, "--workload=application")],
+  ["quick", "sim", "edits of shared lists", () => seeds(1, 8, "--workload=edits")],
+  ["rest", "sim", "edits of shared lists", () => seeds(9, 24, "--workload=edits")],
   ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],
   ["rest", "sim", "restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
   ["rest", "sim", "splits", () => seeds(1, 8, "--splits")],

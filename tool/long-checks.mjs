@@ -105,6 +105,7 @@ const STEPS = [
     () => seeds(DAILY_SEED, APPLICATION_SEEDS, "--workload=application"),
   ],
   ["application", "the same, all with forgetting", () => seeds(DAILY_SEED, 200, "--workload=application,forgetting")],
+  ["application", "the same, with only edits of lists", () => seeds(DAILY_SEED, FRESH_SEEDS, "--workload=edits")],
   ["application", "three simulated years", () => program(["src/testing/years/run-years.ts"], HOURS)],
   [
     "lines",
@@ -168,6 +169,7 @@ const TIMED_STEPS = [
   ["splits", "simulator, splits", timedSeeds("splits"), 2, 10],
   ["guests", "simulator, guests", timedSeeds("guests"), 1, 10],
   ["application", "simulator, an application", timedSeeds("application"), 1, 10],
+  ["application", "simulator, edits of shared lists", timedSeeds("edits"), 1, 10],
   ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],
   ["lines", "simulator, an application on slow lines", timedSeeds("application,lines"), 1, 10],
   ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],

@@ -24,6 +24,7 @@ export const applicationPoints = [
   "guess runs again",
   "key is written after its eviction",
   "late delete meets a newer value",
+  "lists are edited through one server",
   "member is dormant",
   "old outbox has an unsent write",
   "old release is told to reload",

@@ -9,6 +9,7 @@ import { type SeedOrder, type SeedReport, runOrder } from "./seed-order.ts";
 const WHOLE_STORES: Readonly<Record<string, string>> = {
   restores: "../../signaling/table-history/testing/restore-seed.ts",
   application: "../testing/application/application-seed.ts",
+  edits: "../testing/application/application-seed.ts",
 };
 
 const moduleOf = ({ workloads = [] }: SeedOrder["options"]): string | undefined =>

@@ -38,6 +38,7 @@ import { WORKLOAD_FLAGS, type WorkloadChoice, parseWorkloads } from "./workloads
 const SHRINK_SECONDS = 60;
 const LINE_CHARACTERS = 220;
 const MINUTES_MAX = 1_440;
+const EDIT_FATES = ["in the value", "replaced", "reported as conflicts", "discarded by the user", "silently missing"];
 const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 
 const USAGE =
@@ -126,6 +127,7 @@ function chooseWorkloads(): WorkloadChoice {
 
 const workloads = chooseWorkloads();
 const isWholeStores = hasWholeStores({ workloads });
+const hasEdits = workloads.includes("application") || workloads.includes("edits");
 /** The other workloads choose their own clusters, which are all small. */
 const hasBucketClusters = workloads !== "mixed" && workloads.every((name) => name === "buckets" || name === "tables");
 const isGiven = (option: string): boolean => line.has(option) || line.list(option).length > 0;
@@ -133,7 +135,7 @@ for (const [option, applies] of Object.entries({
   small: hasBucketClusters,
   "fast-clocks": hasBucketClusters && workloads.includes("tables"),
   callers: !isWholeStores && !["guests", "lines"].includes(String(workloads)),
-  without: !isWholeStores || workloads.includes("application"),
+  without: !isWholeStores || hasEdits,
   drop: !isWholeStores,
   shrink: !isWholeStores,
   browser: !isWholeStores,
@@ -311,6 +313,7 @@ else {
       `${summary.lost} lost; ` +
       `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s${isWholeStores ? "" : speed}\n`,
   );
+  if (hasEdits) out(`edits: ${EDIT_FATES.map((fate) => `${countOf(`edits ${fate}`)} ${fate}`).join(", ")}\n`);
   if (tables !== undefined)
     out(
       `tables: ${tables.written} writes, ${tables.readsByLease + tables.readsByRound} strong reads, ` +

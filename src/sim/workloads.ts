@@ -3,8 +3,9 @@
 import { Prng } from "../base/prng.ts";
 
 /**
- * The last three run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * The last four run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
+ * "edits" is a cheap part of "application", and runs alone.
  */
 export const WORKLOADS = [
   "buckets",
@@ -15,6 +16,7 @@ export const WORKLOADS = [
   "restores",
   "application",
   "forgetting",
+  "edits",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -56,6 +58,8 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
     if (names.every((name) => name === "mixed")) return "mixed";
     throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
   }
+  if (names.includes("edits") && names.some((name) => name !== "edits"))
+    throw new Error('"edits" is a part of "application", and cannot be combined with another workload');
   const variants = new Set(names.filter((name) => name !== "application"));
   if (names.includes("application") && !["", "lines", "forgetting"].includes([...variants].join()))
     throw new Error('"application" runs whole stores, and cannot be combined except with "lines" or "forgetting"');

@@ -37,6 +37,7 @@ export const QUICK = [
   "src/store/faults.test.ts",
   "src/store/store.test.ts",
   "src/store/tables/table-calls.test.ts",
+  "src/testing/edits/",
   // The rules for the source.
   "tool/checks/",
 ];

@@ -121,6 +121,8 @@ export type Invariant =
   | "shown"
   | "unspread"
   | "drained"
+  // No edit disappears, as judged from the public calls and their results (`src/testing/edits`).
+  | "edits"
   // A value that was computed from a guess never hides the real value (`src/testing/application`).
   | "no-guess"
   // Every value is read in the schema of its reader's release. An old page that cannot read a record has

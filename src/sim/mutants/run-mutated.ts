@@ -49,7 +49,7 @@ const WITHOUT_RECORDED_BUILD = [
 /** Seeds of whole stores need all of the source, and restores also the server's archive of tables. */
 const STORE_FOLDERS = [".", "../signaling/table-history"];
 const hasWholeStores = (words: readonly string[]): boolean =>
-  words.some((word) => /\b(restores|application)\b(?!-)/.test(word));
+  words.some((word) => /\b(restores|application|edits)\b(?!-)/.test(word));
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 

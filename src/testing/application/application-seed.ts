@@ -2,6 +2,9 @@
  * The workload "application" of `npm run sim`: one or two keeping servers, and browsers whose tabs are whole stores
  * with a cache and an outbox. Users act (`actions.ts`) while faults strike (`faults.ts`), and then everything must
  * settle (`ending.ts`). The model is `history.ts` with the files in `checkers`.
+ *
+ * The pages also edit shared lists (`editors.ts`). In the workload "edits" they do nothing else, and servers pause and
+ * restart as well.
  */
 
 import { setMaxListeners } from "node:events";
@@ -16,13 +19,15 @@ import { Browser } from "./browser.ts";
 import { CURRENT, PREVIOUS } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
+import { Editors } from "./editors.ts";
 import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
 import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
-import { GUESTS, PERSONS, describePlan, samplePlan, withForgetting } from "./plan.ts";
+import { GUESTS, PERSONS, describePlan, keyOf, samplePlan, withForgetting } from "./plan.ts";
 import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
+import { interruptServer } from "./server-faults.ts";
 import { changeLine, moveLargeValues } from "./slow-lines.ts";
 import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
 import { World } from "./world.ts";
@@ -48,7 +53,8 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
   const { onLine } = options;
   const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
   const prng = Prng.fromNumber(seed);
-  const usual = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
+  const sampled = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
+  const usual = workloads.includes("edits") ? { ...sampled, onlyEdits: true, keys: [keyOf("plain", "new")] } : sampled;
   const forgets = (workloads.includes("forgetting") || [0, 6].includes(seed % 7)) && !without.includes("forgetting");
   const plan = hasLines
     ? { ...usual, slowestKbit: prng.pick(SLOWEST_KBITS) }
@@ -60,7 +66,9 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
-  const failure = await withSeededGlobals(clock, prng.fork(), () => run(world, seed, without)).then(
+  const globals = prng.fork();
+  const editors = new Editors(world, prng.fork());
+  const failure = await withSeededGlobals(clock, globals, () => run(world, editors, seed, without)).then(
     () => undefined,
     failureFrom,
   );
@@ -78,15 +86,17 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
     usedCodec: true,
     sometimes: history.sometimes.counts,
     transcriptHash: history.transcript.hash,
-    timeline: failure === undefined ? [] : history.timeline.slice(-TIMELINE_LINES),
+    timeline: failure === undefined ? [] : (editors.story ?? history.timeline.slice(-TIMELINE_LINES)),
     shape: describePlan(plan),
     faultClasses: plan.faults,
     actions: [],
   };
 }
 
-async function run(world: World, seed: number, without: readonly string[]): Promise<void> {
+async function run(world: World, editors: Editors, seed: number, without: readonly string[]): Promise<void> {
   const { plan, prng, clock, history } = world;
+  const { onlyEdits = false } = plan;
+  const outages = (["pause", "restart"] as const).filter((how) => onlyEdits && !without.includes(`server-${how}`));
   const browsers = await setUp(world);
   if (plan.slowestKbit !== undefined) for (const browser of browsers) changeLine(world, browser);
   const faults = plan.faults.flatMap((name) =>
@@ -97,7 +107,7 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
     if (browser.isOld && prng.chance(0.1)) return upgrade(world, browser);
     if (prng.chance(0.35)) return prng.pick(faults)?.(world, browser);
     if (browser.pages.length === 0) return browser.open();
-    return app && prng.pick(ACTIONS)!(world, browser, app);
+    return app && !onlyEdits && prng.pick(ACTIONS)!(world, browser, app);
   };
   let browser = browsers[0]!;
   for (let left = plan.steps; left > 0; left--) {
@@ -105,15 +115,20 @@ async function run(world: World, seed: number, without: readonly string[]): Prom
     // Staying with one browser makes its faults follow its writes closely.
     if (prng.chance(0.4)) browser = prng.pick(browsers)!;
     if (!browser.isBusy) Promise.resolve(step(browser)).catch(history.onError);
+    if (!without.includes("edits")) editors.step(browser, browsers, onlyEdits ? 0.5 : 0.2);
+    if (outages.length > 0 && prng.chance(0.03))
+      await interruptServer(world, prng.pick(outages)!, () => editors.step(prng.pick(browsers)!, browsers, 1));
     const isLong = browser.plan.type === "member" && prng.chance(0.06);
     await clock.pass(isLong ? DORMANT_MS : prng.pick(PAUSES_MS)!);
     if (isLong && world.servers[0]!.store.status.dormant > 0) history.reached("member is dormant");
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();
   }
-  if (plan.browsers[0]!.aheadMs > 0) await deleteBeforePut(world, browsers[0]!);
-  if (plan.forgets !== undefined) await forgetWhileAway(world, browsers);
-  await endSeed(world, browsers);
+  if (plan.browsers[0]!.aheadMs > 0 && !onlyEdits) await deleteBeforePut(world, browsers[0]!);
+  if (plan.forgets !== undefined && !onlyEdits) await forgetWhileAway(world, browsers);
+  await endSeed(world, browsers, () => editors.settle(browsers));
+  await editors.finish(browsers, without);
+  if (onlyEdits) return;
   if (plan.forgets !== undefined) return checkForgotten(world, browsers);
   if (plan.slowestKbit !== undefined) return moveLargeValues(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);

@@ -89,6 +89,10 @@ export class Application {
     return this.visit.end !== undefined || extensionHost(this.store, "isOver").over.aborted;
   }
 
+  get worksOffline(): boolean {
+    return this.#around.worksOffline();
+  }
+
   checkUnspread(): void {
     if (!this.#hasStatusLine || this.store.unspread.current > 0 || this.isOver) return;
     const writes = waitingWrites(this.#history, this.visit);

@@ -38,8 +38,14 @@ export async function endFaults(world: World, browsers: readonly Browser[]): Pro
   await drain(world, browsers);
 }
 
-export async function endSeed(world: World, browsers: readonly Browser[]): Promise<void> {
+/** Calls `onDrained` whenever the open pages have sent everything, which happens at least once for each person. */
+export async function endSeed(
+  world: World,
+  browsers: readonly Browser[],
+  onDrained: () => Promise<void>,
+): Promise<void> {
   await endFaults(world, browsers);
+  await onDrained();
   await checkLiveValues(
     world,
     browsers.flatMap(({ apps }) => apps),
@@ -54,6 +60,7 @@ export async function endSeed(world: World, browsers: readonly Browser[]): Promi
       void browser.open().then(() => followPrivateKeys(world, browser));
     }
     await drain(world, browsers);
+    await onDrained();
   }
   // A server that was restored from before the floor counts in no quorum until it has copied its partitions again.
   const hasJoined = () => world.servers.every(({ store }) => store.status.state !== "joining");

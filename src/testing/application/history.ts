@@ -103,6 +103,8 @@ export class History {
   /** True once the servers have a short horizon, or have been asked to purge. */
   mayForget = false;
   violation: { readonly error: unknown; readonly address: string | undefined } | undefined;
+  /** Called with each line that is about no particular key, such as a fault. */
+  onRemark: ((text: string) => void) | undefined;
   readonly #byAddress = new Map<string, Write[]>();
   readonly #lines: (readonly [line: string, address: string | undefined])[] = [];
   readonly #onLine: ((line: string) => void) | undefined;
@@ -149,6 +151,7 @@ export class History {
     this.transcript.add(line);
     this.#lines.push([line, about?.address]);
     this.#onLine?.(line);
+    if (about === undefined) this.onRemark?.(text);
   }
 
   reached(point: ApplicationPoint): void {

@@ -33,6 +33,7 @@ export async function signOut(world: World, browser: Browser): Promise<void> {
   history.note(`${app.visit.name} signs out${discardUnsent ? " and discards unsent writes" : ""}`);
   if (discardUnsent && app.store.unspread.current > 0) history.reached("sign-out discards writes");
   if (discardUnsent) for (const write of own) write.isGivenUp ||= write.leftAt === undefined;
+  if (discardUnsent) world.onDiscard(app.visit);
   browser.isBusy = true;
   const error = await app.store
     .signOut({ discardUnsent })

@@ -41,6 +41,8 @@ export interface Plan {
   readonly keys: readonly KeyPlan[];
   readonly faults: readonly string[];
   readonly steps: number;
+  /** True in the workload "edits". */
+  readonly onlyEdits?: boolean;
   /** With the workload "lines": the lowest rate of any line, in kbit. */
   readonly slowestKbit?: number | undefined;
   /** How the floor rises: through the shortest `forgetAfterMs` and purges, or through purges alone. */

@@ -13,11 +13,12 @@ import type { Clock, Storage } from "../../driver/ports.ts";
 import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant.ts";
 import { TabringStore } from "../../store.ts";
 import { decodeRecord } from "../../wire/record.ts";
+import { BUCKET } from "../edits/editing-page.ts";
 import { nodeId, randomBytes } from "../memory-nodes.ts";
 import { Application } from "./application.ts";
 import type { DiskChecker } from "./checkers/disks.ts";
 import { SetAsideChecker } from "./checkers/horizon.ts";
-import type { History, KindName } from "./history.ts";
+import type { History, KindName, Visit } from "./history.ts";
 import { CLUSTER, KINDS, VALUE_BYTES, storedTokens } from "./kinds.ts";
 import { Line, Network, VirtualTransport } from "./network.ts";
 import type { KeyPlan, Plan } from "./plan.ts";
@@ -40,6 +41,8 @@ export class World {
   readonly onceDenied = new Set<KindName>();
   /** Called when a server has stored a key. */
   onServerStored = (_address: string, _server: Application): void => undefined;
+  /** Called when a page signs out and discards its unsent writes. */
+  onDiscard = (_page: Visit): void => undefined;
   patienceMs = 120_000;
   /** The limit in the roles that are set from now on. */
   valueBytes = VALUE_BYTES;
@@ -139,10 +142,11 @@ export class World {
 
   /** Each guest has a role of its own name, with all shared keys and one private key. */
   setRole(guest: string, denied?: KindName): Promise<unknown> {
-    const buckets = Object.keys(KINDS).filter((kind) => kind !== "private" && kind !== "yjs");
+    const buckets = [...Object.keys(KINDS).filter((kind) => kind !== "private" && kind !== "yjs"), BUCKET];
+    const writable = buckets.filter((name) => (name === BUCKET ? "plain" : name) !== denied);
     const role: Role = {
       read: buckets.map((kind) => `${kind}/`),
-      write: [...buckets.filter((kind) => kind !== denied).map((kind) => `${kind}/`), `private/${guest}`],
+      write: [...writable.map((kind) => `${kind}/`), `private/${guest}`],
       documents: { write: ["/"] },
       limits: { valueBytes: this.valueBytes, links: 32 },
     };

@@ -1,0 +1,117 @@
+/** Lets the pages of a seed edit shared lists, and has `src/testing/edits` judge the result. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { EditEvent, Logged, Refusal } from "../edits/edit-log.ts";
+import { BUCKET, EditingPage, keysOfRound, readFinal } from "../edits/editing-page.ts";
+import { judge } from "../edits/judge.ts";
+import { describeEvent, storyOf } from "../edits/story.ts";
+import type { Application } from "./application.ts";
+import type { Browser } from "./browser.ts";
+import { drain } from "./ending.ts";
+import type { World } from "./world.ts";
+
+const ACTS_PER_ROUND = 16;
+const RIVAL_DELAYS_MS = [0, 1, 10, 100];
+
+export class Editors {
+  /** Set if the judge has failed the seed. */
+  story: string[] | undefined;
+  readonly #world: World;
+  readonly #prng: Prng;
+  readonly #pages = new Map<Application, EditingPage>();
+  readonly #events: Logged[] = [];
+  readonly #refusals = new Map<string, Refusal[]>();
+  readonly #keys = new Set<string>();
+  #acts = 0;
+
+  constructor(world: World, prng: Prng) {
+    this.#world = world;
+    this.#prng = prng;
+    world.history.onRemark = (text) => this.#events.push({ type: "note", text, at: world.clock.now() });
+    world.onDiscard = ({ browser, person }) => this.#log({ type: "discard", device: `${browser}/${person}` });
+  }
+
+  /** With this probability, a page of the browser edits a key. Often, another page does so at about the same time. */
+  step(browser: Browser, browsers: readonly Browser[], probability: number): void {
+    const prng = this.#prng;
+    const keys = keysOfRound(Math.floor(this.#acts / ACTS_PER_ROUND));
+    for (const page of browsers.flatMap((each) => this.#pagesOf(each))) for (const key of keys) page.visit(key);
+    if (!prng.chance(probability)) return;
+    const key = prng.pick(keys)!;
+    const act = (at: Browser) => void prng.pick(this.#pagesOf(at))?.act(key).catch(this.#world.history.onError);
+    this.#acts++;
+    this.#keys.add(key);
+    act(browser);
+    if (prng.chance(0.4)) this.#world.clock.after(prng.pick(RIVAL_DELAYS_MS)!, () => act(prng.pick(browsers)!));
+  }
+
+  /** Waits for the calls of the open pages, and notes what their devices list as refused. */
+  async settle(browsers: readonly Browser[]): Promise<void> {
+    const isSettled = () => [...this.#pages].every(([app, page]) => app.isOver || page.pending === 0);
+    if (!isSettled()) {
+      await this.#world.expect(isSettled, "answered", () => "an edit does not end");
+      await drain(this.#world, browsers);
+    }
+    for (const app of browsers.flatMap(({ apps }) => apps))
+      this.#refusals.set(deviceOf(app), this.#pageOf(app).refusals());
+  }
+
+  /** Updates every key once more, which must work and must erase no sibling. Then asks the judge. */
+  async finish(browsers: readonly Browser[], ignored: readonly string[]): Promise<void> {
+    const [world, keys] = [this.#world, [...this.#keys]];
+    const { history, plan, servers } = world;
+    if (keys.length === 0) return;
+    const pages = browsers.flatMap(({ apps }) => apps.map((app) => this.#pageOf(app)));
+    await world.wait(Promise.all(keys.map((key) => this.#prng.pick(pages)!.edit(key, "pure", true))));
+    await drain(world, browsers);
+    await this.settle(browsers);
+    const log = {
+      hasOneServer: plan.servers === 1 && plan.browsers.every(({ type }) => type !== "member"),
+      disallowed: [
+        ...(world.onceDenied.has("plain") ? ["access"] : []),
+        ...(history.mayForget ? ["write-too-old"] : []),
+      ],
+      events: this.#events,
+      finals: await world.wait(Promise.all(keys.map((key) => readFinal(servers[0]!.store, key)))),
+      refusals: [...this.#refusals.values()].flat(),
+    };
+    const { totals, findings } = judge(log);
+    for (const [fate, count] of Object.entries(totals)) history.sometimes.count(`edits ${fate}`, count);
+    for (const { rule } of findings) history.sometimes.count(`finding ${rule}`);
+    if (log.hasOneServer) history.reached("lists are edited through one server");
+    const finding = findings.find(({ rule }) => !ignored.includes(rule));
+    if (finding === undefined) return;
+    this.story = storyOf(log, finding);
+    history.fail("edits", `${finding.rule}: ${finding.message}`);
+    history.throwIfFailed();
+  }
+
+  /** Older releases make other promises, and a device that has not met the cluster has no outbox yet. */
+  #pagesOf({ apps, isBusy }: Browser): EditingPage[] {
+    const able = apps.filter((app) => !isBusy && !app.isOver && !app.visit.isOldBuild && app.worksOffline);
+    return able.map((app) => this.#pageOf(app));
+  }
+
+  #pageOf(app: Application): EditingPage {
+    const page =
+      this.#pages.get(app) ??
+      new EditingPage(app.store, {
+        page: app.visit.name,
+        device: deviceOf(app),
+        below: (bound) => this.#prng.below(bound),
+        isOpen: () => !app.isOver,
+        log: (event) => this.#log(event),
+      });
+    this.#pages.set(app, page);
+    return page;
+  }
+
+  #log(event: EditEvent): void {
+    const { history, clock } = this.#world;
+    this.#events.push({ ...event, at: clock.now() });
+    const address = `${BUCKET}/${"key" in event ? event.key : ""}`;
+    history.note(`${address} ${describeEvent(event)}`, { address });
+  }
+}
+
+const deviceOf = ({ visit }: Application): string => `${visit.browser}/${visit.person}`;

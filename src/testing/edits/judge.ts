@@ -1,0 +1,206 @@
+/**
+ * Decides from an `EditLog` alone whether anybody's edit has disappeared. It imports nothing of the store.
+ *
+ * 1. An edit whose call succeeded is in the final value exactly once, or a later write replaced it, or the application
+ *    can get it back from a sibling or from `refusedWrites` on the writer's device.
+ * 2. A put or delete replaces only what its page had when it was called. An update replaces only what its function was
+ *    given. These functions keep all of that, so an update never accounts for a missing edit.
+ * 3. With one server, every allowed update with a pure function, from a page that stays open, takes effect.
+ *
+ * Also, no stale result hides an acknowledged edit, no value has an item that its user never wrote, and every key stays
+ * writable. A delete adds no item, so it is judged only by what it removes.
+ */
+
+import type { Call, EditEvent, EditLog, FinalValue, Items } from "./edit-log.ts";
+
+export type Rule = "missing" | "twice" | "no-effect" | "displaced" | "never-written" | "unwritable";
+
+export interface Finding {
+  readonly rule: Rule;
+  readonly key: string;
+  readonly id: string;
+  readonly message: string;
+}
+
+export type Fate = "in the value" | "replaced" | "reported as conflicts" | "discarded by the user" | "silently missing";
+
+export interface Verdict {
+  /** What became of the puts and updates whose calls succeeded. */
+  readonly totals: Readonly<Record<Fate, number>>;
+  readonly findings: readonly Finding[];
+}
+
+/** What a page has of one key. Positions are indexes into the log's events. */
+interface Knowledge {
+  /** For each edit, the position at which the page first made it, showed it, or had it passed to a function. */
+  readonly since: Map<string, number>;
+  hasRead: boolean;
+  /** Until this position, a live view may have held siblings that it did not show. */
+  partialUntil: number;
+}
+
+interface Edit extends Call {
+  readonly position: number;
+  readonly known: Knowledge;
+  /** For a put or delete: the edits that were called before this position count as had, even if never shown. */
+  readonly hadBefore: number;
+  /** For each item that the function has produced, whether it did so before the call settled. */
+  readonly items: Map<string, boolean>;
+  outcome?: Extract<EditEvent, { type: "resolved" | "rejected" }>;
+  /** True if its page stayed open until it had nothing left to send. */
+  isDrained?: boolean;
+  isDiscarded?: boolean;
+}
+
+const idOf = (item: string): string => item.split("~")[0]!;
+const countIn = (items: Items | undefined, id: string): number => items?.filter((it) => idOf(it) === id).length ?? 0;
+const isReached = ({ outcome }: Edit): boolean => outcome?.type === "resolved" && outcome.reached;
+
+export function judge(log: EditLog): Verdict {
+  const findings: Finding[] = [];
+  const totals = {
+    "in the value": 0,
+    replaced: 0,
+    "reported as conflicts": 0,
+    "discarded by the user": 0,
+    "silently missing": 0,
+  };
+  for (const key of new Set(log.events.flatMap((event) => (event.type === "call" ? event.key : [])))) {
+    const final = log.finals.find((each) => each.key === key);
+    if (final === undefined) throw new Error(`The log has no final value of ${key}.`);
+    const edits = editsOf(log, key);
+    const overwrites = [...edits.values()].filter(mayOverwrite);
+    for (const edit of edits.values()) {
+      if (edit.kind === "delete") continue;
+      const { id, kind, page } = edit;
+      const fate = fateOf(log, edit, final, overwrites);
+      if (edit.outcome?.type === "resolved") totals[fate]++;
+      const [rule, what] = brokenRule(log, edit, final, fate, overwrites.length > 0) ?? [];
+      if (rule !== undefined) findings.push({ rule, key, id, message: `${id} (${kind}, ${key}, by ${page}) ${what}` });
+    }
+    findings.push(...neverWritten(log, final, edits));
+  }
+  return { totals, findings };
+}
+
+function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
+  const edits = new Map<string, Edit>();
+  const pages = new Map<string, Knowledge>();
+  const learn = (page: string, items: Items, position: number): Knowledge => {
+    const known = pages.get(page) ?? { since: new Map<string, number>(), hasRead: false, partialUntil: 0 };
+    pages.set(page, known);
+    for (const id of items.map(idOf)) if (!known.since.has(id)) known.since.set(id, position);
+    return known;
+  };
+  for (const [position, event] of events.entries()) {
+    if ("key" in event && event.key !== key) continue;
+    switch (event.type) {
+      case "call": {
+        const known = learn(event.page, [event.id], position);
+        // A delete, and a put of a key that the page has never read, are documented to replace what exists at the call.
+        const hadBefore = event.kind === "delete" || !known.hasRead ? position : Math.min(position, known.partialUntil);
+        edits.set(event.id, { ...event, position, known, hadBefore, items: new Map() });
+        break;
+      }
+      case "shown": {
+        const items = event.values.flat();
+        const known = learn(event.page, items, position);
+        // A page that shows only the waiting writes of its own device has not read the key.
+        const isFromNodes = (edit?: Edit) => edit !== undefined && (edit.device !== event.device || isReached(edit));
+        known.hasRead ||= event.isConfirmed || items.some((item) => isFromNodes(edits.get(idOf(item))));
+        if (event.by === "live")
+          known.partialUntil = event.isPartial ? Infinity : Math.min(position, known.partialUntil);
+        break;
+      }
+      case "run": {
+        const { items, outcome } = edits.get(event.id)!;
+        learn(event.page, event.input, position);
+        if (!items.has(event.item)) items.set(event.item, outcome === undefined);
+        break;
+      }
+      case "resolved":
+      case "rejected": {
+        const edit = edits.get(event.id)!;
+        edit.outcome = event;
+        edit.known.hasRead ||= isReached(edit);
+        break;
+      }
+      case "drained":
+        for (const edit of edits.values()) edit.isDrained ||= edit.page === event.page && edit.outcome !== undefined;
+        break;
+      case "discard":
+        for (const edit of edits.values()) edit.isDiscarded ||= edit.device === event.device && !isReached(edit);
+        break;
+      case "note":
+        break;
+    }
+  }
+  return edits;
+}
+
+function mayOverwrite({ kind, outcome }: Edit): boolean {
+  return (kind === "put" || kind === "delete") && (outcome?.type !== "rejected" || outcome.mayTakeEffect);
+}
+
+function refusalsOf({ refusals }: EditLog, { key, device, id }: Edit) {
+  return refusals.filter((each) => each.key === key && each.device === device && countIn(each.value, id) > 0);
+}
+
+function fateOf(log: EditLog, edit: Edit, final: FinalValue, overwrites: readonly Edit[]): Fate {
+  const { id } = edit;
+  const had = ({ known, position, hadBefore }: Edit) =>
+    edit.position < hadBefore || (known.since.get(id) ?? Infinity) < position;
+  if (countIn(final.value, id) > 0) return "in the value";
+  if (countIn(final.values.flat(), id) > 0) return "reported as conflicts";
+  if (overwrites.some(had)) return "replaced";
+  if (refusalsOf(log, edit).length > 0) return "reported as conflicts";
+  return edit.isDiscarded === true ? "discarded by the user" : "silently missing";
+}
+
+function brokenRule(
+  log: EditLog,
+  edit: Edit,
+  final: FinalValue,
+  fate: Fate,
+  isKeyOverwritten: boolean,
+): [Rule, string] | undefined {
+  const { id, outcome } = edit;
+  if (final.values.some((items) => countIn(items, id) > 1)) return ["twice", "is in one value more than once"];
+  if (edit.isLast && (outcome?.type !== "resolved" || fate !== "in the value"))
+    return ["unwritable", "did not take effect, although all faults had ended"];
+  if (outcome?.type === "resolved" && fate === "silently missing")
+    return ["missing", "succeeded, but is in no value and no refused write, and no put or delete had it"];
+  if (!log.hasOneServer || outcome === undefined || fate === "in the value") return undefined;
+
+  if (outcome.type === "rejected") {
+    const mayBeReplaced = outcome.mayTakeEffect && fate !== "silently missing" && isKeyOverwritten;
+    const isPending = outcome.mayTakeEffect && edit.isDrained !== true;
+    if (edit.kind !== "pure" || log.disallowed.includes(outcome.code) || mayBeReplaced || isPending) return undefined;
+    return ["no-effect", `was allowed, but failed with ${outcome.code}`];
+  }
+  if (fate !== "reported as conflicts") return undefined;
+  // An edit that has taken effect becomes a sibling if a concurrent put or delete is newer.
+  if (isKeyOverwritten && countIn(final.values.flat(), id) > 0) return undefined;
+  if (outcome.reached) return ["displaced", "was acknowledged by the only server, but is not in the final value"];
+  const isAllowed = !refusalsOf(log, edit).some(({ code }) => log.disallowed.includes(code));
+  if (edit.kind === "pure" && edit.isDrained === true && isAllowed)
+    return ["no-effect", "became a conflict, although its page stayed open"];
+  return undefined;
+}
+
+/** Finds the items that no edit has, or that a function produced only after its caller had got another result. */
+function neverWritten({ events, refusals }: EditLog, final: FinalValue, edits: Map<string, Edit>): Finding[] {
+  const { key } = final;
+  const items = new Set([
+    ...final.values.flat(),
+    ...refusals.flatMap((refusal) => (refusal.key === key ? refusal.value : [])),
+    ...events.flatMap((event) => (event.type === "shown" && event.key === key ? event.values.flat() : [])),
+  ]);
+  return [...items].flatMap((item) => {
+    const id = idOf(item);
+    const edit = edits.get(id);
+    if (edit !== undefined && (item === id || edit.items.get(item) !== false)) return [];
+    const why = edit === undefined ? "which nobody wrote" : `which the ${edit.kind} function produced after its call`;
+    return { rule: "never-written" as const, key, id, message: `${key} has had the item "${item}", ${why}` };
+  });
+}

@@ -1,0 +1,54 @@
+/** Tells what happened to the key of a finding, for whoever has to debug it. */
+
+import type { EditEvent, EditLog, Items } from "./edit-log.ts";
+import type { Finding } from "./judge.ts";
+
+const LINES_BEFORE = 40;
+const LINES_AFTER = 110;
+const LAST_ITEMS = 4;
+
+/** Lines that mention the edit have a star. Long lists keep only that edit and their last items. */
+export function storyOf({ events, finals, refusals }: EditLog, { key, id }: Finding): string[] {
+  const mentions = (text: string) => text.split(/[\s~[\],]/).includes(id);
+  const list = (items: Items): string => {
+    const kept = items.map((item, i) => (i >= items.length - LAST_ITEMS || mentions(item) ? item : "…"));
+    return `[${kept.join(" ").replace(/…( …)*/g, (run) => `…${(run.length + 1) / 2}`)}]`;
+  };
+  const lines = events
+    .filter((event) => !("key" in event) || event.key === key)
+    .map((event) => ({ at: event.at, text: describeEvent(event, list) }))
+    .filter(({ text }, i, all) => text !== all[i - 1]?.text)
+    .map(({ at, text }) => `${(at / 1_000).toFixed(3).padStart(8)} ${mentions(text) ? "*" : " "} ${text}`);
+  const first = lines.findIndex(mentions);
+  const omitted = lines.length - first - LINES_AFTER;
+  const { value, values } = finals.find((final) => final.key === key)!;
+  return [
+    ...lines.slice(Math.max(0, first - LINES_BEFORE), first + LINES_AFTER),
+    ...(omitted > 0 ? [`(${omitted} more lines)`] : []),
+    `at the end, ${key} = ${value ? list(value) : "nothing"}, of the values ${values.map(list).join(" ")}`,
+    ...refusals.flatMap((it) => (it.key === key ? `${it.device} lists ${list(it.value)} as ${it.code}` : [])),
+  ];
+}
+
+export function describeEvent(event: EditEvent, list = (items: Items) => `[${items.join(" ")}]`): string {
+  switch (event.type) {
+    case "call":
+      return `${event.page} calls ${event.id} (${event.kind}, ${event.key})`;
+    case "run":
+      return `  ${event.item} runs on ${list(event.input)}`;
+    case "resolved":
+      return `  ${event.id} resolves, ${event.reached ? "reached" : "not reached"}`;
+    case "rejected":
+      return `  ${event.id} rejects with ${event.code}${event.mayTakeEffect ? ", and may take effect" : ""}`;
+    case "shown": {
+      const values = event.values.map(list).join(" and ") || "nothing";
+      return `  ${event.page} has ${values} from ${event.by}${event.isConfirmed ? "" : ", unconfirmed"}`;
+    }
+    case "drained":
+      return `  ${event.page} has nothing left to send`;
+    case "discard":
+      return `${event.device} discards its unsent writes`;
+    case "note":
+      return event.text;
+  }
+}
