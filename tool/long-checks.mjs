@@ -79,6 +79,10 @@ async function fuzz(seconds, seed) {
   return { ...(await program(args, { minutes: seconds / 60 + 10 })), note: `seed ${seed}` };
 }
 
+function editsInTabs() {
+  return browserTests(["--project=stores", "edits.e2e.ts"], { env: { TABRING_EDIT_SECONDS: "600" }, minutes: 35 });
+}
+
 function classroom() {
   const args = ["--grep=@full|@long", "--grep-invert=(firefox|webkit)\\.full", "--workers=1"];
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
@@ -128,6 +132,7 @@ const STEPS = [
   ["load", "tabs under load", () => browserTests(["--project=load"])],
   ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
   ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
+  ["chaos", "ten minutes of edits by guests, and ten by members", editsInTabs],
   ["full", "slow browser tests, and those at full size", classroom],
   ["package", "the package, also from git and with source maps", () => program(["e2e/package/run.ts"], FULL_SIZE)],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],

@@ -1,6 +1,6 @@
 /**
  * Assembles the pages that the tests open in one folder: the built demo, this folder's page under `store/`, and
- * the pages `notes/`, `login/`, `invited/` and `writes/`. Playwright runs this once before all tests.
+ * the pages `notes/`, `login/`, `invited/`, `writes/` and `edits/`. Playwright runs this once before all tests.
  */
 
 import { existsSync } from "node:fs";
@@ -18,7 +18,7 @@ export default async function buildTestPages(): Promise<void> {
   await cp(DEMO, TEST_PAGES, { recursive: true });
   await writeFile(join(TEST_PAGES, "empty.html"), '<!doctype html><link rel="icon" href="data:,">');
   const { build } = await import("vite");
-  for (const name of ["store", "notes", "login", "invited", "writes"])
+  for (const name of ["store", "notes", "login", "invited", "writes", "edits"])
     await build({
       root: fileURLToPath(new URL(`../${name}-page`, import.meta.url)),
       base: "./",
