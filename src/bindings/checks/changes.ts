@@ -5,8 +5,9 @@
  * Limit: the changes of one write are bounded by WORK_BYTES_MAX, divided by the size of the key's values.
  */
 
-import type { CheckedWrite } from "../../core/access/value-checks.ts";
+import type { Age, CheckedWrite } from "../../core/access/value-checks.ts";
 import { NEVER, deadlineOf, withoutDeadline } from "../../core/replica/deadline.ts";
+import { type Version, compareAge } from "../../store/buckets/versions.ts";
 import type { Reading } from "./readings.ts";
 
 const WORK_BYTES_MAX = 16 * 1_048_576;
@@ -24,23 +25,23 @@ export class Uncheckable extends Error {}
 interface Sibling {
   readonly stored: unknown;
   readonly deadline: number;
+  readonly version: Version | undefined;
 }
 
 /** `needsPrevious` is false if only the schema applies. Throws a `SchemaError` or an `Uncheckable`. */
 export function* changesOf(write: CheckedWrite, reading: Reading, needsPrevious: boolean): Generator<Change> {
-  const own = write.value === null ? undefined : decoded(reading, write.value);
+  const own = write.value === null ? undefined : decoded(reading, write.value, write.ages?.own);
   if (write.value !== null && own === undefined)
     throw new Uncheckable("The value cannot be decoded. Keep files and sealed values in a bucket without a check");
-  const [replaced, kept] = [write.replaced, write.kept].map((values) =>
-    values
-      .filter((bytes) => (deadlineOf(bytes) ?? NEVER) > write.wall)
-      .flatMap((bytes) => {
-        const sibling = decoded(reading, bytes);
-        if (sibling === undefined && needsPrevious)
-          throw new Uncheckable("The stored value cannot be decoded, so only a member can replace it");
-        return sibling ?? [];
-      }),
-  ) as [Sibling[], Sibling[]];
+  const unexpired = (values: readonly Uint8Array[], offset: number): Sibling[] =>
+    values.flatMap((bytes, i) => {
+      if ((deadlineOf(bytes) ?? NEVER) <= write.wall) return [];
+      const sibling = decoded(reading, bytes, write.ages?.stored[offset + i]);
+      if (sibling === undefined && needsPrevious)
+        throw new Uncheckable("The stored value cannot be decoded, so only a member can replace it");
+      return sibling ?? [];
+    });
+  const [replaced, kept] = [unexpired(write.replaced, 0), unexpired(write.kept, write.replaced.length)];
   const all = [...replaced, ...kept];
   // One invalid sibling makes its key unreadable, even if a merge hides it.
   let value = own && reading.show(own.stored);
@@ -48,7 +49,9 @@ export function* changesOf(write: CheckedWrite, reading: Reading, needsPrevious:
 
   if (reading.merge === undefined) {
     // The newest sibling is shown, so a write also displaces those that it does not replace.
-    if (needsPrevious) for (const { stored } of all) yield { value, previous: reading.showAny(stored), expiresAt };
+    const displaced = [...replaced, ...kept.filter((each) => !staysHidden(each, own, all))];
+    if (needsPrevious)
+      for (const { stored } of displaced) yield { value, previous: reading.showAny(stored), expiresAt };
     if (own !== undefined && all.length === 0) yield { value, previous: undefined, expiresAt };
   } else {
     const before = all.length === 0 ? undefined : reading.merge(all.map(({ stored }) => stored));
@@ -71,6 +74,21 @@ export function* changesOf(write: CheckedWrite, reading: Reading, needsPrevious:
     yield { value: undefined, previous: value, expiresAt };
 }
 
+/**
+ * Whether the write makes no difference to a sibling that it keeps: the write hides it, and a stored value would have
+ * hidden it for as long. A backdated write would instead bring the sibling back, and a later deadline would suppress it.
+ */
+function staysHidden(kept: Sibling, own: Sibling | undefined, all: readonly Sibling[]): boolean {
+  if (own === undefined || !isNewer(own, kept)) return false;
+  const until = Math.min(own.deadline, kept.deadline);
+  return all.some((other) => isNewer(other, kept) && other.deadline >= until);
+}
+
+/** Versions with one operation id can each compare as newer, and would then exempt each other from the check. */
+function isNewer({ version: a }: Sibling, { version: b }: Sibling): boolean {
+  return a !== undefined && b !== undefined && a.operation !== b.operation && compareAge(a, b) > 0;
+}
+
 /** A sibling can hide a part of another one, which appears when the first expires. */
 function* viewsOf(siblings: readonly Sibling[], reading: Reading, before: unknown): Generator {
   for (let left = siblings; left.length > 0;) {
@@ -86,9 +104,10 @@ function* viewsOf(siblings: readonly Sibling[], reading: Reading, before: unknow
   }
 }
 
-function decoded(reading: Reading, bytes: Uint8Array): Sibling | undefined {
+function decoded(reading: Reading, bytes: Uint8Array, age: Age | undefined): Sibling | undefined {
+  const version = age && { at: age.at, operation: age.operation, value: bytes };
   try {
-    return { stored: reading.decode(withoutDeadline(bytes)), deadline: deadlineOf(bytes) ?? NEVER };
+    return { stored: reading.decode(withoutDeadline(bytes)), deadline: deadlineOf(bytes) ?? NEVER, version };
   } catch {
     return undefined;
   }

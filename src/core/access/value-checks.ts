@@ -17,6 +17,8 @@ import type { Role } from "./role.ts";
 
 export type WriterTerms = Pick<GuestTerms, "person" | "role" | "scopes">;
 
+export type Age = Pick<Sibling, "at" | "operation">;
+
 /** A guest's write, with all values as they are stored. */
 export interface CheckedWrite {
   /** The bucket or table, as the guest has spelled it. */
@@ -30,6 +32,8 @@ export interface CheckedWrite {
   /** The values that the write replaces, and those that stay beside it as siblings. */
   readonly replaced: readonly Uint8Array[];
   readonly kept: readonly Uint8Array[];
+  /** In a bucket: what orders the write and the stored values by age. `stored` follows `replaced`, and then `kept`. */
+  readonly ages?: { readonly own: Age; readonly stored: readonly Age[] };
   readonly wall: Millis;
 }
 
@@ -72,9 +76,11 @@ export function checkPut(
 ): PutVerdict {
   const write = withKnownEffect(given, before);
   const name = bucketIn(key);
-  const valuesOf = (areCovered: boolean): Uint8Array[] =>
-    before.siblings.flatMap((each) => (each.value && isCovered(each, write) === areCovered ? [each.value] : []));
-  const values = { value: write.value, replaced: valuesOf(true), kept: valuesOf(false) };
+  const live = before.siblings.filter(({ value }) => value !== null);
+  const replaced = live.filter((each) => isCovered(each, write));
+  const kept = live.filter((each) => !isCovered(each, write));
+  const ages = { own: write, stored: [...replaced, ...kept] };
+  const values = { value: write.value, replaced: valuesOf(replaced), kept: valuesOf(kept), ages };
   const issues = checks.issuesOf({ name, isTable: false, key: key.slice(name.length + 1), writer, wall, ...values });
   if (issues === undefined) return { write };
   // With `siblingsMax` 0, no coordinator stores the value, even if it lacks the version that this member has read.
@@ -86,6 +92,8 @@ export function checkPut(
   const hasLostRace = write.siblingsMax === 1 && isBloated(before, mint(before, write, write.actor!, 0).set, write);
   return hasLostRace ? { write: unstorable } : { issues };
 }
+
+const valuesOf = (live: readonly Sibling[]): Uint8Array[] => live.map(({ value }) => value!);
 
 const isCovered = ({ dots }: Sibling, { context }: ClientWrite): boolean => dots.every((dot) => covers(context, dot));
 
