@@ -17,7 +17,7 @@ import {
 } from "../base/errors.ts";
 import type { Actor, Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
 import { allHolders, type Claim, type Member, unclaimed } from "../core/membership/membership.ts";
-import type { GossipNews, Message, ReplicaPut } from "../core/protocol/message.ts";
+import type { ClientWrite, GossipNews, Message, ReplicaPut } from "../core/protocol/message.ts";
 import { FORMS, PROTOCOL_VERSION, formOf, reads } from "../core/protocol/protocol-versions.ts";
 import { HOPS_MAX } from "../core/requests/forwarded-request.ts";
 import { decodeMessage, encodeMessage } from "./codec.ts";
@@ -392,6 +392,38 @@ describe("forms", () => {
       expect(encodeMessage(wrap(message), 7, 4)).toEqual(encodeMessage(wrap(put()), 7, 4));
     }
   });
+
+  test.each(["link", "route"])(
+    "over a %s, a put that spares siblings is conditional only from protocol 6 on",
+    (way) => {
+      const operation = "1".repeat(32) as OperationId;
+      const spared = ["2".repeat(32) as OperationId];
+      const putWith = (terms: Partial<ClientWrite>): Message => {
+        const write = { value: null, context: [], operation, at: 1, w: 1, ...terms };
+        const message = {
+          kind: "coordinate-put",
+          request: 1,
+          ring: 1,
+          ttlMs: 1,
+          hops: 1,
+          key: put().key,
+          write,
+        } as const;
+        const sender = { node: alice, version: 1, epoch: 1 };
+        return way === "link"
+          ? message
+          : { kind: "routed", to: bob, epoch: 1, sender, relays: [], lane: "foreground", message };
+      };
+      const read = (terms: Partial<ClientWrite>, version: number) =>
+        decodeMessage(encodeMessage(putWith(terms), 7, version)).message;
+      expect(read({ siblingsMax: 1, spared, isPinned: true }, 6)).toEqual(putWith({ siblingsMax: 1, spared }));
+      expect(read({ siblingsMax: 1, spared }, 5)).toEqual(putWith({}));
+      expect(read({ siblingsMax: 1, spared: [] }, 5)).toEqual(putWith({ siblingsMax: 1 }));
+      // Without its limit, a put whose value is omitted would store an empty value.
+      expect(read({ siblingsMax: 0, spared }, 5)).toEqual(putWith({ siblingsMax: 0 }));
+      expect(() => read({ spared: Array.from({ length: 4_097 }, () => operation) }, 6)).toThrow(/spared siblings/);
+    },
+  );
 
   test('an older peer is asked for "strict" instead of "soon", gets no digest, and cannot say "same"', () => {
     const read = (sent: Message, version: number) => decodeMessage(encodeMessage(sent, 7, version)).message;

@@ -399,5 +399,7 @@ function storedBytes({ key, write }: CoordinatePut, context: Clock, { found, sib
 
 function bytesOf({ asked }: Request): number {
   if (asked.kind === "coordinate-get") return 0;
-  return (asked.write.value?.length ?? 0) + CLOCK_ENTRY_BYTES * asked.write.context.length;
+  const { value, context, spared = [] } = asked.write;
+  // An operation id takes no more memory than a clock entry.
+  return (value?.length ?? 0) + CLOCK_ENTRY_BYTES * (context.length + spared.length);
 }

@@ -1,10 +1,11 @@
 /** Minting without a replica: which dot a write gets, under which actor, and what it replaces. */
 
 import { describe, expect, test } from "vitest";
+import { SIBLINGS_MAX, SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import { type DvvSet, EMPTY, counterOf } from "./dvvset.ts";
 import type { Actor, OperationId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
-import { actorToContinue, earlierMint, mint } from "./mint.ts";
+import { actorToContinue, earlierMint, isBloated, mint } from "./mint.ts";
 import { CLOCKS_DIFFER_MS } from "./write-clock.ts";
 
 const ADA = "a".repeat(48) as Actor;
@@ -98,5 +99,26 @@ describe("a node reuses the actor of its record", () => {
     const more = mint(first.set, write(2), ADA, 0).set;
     expect(actorToContinue(own, more, write(3), "now")).toBeUndefined();
     expect(actorToContinue(own, first.set, write(3, { context: more.clock }), "now")).toBeUndefined();
+  });
+});
+
+describe("a conditional write that spares every sibling", () => {
+  function isRejected(siblings: number, change: Partial<ClientWrite> = {}): boolean {
+    let before = EMPTY;
+    for (let n = 1; n <= siblings; n++) before = mint(before, write(n), ADA, 0).set;
+    const own = write(0, { siblingsMax: 1, spared: before.siblings.map(({ operation }) => operation), ...change });
+    return isBloated(before, mint(before, own, BOB, 0).set, own);
+  }
+
+  test.each([SIBLINGS_MAX, SIBLINGS_MAX + 5])("may replace one of %i siblings, but not add one", (count) => {
+    expect([isRejected(count, { context: [first.dot] }), isRejected(count)]).toEqual([false, true]);
+  });
+
+  test("may add a sibling only within the limit of bytes", () => {
+    expect([isRejected(2), isRejected(2, { value: new Uint8Array(SIBLING_BYTES_MAX.member) })]).toEqual([false, true]);
+  });
+
+  test("is not stored with `siblingsMax` 0", () => {
+    expect(isRejected(2, { siblingsMax: 0 })).toBe(true);
   });
 });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import fc from "fast-check";
 import { CoordinatorFixture, type FixtureOptions, KEY, WRITE, heldBy } from "../testing/coordinator-fixture.ts";
 import { EMPTY } from "../replica/dvvset.ts";
-import type { ForwardedRequest } from "./forwarded-request.ts";
+import { type ForwardedRequest, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGED_ONE_IN } from "./hedging.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import type { ClientResult, RequestReport } from "../protocol/message.ts";
@@ -219,4 +219,23 @@ test("a put that is too old may be stamped again only if no other coordinator ma
     fixture.replyForwarded(2, tooOld(7));
     expect(fixture.answers).toEqual([tooOld(isLost ? undefined : 7)]);
   }
+});
+
+describe.each([
+  ["a member", member],
+  ["a light client", lightClient],
+])("a pinned put at %s", (_, create) => {
+  const pinned = () => create().forward(put, { pinnedTo: nodeNamed(5) });
+
+  test("goes to its node even if that is no quorum member, which must not hand it on", () => {
+    expect(pinned().asked(5)?.message).toMatchObject({ hops: HOPS_MAX });
+  });
+
+  test.each(["not-ready", "overloaded", "quorum"] as const)("fails with %s without asking another node", (code) => {
+    const fixture = pinned();
+    if (code === "quorum") fixture.lose(5);
+    else fixture.replyForwarded(5, failed(code));
+    expect(fixture.answers).toMatchObject([{ failure: { code } }]);
+    expect([fixture.exhausted, receivers(fixture), fixture.forwarding.size]).toEqual([[], [5], 0]);
+  });
 });

@@ -101,7 +101,7 @@ export function sampleVersions(prng: Prng, nodes: number, from: Millis, until: M
 }
 
 /** The config of the same node with an older build. */
-export function olderConfig(newer: Config, version: OlderVersion | 4 = PROTOCOL_MIN): Config {
+export function olderConfig(newer: Config, version: OlderVersion | 4 | 5 = PROTOCOL_MIN): Config {
   const config = { ...newer, dormantAfterMs: undefined };
   if (version > PROTOCOL_MIN) return { ...config, protocolMax: version };
   const unknown = { reapAfterMs: Number.POSITIVE_INFINITY, history: {}, recentWritesMax: 0 };

@@ -32,6 +32,7 @@ import { userMutants } from "./user-mutants.ts";
 import { linkMutants } from "./link-mutants.ts";
 import { type Mutant, type UnitTest, mutants as bucketMutants, patched, patchesOf } from "./mutants.ts";
 import type { SeedsReport } from "./run-to-failure.ts";
+import { conditionalPutMutants } from "./conditional-put-mutants.ts";
 import { slowRequestMutants } from "./slow-request-mutants.ts";
 import { slowBackgroundMutants } from "./slow-background-mutants.ts";
 import { splitMutants } from "./split-mutants.ts";
@@ -68,6 +69,7 @@ export const mutants = [
   ...backupMutants,
   ...linkMutants,
   ...slowRequestMutants,
+  ...conditionalPutMutants,
   ...guestMutants,
   ...lendingMutants,
   ...limitMutants,

@@ -492,6 +492,8 @@ describe.each([
         const result = inner.kind === "coordinate-reply" ? inner.result : undefined;
         fc.pre(reads(version, inner.kind));
         fc.pre(version > 4 || !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
+        // A put that spares siblings loses its condition, which `wire/codec.test.ts` tests.
+        fc.pre(inner.kind !== "coordinate-put" || inner.write.siblingsMax !== 1 || !inner.write.spared?.length);
         const bytes = build.encodeMessage(message, 7, version);
         expect(toHex(encodeMessage(message, 7, version))).toBe(toHex(bytes));
         expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, version))).toBe(toHex(bytes));

@@ -178,7 +178,12 @@ export class ScenarioClients {
     const put =
       history.byId.get(operation) ??
       this.#cluster.history.put(key, { operation, value, context: base?.context ?? [], seen: base?.seen });
+    const option = (prefix: string) => words.find((word) => word.startsWith(prefix))?.slice(prefix.length);
+    const [sparing, pin] = [option("sparing="), option("pin=")];
+    const spared = sparing?.split(",").map((each) => this.#operationNamed(each));
     const write = {
+      ...((spared !== undefined || words.includes("conditional")) && { siblingsMax: 1, spared }),
+      ...(pin !== undefined && { isPinned: true }),
       value,
       context: put.context,
       operation,
@@ -192,7 +197,8 @@ export class ScenarioClients {
           ? "last-write-wins"
           : "siblings",
     } as const;
-    this.#world.put(node, key, write, { prefer: base?.prefer }, (result) => {
+    const prefer = pin === undefined ? base?.prefer : this.#cluster.node(pin);
+    this.#world.put(node, key, write, { prefer }, (result) => {
       done(result);
       if (result?.outcome !== "put") return;
       const { coordinator } = result.report;
@@ -204,6 +210,12 @@ export class ScenarioClients {
       seen.add(put.index);
       this.#put.set(`${node} ${key}`, { context: result.clock, seen, prefer: undefined });
     });
+  }
+
+  #operationNamed(name: string): OperationId {
+    const operation = this.#operations.get(`op=${name}`);
+    if (operation === undefined) throw new ScenarioError(`no earlier put has op=${name}`);
+    return operation;
   }
 
   #newOperation(node: NodeId): OperationId {

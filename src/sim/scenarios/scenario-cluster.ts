@@ -31,7 +31,9 @@ import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
 import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/bucket-callers.ts";
 import { Budget } from "../faults/durability-budget.ts";
-import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
+import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
+import { RECORDED_VERSION, canGoBack, olderConfig } from "../faults/mixed-versions.ts";
+import * as release from "../older-builds/release-node.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
 import { EngineLoader } from "../tables/engine-loader.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
@@ -117,8 +119,12 @@ export class ScenarioCluster {
       history: numbers.has("history") ? { carts: { keepMs: numbers.get("history")! * 1_000 } } : {},
     };
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
-      makeNode: (options, light) =>
-        light ? new DynamoClient(options) : new DynamoNode({ ...options, checks: checksOf(options.id, words) }),
+      makeNode: (options, light) => {
+        if (light) return new DynamoClient(options);
+        const Build = options.config.protocolMax === RECORDED_VERSION ? release.DynamoNode : DynamoNode;
+        return new Build({ ...options, checks: checksOf(options.id, words) });
+      },
+      codec: numbers.get("encoded") === 1 ? { encode: encodeMessage, decode: decodeMessage } : undefined,
       network: calmNetwork,
       storage: calmStorage,
       observer: {
@@ -191,13 +197,13 @@ export class ScenarioCluster {
 
   #add(word: string, found: ClusterParameters | undefined, seed: NodeId | undefined): void {
     const [, name, capacity, zone, version] =
-      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([134]))?$/.exec(word) ?? [];
+      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([1345]))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
       throw new ScenarioError(
         `cannot add node "${word}": the syntax is invalid, or the name is too long or already in use`,
       );
     const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
-    const config = version === undefined ? own : olderConfig(own, Number(version) as 1 | 3 | 4);
+    const config = version === undefined ? own : olderConfig(own, Number(version) as 1 | 3 | 4 | 5);
     const node = this.simulator.add({ name, id: idOf(name), config, found, seeds: seed === undefined ? [] : [seed] });
     this.#first ??= node;
     this.nodes.set(name, node);

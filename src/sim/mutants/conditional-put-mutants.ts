@@ -1,0 +1,34 @@
+/** Deliberate bugs in puts that spare siblings or are pinned to one coordinator. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+const by = (scenario: string): Pick<Mutant, "caughtBy" | "scenario"> => ({ caughtBy: ["scenario"], scenario });
+
+export const conditionalPutMutants = mutantsIn<Mutant>({
+  "core/replica/mint.ts": {
+    "spared-siblings-only-counted": {
+      trap: "An update hides a write that has replaced one of the siblings that it spares.",
+      bug: "The coordinator compares the number of siblings, and not their operation ids.",
+      ...by("put-spares-siblings"),
+      find: "siblings.some((sibling) => !expected.has(sibling.operation))",
+      replace: "siblings.length > expected.size",
+    },
+  },
+  "wire/request-messages.ts": {
+    "older-node-gets-the-condition": {
+      trap: "A server of 0.4.0 rejects every update of a key that has siblings.",
+      bug: "A put loses its spared siblings on the way to an older node, but keeps its condition.",
+      ...by("put-spares-siblings-at-an-older-server"),
+      find: "isDropped ? undefined : limit",
+      replace: "limit",
+    },
+  },
+  "core/requests/forwarding.ts": {
+    "pinned-put-fails-over": {
+      trap: "A tab whose server is silent has its update accepted by a node that lacks the latest value.",
+      bug: "A pinned put goes to the next coordinator when the first is slow.",
+      ...by("put-is-pinned"),
+      find: "if (forwarded.pinnedTo !== undefined) return this.#askPinned(forwarded, forwarded.pinnedTo);",
+    },
+  },
+});
