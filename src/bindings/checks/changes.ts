@@ -76,7 +76,7 @@ export function* changesOf(write: CheckedWrite, reading: Reading, needsPrevious:
 
 /**
  * Whether the write makes no difference to a sibling that it keeps: the write hides it, and a stored value would have
- * hidden it for as long. A backdated write would instead bring the sibling back, and a later deadline would suppress it.
+ * hidden it for as long. A backdated write would bring the sibling back, and a later deadline would suppress it.
  */
 function staysHidden(kept: Sibling, own: Sibling | undefined, all: readonly Sibling[]): boolean {
   if (own === undefined || !isNewer(own, kept)) return false;

@@ -406,7 +406,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "The check is not shown the values that a write leaves in place.",
       caughtBy: ["scenario"],
       scenario: "guest-writes-are-checked",
-      find: "kept: valuesOf(false)",
+      find: "kept: valuesOf(kept)",
       replace: "kept: []",
     },
   },
