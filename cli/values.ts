@@ -2,7 +2,7 @@
 
 import type { GetResult, Store } from "../src/api.ts";
 import { ValueCipher, isSealed } from "../src/store/buckets/value-cipher.ts";
-import { compareAge, isExpiry } from "../src/store/buckets/versions.ts";
+import { compareAge, isExpiry } from "../src/values/version-order.ts";
 import { JsonText, harmless, shownName, shownSize } from "./printable.ts";
 
 export interface Version {

@@ -13,7 +13,7 @@ import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import * as memberCode from "../src/driver/member-start.ts";
 import { Gateway } from "../src/dynamodb/gateway.ts";
 import { TabringStore } from "../src/store.ts";
-import { removeLeftovers } from "../src/store/leftovers.ts";
+import { removeLeftovers } from "../src/files/leftovers.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";

@@ -3,8 +3,8 @@
 import type { Grant, GrantOptions } from "./api/access.ts";
 import { ROLE_NAME } from "./core/access/role.ts";
 import { ANY, InvalidArgumentError, type Kinds, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import { GRANT, NO_GRANT, assertGrantOptions, newGrant } from "./open/new-grant.ts";
-import { parseSecret, random } from "./open/secret.ts";
+import { GRANT, NO_GRANT, assertGrantOptions, newGrant } from "./store/access/new-grant.ts";
+import { parseSecret, random } from "./store/access/secret.ts";
 import type { GrantIssuer } from "./wire/grant.ts";
 
 export type { Grant, GrantOptions };

@@ -5,7 +5,7 @@
 
 export type * from "./api.ts";
 export { newCluster, openStore, parseSecret } from "./open/open-store.ts";
-export { newSealKey } from "./open/secret.ts";
+export { newSealKey } from "./store/access/secret.ts";
 export { personOf } from "./store/access/store-access.ts";
 export { InvalidClusterOptionsError } from "./store/open-options.ts";
 export { ChannelLimitError } from "./store/channels.ts";

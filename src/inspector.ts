@@ -12,7 +12,7 @@ import type { Panel } from "./inspector/panel.ts";
 import { observeStores } from "./open/store-observers.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
 import { INTERNALS } from "./store/internals.ts";
-import { reportAside } from "./store/live.ts";
+import { reportAside } from "./values/live.ts";
 
 /** Options for {@link openInspector}. */
 export interface InspectorOptions {

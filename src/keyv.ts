@@ -11,7 +11,8 @@ import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
 import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
 import { TEXT, parseOptions } from "./driver/arguments.ts";
-import { DELETE_FINDS, type DeleteFinds } from "./store/change-traits.ts";
+import { DELETE_FINDS } from "./store/change-traits.ts";
+import type { DeleteFinds } from "./offline/request-host.ts";
 
 /** Options for {@link keyvTabring}. */
 export interface KeyvOptions {

@@ -14,7 +14,7 @@ import type { Millis } from "./core/protocol/identifiers.ts";
 import { isPlain, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
 import { exactJson } from "./store/json.ts";
-import { LiveSource } from "./store/live.ts";
+import { LiveSource } from "./values/live.ts";
 import { ChannelLimitError } from "./store/channels.ts";
 import { STATE_DEPTH_MAX, intervalMs, isShallow, trySend } from "./bindings/guest-traffic.ts";
 import { throttle } from "./bindings/throttle.ts";

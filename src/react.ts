@@ -42,7 +42,7 @@ import { WeakValues } from "./store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
 import { warnIgnored, warnOnce } from "./driver/invalid-argument.ts";
 import { extensionHost } from "./store/extension-host.ts";
-import { reportAside } from "./store/live.ts";
+import { reportAside } from "./values/live.ts";
 import { openStore } from "./open/open-store.ts";
 
 export type { Edit };

@@ -44,14 +44,7 @@ import {
 import { withCheckedContext } from "./offline/context-checks.ts";
 import { makeBucket } from "./store/buckets/bucket.ts";
 import { bucketHost } from "./store/buckets/bucket-host.ts";
-import type {
-  Acknowledged,
-  Got,
-  ReadOptions,
-  SendOptions,
-  WriteOptions,
-  WriteTerms,
-} from "./store/buckets/request-host.ts";
+import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "./offline/request-host.ts";
 import {
   CANARY,
   TIMED_AND_STOPPABLE,
@@ -87,10 +80,10 @@ import { onDemand } from "./driver/on-demand.ts";
 import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
 import { type Deadline, loadedWithin } from "./driver/time-limit.ts";
 import { isError } from "./driver/request-errors.ts";
-import { expiryOf, readableAt, withDeadline } from "./store/expiry.ts";
+import { expiryOf, readableAt, withDeadline } from "./values/expiry.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
-import { SIGNED_OUT } from "./store/live.ts";
+import { SIGNED_OUT } from "./values/live.ts";
 import { PersonalData } from "./store/access/personal-data.ts";
 import { Listeners } from "./store/listeners.ts";
 import { InvalidClusterOptionsError } from "./store/open-options.ts";

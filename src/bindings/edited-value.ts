@@ -7,7 +7,7 @@
 import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
-import { LiveSource } from "../store/live.ts";
+import { LiveSource } from "../values/live.ts";
 
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);

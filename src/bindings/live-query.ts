@@ -6,7 +6,7 @@ import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "..
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { isJson } from "../store/json.ts";
-import { LiveSource, isSignedOut, warnAside } from "../store/live.ts";
+import { LiveSource, isSignedOut, warnAside } from "../values/live.ts";
 import { type QueryRange, type QueryResult, followQuery } from "./query-follower.ts";
 
 /** Options for {@link liveQuery}. An unknown option causes an error. */

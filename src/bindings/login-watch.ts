@@ -7,7 +7,7 @@
 
 import type { Login, Store } from "../api.ts";
 import { TokenBucket } from "../base/token-bucket.ts";
-import { WATCHED_LOGIN } from "../open/page-logins.ts";
+import { WATCHED_LOGIN } from "../store/access/page-logins.ts";
 import type { GuestHost, LoginAnswer } from "../store/access/guest-host.ts";
 import { extensionHost } from "../store/extension-host.ts";
 

@@ -7,7 +7,7 @@ import type { Key } from "../core/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../files.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import { UNLISTED } from "../offline/device-files.ts";
-import { newSealKey } from "../open/secret.ts";
+import { newSealKey } from "../store/access/secret.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
 import { CHUNK, blobOf, internalsOf, keysOf, printOf, withoutRoom } from "./testing/file-world.ts";
 

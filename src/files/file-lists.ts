@@ -2,7 +2,7 @@
 
 import type { Bucket, Entry, ListOptions, Live, Person, UnreadableEntry } from "../api.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
-import { LiveSource } from "../store/live.ts";
+import { LiveSource } from "../values/live.ts";
 import type { FileInfo, FileListing, LiveFiles } from "./file-api.ts";
 import type { FileBucket } from "./file-bucket.ts";
 import { NotAFileError } from "./file-errors.ts";

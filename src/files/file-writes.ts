@@ -10,7 +10,7 @@ import { withoutDeadline } from "../core/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY, descends, joinClocks, sync } from "../core/replica/dvvset.ts";
 import { within } from "../driver/time-limit.ts";
 import type { FileSending } from "../offline/file-sending.ts";
-import { CLEARS_NOTHING, released } from "../offline/outbox-row.ts";
+import { isStored } from "../offline/outbox-row.ts";
 import { fastForward } from "../store/fast-forward.ts";
 import { decodeContext, encodeContext } from "../wire/context.ts";
 import { ChunkSource } from "./chunk-source.ts";
@@ -137,7 +137,7 @@ export class FileWrites {
     return this.#deleteCovered(name, joinClocks(clock, found.set.clock), found.set);
   }
 
-  /** Until the name has been read, a draft stands for the delete. `offline/guesses.ts` says what it removes. */
+  /** Until the name has been read, a draft stands for the delete. `offline/stale-rows.ts` says what it removes. */
   async #deleteUnknown(name: string, reading: Start["reading"]): Promise<Deleted> {
     const { host } = this.#bucket;
     const options = { policy: "siblings", conditions: { clearsUntil: host.wall() - 1 } } as const;
@@ -148,8 +148,7 @@ export class FileWrites {
       const { set = EMPTY, reached = false } = (await reading) ?? {};
       if (reached || set.siblings.length > 0 || draft.row === undefined)
         return await this.#deleteCovered(name, set.clock, set);
-      host.drafts().keep(draft);
-      await host.files().device.outbox.queue({ ...released(draft.row), clearsUntil: CLEARS_NOTHING }, false);
+      await host.drafts().queue(draft);
       return { reached, local: true };
     } finally {
       host.drafts().end(draft);
@@ -378,7 +377,7 @@ export class FileWrites {
         put.decide();
         if (!device.isUsable) bucket.host.files().assertOpen();
         const row = sending.entry;
-        const local = row === undefined ? device.outbox.rowsOf(key).some(({ isStored }) => !isStored) : !row.isStored;
+        const local = row === undefined ? device.outbox.rowsOf(key).some((each) => !isStored(each)) : !isStored(row);
         const outcome = { reached: reached !== false && row === undefined && !local, resumedBytes };
         return { ...outcome, ...(local && { local }), manifest, replaced };
       } catch (error) {

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { files } from "../files.ts";
-import { newSealKey } from "../open/secret.ts";
+import { newSealKey } from "../store/access/secret.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
 import { CHUNK, blobOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";
 

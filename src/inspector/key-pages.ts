@@ -11,7 +11,7 @@ import { type DvvSet, EMPTY, sync } from "../core/replica/dvvset.ts";
 import { parseKey } from "../driver/request.ts";
 import { assertAdmitted } from "../store/access/store-access.ts";
 import { readWindow } from "../store/buckets/key-window.ts";
-import { readableAt } from "../store/expiry.ts";
+import { readableAt } from "../values/expiry.ts";
 import { type ListPage, PAGE_ENTRIES, internalsOf, unreachedGap } from "./inspected-store.ts";
 
 export interface KeyEntry {

@@ -2,7 +2,7 @@
 
 import type { Store } from "../api.ts";
 import { withoutDeadline } from "../core/replica/deadline.ts";
-import type { Row } from "../offline/outbox.ts";
+import { type Row, isStored } from "../offline/outbox-row.ts";
 import { badge, disclosure, element, facts, hint, named, preview, setText, timeOf, valueBlock } from "./elements.ts";
 import { internalsOf, pageOf } from "./inspected-store.ts";
 import { PagedList, type View } from "./paged-list.ts";
@@ -24,7 +24,7 @@ export function outboxView(store: Store, values: ValueReader, closed: AbortSigna
     return disclosure(
       [
         named(key),
-        badge(stateOf(row), row.isStored && !refusal ? "plain" : "warning"),
+        badge(stateOf(row), isStored(row) ? "plain" : "warning"),
         stored === null && badge("delete"),
         value && preview(value.start ?? value.text),
       ],
@@ -59,6 +59,6 @@ export function outboxView(store: Store, values: ValueReader, closed: AbortSigna
   return { element: element("div", {}, summary, list.element), refresh: poll, poll };
 }
 
-function stateOf({ refusal, isStored }: Row): string {
-  return refusal ? "refused" : isStored ? "stored by too few nodes" : "only on this device";
+function stateOf(row: Row): string {
+  return row.refusal ? "refused" : isStored(row) ? "stored by too few nodes" : "only on this device";
 }

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { files } from "../files.ts";
 import { blobOf } from "../files/testing/file-world.ts";
-import { newSealKey } from "../open/secret.ts";
+import { newSealKey } from "../store/access/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { UNLISTED } from "./device-files.ts";
 import { CACHED } from "./record-cache.ts";

@@ -11,9 +11,9 @@ import { AccessError } from "../base/errors.ts";
 import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, isDeleted } from "../core/replica/dvvset.ts";
-import { keptGet, pause } from "../store/buckets/kept-requests.ts";
-import type { RequestHost } from "../store/buckets/request-host.ts";
-import type { StoreHost } from "../store/parts.ts";
+import { keptGet, pause } from "./kept-requests.ts";
+import type { RequestHost } from "./request-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import { type DeviceFile, isNamedBy } from "./device-files.ts";
 import type { Device } from "./device.ts";
 
@@ -25,12 +25,12 @@ const UNREAD_MS: Millis = 1_000;
 
 export class CacheReview {
   readonly #host: RequestHost;
-  readonly #store: StoreHost;
+  readonly #store: NodeHost;
   readonly #device: Device;
   #isComplete = true;
   #pauseMs: Millis = 0;
 
-  constructor(host: RequestHost, store: StoreHost, device: Device) {
+  constructor(host: RequestHost, store: NodeHost, device: Device) {
     this.#host = host;
     this.#store = store;
     this.#device = device;

@@ -11,19 +11,19 @@ import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
 import { ringOf } from "../core/ring/ring.ts";
-import type { StoreHost } from "../store/parts.ts";
+import type { NodeHost } from "./node-host.ts";
 
 export class ClusterContact {
   /** When the node opened, or when the number of reachable nodes last changed. */
   changedAt: Millis = 0;
   readonly #store: Pick<Store, "preferenceList">;
-  readonly #host: StoreHost;
+  readonly #host: NodeHost;
   #reachable = 0;
   #reachesOthers = false;
   #reachesServer = false;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
-  constructor(store: Pick<Store, "preferenceList">, host: StoreHost) {
+  constructor(store: Pick<Store, "preferenceList">, host: NodeHost) {
     this.#store = store;
     this.#host = host;
   }
@@ -98,6 +98,11 @@ export class ClusterContact {
     return this.#reachable >= nodes || this.count() >= nodes;
   }
 
+  /** How many copies a write can get now. A light client's member may reach more nodes. As old as the last `count`. */
+  get copiesPossible(): number {
+    return this.isLight && this.#reachable > 0 ? Math.max(this.#reachable, this.presentHolders) : this.#reachable;
+  }
+
   /** The number of members that store data and are part of the ring, whether or not this node has a link to them. */
   get presentHolders(): number {
     return this.view === undefined ? 0 : presentMembers(this.view).filter(({ capacity }) => capacity > 0).length;
@@ -136,6 +141,22 @@ export class ClusterContact {
     // Even if no server is left, one may join the other members.
     const members = remainingMembers(view!);
     return members.length > 1 && !members.some((one) => isKeeper(one) && one.node === this.#host.parts().node);
+  }
+
+  /** The keeping servers, including those that are dormant. */
+  get servers(): NodeId[] {
+    return this.view === undefined ? [] : remainingMembers(this.view).flatMap((one) => (isKeeper(one) ? one.node : []));
+  }
+
+  /**
+   * The node that orders the key's conditional writes: its first reachable owner, or the cluster's only server. No
+   * other node may stand in for that server, or a tab on a silent link would accept its own update.
+   */
+  arbiterOf(key: Key): { readonly node: NodeId; readonly isPinned: boolean } {
+    const owners = this.#store.preferenceList(key).filter(({ role, reachable }) => role === "owner" && reachable);
+    const { servers } = this;
+    const server = servers.length === 1 ? owners.find(({ node }) => node === servers[0]) : undefined;
+    return { node: (server ?? owners[0] ?? this.#host.parts()).node, isPinned: server !== undefined };
   }
 
   /** Whether a request can reach a node beyond this one, or no such node is expected. */

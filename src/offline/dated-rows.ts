@@ -21,11 +21,26 @@ export function inherit(row: Row, earlier: readonly Row[]): void {
   for (const old of earlier) {
     if (old.steps === undefined || old.operation === row.operation || !descends(row.clock, old.clock)) continue;
     // Any other node that has stored the write may be away for as long as this device.
-    if (old.isOnServer === true) continue;
+    if (old.state === "kept") continue;
     const all = [...old.steps, ...(row.steps ?? [])].sort((a, b) => a.after - b.after);
     row.steps = all.filter((one, i) => all.findIndex(({ actor }) => actor === one.actor) === i);
     if (old.since !== UNSENT) row.since = Math.min(row.since ?? UNSENT, old.since ?? 0);
   }
+}
+
+/** Whether `row` answers for changes of `old`, because it has inherited them. */
+export function sharesSteps(old: Row, row: Row): boolean {
+  const isShared = (own: OwnSteps) => old.steps?.some(({ actor, after }) => actor === own.actor && after >= own.after);
+  return row.steps?.some(isShared) === true;
+}
+
+/**
+ * Whether `old` may have been sent, while the changes that `row` adds to it have not. Such entries stay separate, so
+ * that a cluster which refuses the first as too old still accepts the second.
+ */
+export function isApart(old: Row, row: Row): boolean {
+  if (old.steps === undefined || old.write === undefined || old.state === "kept" || !row.write?.value) return false;
+  return old.since !== UNSENT && row.since === UNSENT && old.operation !== row.operation && !sharesSteps(old, row);
 }
 
 /** Whether `part` has changes that have never been sent, and that `whole` includes. */

@@ -18,6 +18,8 @@ export interface Change {
   readonly isAnnounced?: boolean;
   /** Whether the change may be dropped if the disk is full. */
   readonly isOptional?: boolean;
+  /** Whether this deletes an entry in favour of another, so that a full disk must make both changes or neither. */
+  readonly isReplaced?: boolean;
   /** Whether the change is only announced, in its place among the others, and not written. */
   readonly isUnsaved?: boolean;
 }
@@ -140,7 +142,8 @@ export class DeviceWriter {
 
   /** Deletes go first, in their own transaction, because a full disk rejects any transaction that adds data. */
   async #commitNeeded(disk: Disk, changes: readonly [string, Change][], isStrict: boolean): Promise<void> {
-    const isNeeded = ([, { value, isOptional }]: [string, Change]) => value !== undefined && isOptional !== true;
+    const isNeeded = ([, { value, isOptional, isReplaced }]: [string, Change]) =>
+      isReplaced === true || (value !== undefined && isOptional !== true);
     const needed = changes.filter(isNeeded);
     if (needed.length > 0) this.#makeRoom();
     // When an optional value is dropped, its older version must be deleted too.

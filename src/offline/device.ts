@@ -10,20 +10,29 @@ import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type DvvSet, EMPTY, covers, descends, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
+import { type DvvSet, EMPTY, descends, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
-import { isCommon } from "../store/buckets/versions.ts";
+import { isCommon } from "../values/version-order.ts";
 import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
-import { hasOldActors, inherit, isUnsentPartOf, redated } from "./dated-rows.ts";
+import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
 import { type DeviceFile, DeviceFiles } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
-import { type Row, UNSENT, fileRowsPrefix, needsRead, rowsPrefix } from "./outbox-row.ts";
+import {
+  type Row,
+  UNSENT,
+  fileRowsPrefix,
+  isStale,
+  isStored,
+  needsRead,
+  rowsPrefix,
+  withoutRivals,
+} from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 import { WriteStamps } from "./write-stamps.ts";
@@ -56,6 +65,12 @@ export interface Overlaid {
   readonly stored: DvvSet;
   /** True if `stored` includes data from the cache that the nodes' reply lacks. */
   readonly isCached: boolean;
+}
+
+interface BaseTerms {
+  readonly before?: number;
+  readonly earlier?: (draft: Row) => boolean;
+  readonly replacesShown?: boolean | undefined;
 }
 
 export class Device {
@@ -146,7 +161,7 @@ export class Device {
       this.#load([...new Map([...gone, ...entries])], false);
       reader.start();
       // Delivering an entry compares it with the cached record.
-      const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !row.isStored));
+      const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !isStored(row)));
       return Promise.all(unsent.flatMap((key) => reader.read(key, true) ?? []));
     });
     await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => undefined);
@@ -223,9 +238,20 @@ export class Device {
     const knownSince = equal(known, received) ? generation : cache.sinceOf(key);
     if (this.#disk !== undefined && isKept && !isUnneeded)
       cache.set(key, known, { isConfirmed: replaces, since: knownSince ?? generation });
-    const set = this.outbox.over(key, known);
+    const set = this.shownOver(key, known);
     const confirmed = isNewer ? known : received;
     return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
+  }
+
+  /**
+   * The record as this page shows it. An update that has lost a race hides the winner until it has run again, or the
+   * user's last keystrokes would vanish for a round trip.
+   */
+  shownOver(key: Key, stored: DvvSet, rows = this.outbox.rowsOf(key)): DvvSet {
+    const { outbox } = this;
+    const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
+    const hides = update?.spared !== undefined && update.guess === undefined && isStale(update, stored);
+    return outbox.over(key, hides ? withoutRivals(stored, update) : stored, rows);
   }
 
   #hasCached(key: Key): boolean {
@@ -241,27 +267,28 @@ export class Device {
   }
 
   /**
-   * Returns what a write of the key builds on: the `stored` record, the finished writes in the outbox, and the entries
-   * of this tab's `earlier` calls. The entry of any other call in flight is left out, because that call may run its
-   * change again, which would then be applied twice.
+   * Returns what a write of the key builds on: the `stored` record, and the entries whose `order` is below `before`.
+   * The drafts of other tabs are left out, because their calls may fail. So are this tab's, unless they are `earlier`.
    *
    * A removal from a set and an edit of a shown record also build on the calls of other tabs. The page shows their
    * items and fields, so it must be able to remove them, and both types count a repeated change once.
    */
-  baseOf(key: Key, stored: DvvSet, earlier?: ReadonlySet<Row>, replacesShown = false): Base {
+  baseOf(key: Key, stored: DvvSet, { before = Infinity, earlier, replacesShown }: BaseTerms = {}): Base {
     const { outbox, stamps } = this;
     this.redate(key);
-    const elsewhere = replacesShown ? this.callsElsewhere(key) : [];
     const rows = outbox.rowsOf(key).filter((row) => {
-      const isIncluded = earlier?.has(row) === true || elsewhere.includes(row);
-      if (row.write === undefined || (outbox.holds.isInCall(row) && !isIncluded)) return false;
+      if (row.write === undefined || row.order >= before) return false;
+      if (outbox.holds.isInCall(row)) {
+        if (outbox.holds.isOwn(row) ? earlier?.(row) !== true : replacesShown !== true) return false;
+      }
       // A merge may ignore the entry's changes. A write that was built on it would then replace it without them.
-      if (!isIncluded && !needsRead(row) && hasOldActors(row, stamps.era)) return false;
-      // A guess that lies beside the real value is a conflict. Building on it would drop it before anybody saw it.
-      return row.guess === undefined || !hasUnseenValue(stored, row);
+      else if (!needsRead(row) && hasOldActors(row, stamps.era)) return false;
+      // Building on an entry that is going to become a conflict would drop it before anybody saw it.
+      return !isStale(row, stored);
     });
     const isKnown = stored.siblings.length > 0 || rows.some(({ guess }) => guess === undefined);
     return {
+      stored,
       set: outbox.over(key, stored, rows),
       standing: isKnown ? "known" : rows.length > 0 ? "guessed" : "unknown",
     };
@@ -290,12 +317,18 @@ export class Device {
     const rows = outbox.rowsOf(key).filter((row) => row.steps !== undefined && !outbox.holds.isInCall(row));
     if (!rows.some((row) => hasOldActors(row, stamps.era))) return;
     // A page that has crashed leaves drafts that include each other.
-    for (const row of rows) inherit(row, rows);
+    for (const row of rows)
+      inherit(
+        row,
+        rows.filter((old) => !isApart(old, row)),
+      );
+    const renewed = new Set<Row>();
     for (const row of rows) {
       const next = redated(row, stamps.era, isNew(row));
       if (next === undefined || !outbox.rowsOf(key).includes(row)) continue;
       // An included entry may have got its new actors in another generation, and its changes would then count twice.
-      const included = outbox.rowsOf(key).filter((old) => old !== row && isUnsentPartOf(old, row));
+      const included = outbox.rowsOf(key).filter((old) => old !== row && !renewed.has(old) && isUnsentPartOf(old, row));
+      renewed.add(next);
       outbox.amend(row, next);
       for (const old of included) if (!outbox.holds.isInCall(old)) outbox.remove(old);
     }
@@ -405,10 +438,6 @@ export class Device {
   #notify(keys: readonly Key[]): void {
     for (const watcher of this.#watchers) watcher(keys);
   }
-}
-
-function hasUnseenValue({ siblings }: DvvSet, { clock }: Row): boolean {
-  return siblings.some(({ value, dots }) => value !== null && !dots.every((dot) => covers(clock, dot)));
 }
 
 function asksForOwners({ pr = 0, pw = 0, dw = 0 }: Partial<Record<"pr" | "pw" | "dw", number | undefined>>): boolean {

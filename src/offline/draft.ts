@@ -1,50 +1,151 @@
-/** The types that a bucket's calls share with `drafts.ts`. */
+/** A write of this page, from its call until a node has it or the page can no longer change it. */
 
-import type { PutOptions } from "../api.ts";
-import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import type { BucketPutResult, PutOptions } from "../api.ts";
+import { fail } from "../base/assert.ts";
+import type { Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
+import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import type { Clock, DvvSet } from "../core/replica/dvvset.ts";
+import type { Deadline } from "../driver/time-limit.ts";
 import type { Conditions, Row } from "./outbox-row.ts";
+import type { Outbox } from "./outbox.ts";
+
+/** What nodes have replied to a read, merged with the device's cache. */
+export interface Read {
+  readonly stored: DvvSet;
+  readonly reached: boolean;
+  readonly report: RequestReport;
+}
 
 /** What a write is computed from. */
 export interface Base {
+  /** The record with the device's earlier writes, and without them. */
   readonly set: DvvSet;
+  readonly stored: DvvSet;
   /**
    * - "known": the record comes from nodes, the cache or an earlier write, or the key is known not to exist.
    * - "unknown": the device has nothing, which does not mean that the key is new.
-   * - "guessed": the record consists of earlier guesses (`guesses.ts`).
+   * - "guessed": the record consists of earlier guesses (`stale-rows.ts`).
    */
   readonly standing: "known" | "unknown" | "guessed";
+  /** Set if the key has just been read. */
+  readonly read?: Read | undefined;
 }
 
 export interface PlanOptions extends PutOptions {
   /** The time when the value expires, in place of `expiresMs`. */
   readonly deadline?: Millis | undefined;
+  /** The write must be dated later than this, to outrank the versions that it leaves in place. */
+  readonly laterThan?: Millis | undefined;
   readonly conditions?: Conditions | undefined;
 }
 
 /**
- * Plans a call's write on this base. `pending` covers the writes of this tab's earlier calls that are still in flight.
- * Returns undefined, or throws, if the call would not write. The value is null for a delete.
+ * Plans a call's write on this base. Returns undefined, or throws, if the call would not write. The value is null for a
+ * delete. A plan with the same operation id as the last one is the same write.
  */
-export interface Planner {
-  (base: Base, pending: Clock): { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+export type Planner = (base: Base) => { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+
+/** Thrown by a planner whose first result has to stand, as a conflict. */
+export class Unrepeatable extends Error {}
+
+/** What the sender has to know about a call. */
+export interface Terms {
+  /** A delete counts as a put. */
+  readonly kind: "put" | "update" | "create";
+  /**
+   * Whether the key is read first. With "if-unsure", the write is sent conditionally instead if the page follows the
+   * key, and with "if-rejected" in any case.
+   */
+  readonly reads: "never" | "if-rejected" | "if-unsure" | "always";
   /** The call removes or replaces items or fields that the page has shown; see `Device.baseOf`. */
   readonly replacesShown?: boolean | undefined;
+  /** The first plan does not depend on anything that the device may still learn. */
+  readonly isFinal?: boolean;
+  /** The put replaces the page's earlier writes of the key. */
+  readonly replacesEarlier?: boolean;
+  /** The call needs an answer of its own, so a later write is not sent in its place. */
+  readonly isAlone?: boolean;
+  readonly isCallersId?: boolean | undefined;
+  /** Called with the versions that the page knows through this write. */
+  readonly saw?: ((clock: Clock) => void) | undefined;
 }
 
-/** The state of one call. */
-export interface Draft {
+/** How long a caller waits. */
+export interface Wait {
+  readonly endsAt?: Deadline | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** A bulk call limits its own requests, so they do not queue again. */
+  readonly isBulk?: boolean | undefined;
+  readonly retryMs?: (() => Millis) | undefined;
+}
+
+export interface Caller extends Wait {
+  resolve(result: BucketPutResult): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * - "paused": saved and shown, but not handed to the sender.
+ * - "ready": the sender may send it, and may plan it again first.
+ * - "sent": a request with it is unanswered. It must not change, because that request may still take effect.
+ * - "ended": the page no longer needs it. Its entry may remain.
+ */
+type DraftState = "paused" | "ready" | "sent" | "ended";
+
+const NEXT: Readonly<Record<DraftState, readonly DraftState[]>> = {
+  paused: ["ready", "ended"],
+  ready: ["sent", "ended"],
+  sent: ["sent", "ready", "ended"],
+  ended: [],
+};
+
+export class Draft {
   readonly key: Key;
-  readonly planner: Planner | undefined;
+  readonly terms: Terms;
   readonly at: Millis;
-  /** "planned" until the call commits a write, and "rejected" if a coordinator has turned that write down. */
-  state: "planned" | "committed" | "rejected";
-  /** True once a quorum has answered a read of the key that an earlier call started after this call was made. */
-  isRead?: boolean;
-  /** The versions that the write in `row` was computed from. */
-  basis?: Clock;
-  /** Set if the call has no entry for its write. It is counted in `unspread` until it has one, or ends. */
-  uncount?: () => void;
-  /** Undefined if the call has planned no write, or the outbox has no room for it. */
-  row: Row | undefined;
+  order: number;
+  /** Undefined once the write has become a conflict. */
+  planner: Planner | undefined;
+  /** Set while the call waits. */
+  caller: Caller | undefined;
+  /** What the last plan was made from. */
+  base: Base | undefined;
+  /** The planned write, with its context before it got a dot. Undefined if the call would not write. */
+  plan: (Pick<ClientWrite, "context" | "policy"> & { operation: OperationId; prefer?: NodeId | undefined }) | undefined;
+  /** Set if the planner has thrown. The call counts in `unspread` until `uncount` is called. */
+  failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
+  /** True once nodes have shown the key's record since the call. */
+  isRead = false;
+  /** The entry of an earlier call with the same operation id. It is put back if this call fails. */
+  displaced: Row | undefined;
+  readonly #outbox: Outbox;
+  #state: DraftState = "paused";
+
+  constructor(outbox: Outbox, key: Key, planner: Planner, terms: Terms, at: Millis) {
+    this.#outbox = outbox;
+    this.key = key;
+    this.planner = planner;
+    this.terms = terms;
+    this.at = at;
+    this.order = outbox.nextOrder();
+  }
+
+  get state(): DraftState {
+    return this.#state;
+  }
+
+  /** The entry of the planned write, as long as the outbox has it. */
+  get row(): Row | undefined {
+    return this.plan && this.#outbox.find(this.key, this.plan.operation);
+  }
+
+  /** Whether another tab has sent, replaced or taken over the entry, or the store has closed. */
+  get isTaken(): boolean {
+    return this.plan !== undefined && !this.#outbox.holds.isOwn(this.row!);
+  }
+
+  become(next: DraftState): void {
+    if (!NEXT[this.#state].includes(next)) fail(`a ${this.#state} draft cannot become ${next}`);
+    this.#state = next;
+  }
 }

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from "vitest";
 import type { Bucket, Store } from "../api.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../crdt.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
-import { newSealKey } from "../open/secret.ts";
+import { newSealKey } from "../store/access/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
@@ -249,10 +249,13 @@ test("a write that supersedes later drafts is not sent before the disk has their
   vi.spyOn(disk, "write")
     .mockImplementationOnce(write)
     .mockImplementation(() => new Promise(() => undefined));
-  for (const item of ["sun", "sand"])
-    tags(phone.store)
-      .update("a", including(item))
-      .catch(() => undefined);
+  // The read holds the second call back, so that the first is sent by itself.
+  const bucket = tags(phone.store);
+  void Promise.allSettled([
+    bucket.update("a", including("sun")),
+    bucket.get("a"),
+    bucket.update("a", including("sand")),
+  ]);
   await cluster.pass(100);
   expect((await during(tags(server.store).get("a"))).value).toEqual(new Set(["sea", "sky"]));
 });

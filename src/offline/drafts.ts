@@ -1,293 +1,378 @@
 /**
- * Puts a write on the device at the moment of its call; see "The states of a write" in `src/README.md`.
+ * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
+ * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
  *
- * A call plans its write from what the device knows, and the plan becomes a held outbox entry: a draft. The call then
- * waits for its turn, reads if it must, and commits the write that it really wants to make. Usually that is the
- * draft. If it is not, it takes the next dot of the draft's actor, so that it supersedes the draft wherever that has
- * got to, and the drafts of later calls are planned again on top of it.
+ * A second result takes the next dot of the first one's actor, so it supersedes the first wherever that has got to.
+ * Therefore, a record whose clock covers the dot of an entry includes that entry's change.
  */
 
 import { OperationReusedError } from "../base/errors.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
-import { type Clock, type Dot, type DvvSet, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
-import type { RequestHost } from "../store/buckets/request-host.ts";
+import {
+  type Clock,
+  type DvvSet,
+  EMPTY,
+  counterOf,
+  covers,
+  descends,
+  joinClocks,
+  sync,
+} from "../core/replica/dvvset.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import type { Draft, Planner } from "./draft.ts";
+import { type Base, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import {
+  CLEARS_NOTHING,
   type Conditions,
   type Row,
   UNSENT,
   dotOf,
+  includes,
+  isConditional,
+  recordOf,
   released,
   rowOf,
-  rowUnderLoan,
-  underLoan,
+  stampOf,
   widened,
 } from "./outbox-row.ts";
+import { type ReportingHost, StaleRows } from "./stale-rows.ts";
 
-export interface Committed {
-  readonly write: ClientWrite;
-  readonly row: Row;
-  /** The write supersedes the drafts of later calls, so it must not be sent until the disk has their successors. */
-  readonly coversLater?: boolean;
+export interface DraftsHost extends ReportingHost {
+  /** The key's record in a list or live value. `isLive` means that the members are pushing its changes. */
+  followed(key: Key): { readonly set: DvvSet; readonly isLive: boolean } | undefined;
+}
+
+/** The drafts of one key, oldest first. */
+interface Chain {
+  drafts: Draft[];
+  /** The last record from nodes. It outlasts an eviction from the cache. */
+  stored: DvvSet;
+  /** A quorum has shown that the key does not exist. */
+  isAbsent?: boolean;
+  /** An entry has been superseded, and the disk may not have its successor yet. */
+  isUnsaved?: boolean;
 }
 
 export class Drafts {
-  readonly #host: RequestHost;
+  readonly stale: StaleRows;
+  readonly #host: DraftsHost;
   readonly #device: Device;
-  readonly #storedOf: (key: Key) => DvvSet;
-  /** The calls in flight on each key, oldest first. */
-  readonly #calls = new Map<Key, Draft[]>();
+  readonly #chains = new Map<Key, Chain>();
 
-  /** `storedOf` returns what the device has from nodes. */
-  constructor(host: RequestHost, device: Device, storedOf: (key: Key) => DvvSet) {
+  constructor(host: DraftsHost, device: Device) {
+    this.stale = new StaleRows(host, device.outbox);
     this.#host = host;
     this.#device = device;
-    this.#storedOf = storedOf;
   }
 
-  /** Starts a call, and saves its draft. `end` must follow. */
-  begin(key: Key, planner?: Planner): Draft {
-    const draft: Draft = { key, planner, at: this.#host.wall(), state: "planned", row: undefined };
-    const calls = this.#calls.get(key) ?? [];
-    this.#calls.set(key, calls);
-    this.#plan(draft, calls);
-    calls.push(draft);
+  of(key: Key): readonly Draft[] {
+    return this.#chains.get(key)?.drafts ?? [];
+  }
+
+  /** Plans and saves a call's write. `end` must follow, unless the draft is handed to the sender. */
+  begin(key: Key, planner: Planner, terms: Terms = { kind: "put", reads: "never", isFinal: true }): Draft {
+    const { outbox } = this.#device;
+    const draft = new Draft(outbox, key, planner, terms, this.#host.wall());
+    const chain = this.#chains.get(key) ?? { drafts: [], stored: EMPTY };
+    const previous = chain.drafts.at(-1);
+    this.#chains.set(key, chain);
+    chain.drafts = [...chain.drafts, draft];
+    this.#learn(key, chain);
+    outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
     // The draft must not wait for the disk, so it is planned without a record that is unread, and again with it.
-    void this.#device.loading(key, true)?.then(() => this.planAgain(key));
+    void this.#device.loading(key, true)?.then(() => this.rebase(key));
     return draft;
   }
 
-  /** Ends a call. If the call has not finished its write, the write is withdrawn. */
+  /** Forgets a draft. If its entry is still a draft, the write is withdrawn. */
   end(draft: Draft): void {
-    const calls = this.#calls.get(draft.key) ?? [];
-    if (calls.includes(draft)) calls.splice(calls.indexOf(draft), 1);
-    if (calls.length === 0) this.#calls.delete(draft.key);
-    this.withdraw(draft);
-    draft.uncount?.();
+    if (draft.state === "ended") return;
+    const { key, row, displaced } = draft;
+    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)!];
+    draft.become("ended");
+    chain.drafts = chain.drafts.filter((other) => other !== draft);
+    if (chain.drafts.length === 0) this.#chains.delete(key);
+    draft.failure?.uncount();
+    if (row?.state !== "draft" || draft.isTaken) return;
+    outbox.together(() => {
+      outbox.withdraw(row);
+      if (displaced !== undefined) outbox.amend(displaced, displaced);
+      this.rebase(key);
+    });
   }
 
-  withdraw(draft: Draft): void {
-    const row = this.#heldRow(draft);
-    if (row === undefined) return;
-    draft.row = undefined;
-    this.#device.outbox.withdraw(row);
-    this.planAgain(draft.key);
-  }
-
-  /** Leaves the write of a call that has run out of time in the outbox. */
-  keep(draft: Draft): void {
-    const row = this.#heldRow(draft);
-    if (row !== undefined) this.#device.outbox.amend(row, released(row));
-  }
-
-  /**
-   * Whether the draft can no longer be changed, because a record with this clock includes it, or this tab has lost its
-   * hold on it. The call must then commit the draft as it is.
-   */
-  isTaken(draft: Draft, clock: Clock): boolean {
-    return draft.row !== undefined && (this.#heldRow(draft) === undefined || covers(clock, dotOf(draft.row)));
-  }
-
-  /** Notes that a call starts to read its key. Call the result if a quorum answers. */
-  reading(key: Key): () => void {
-    const calls = [...(this.#calls.get(key) ?? [])];
-    return () => calls.forEach((draft) => (draft.isRead = true));
-  }
-
-  /** Whether a call in flight has a draft of this key that it can no longer withdraw. */
-  isAbandoned(key: Key): boolean {
-    return this.#calls.get(key)?.some((draft) => draft.state === "planned" && this.isTaken(draft, [])) === true;
-  }
-
-  /** Whether this is the entry of one of this tab's calls that can no longer be planned again. */
-  isCommitted(row: Row): boolean {
-    return this.#calls.get(row.key)?.some((draft) => draft.row === row && draft.state === "committed") === true;
-  }
-
-  /** Makes this the call's write, and returns it with its dot. Its entry is in the outbox if there is room. */
-  commit(draft: Draft, write: ClientWrite, conditions: Conditions): Committed {
-    const { key, row: drafted } = draft;
-    const { outbox, contact } = this.#device;
-    const held = this.#heldRow(draft);
-    const isAdopted =
-      drafted?.operation === write.operation && (draft.state !== "rejected" || this.isTaken(draft, write.context));
-    const earlier = isAdopted ? undefined : outbox.find(key, write.operation);
-    draft.state = "committed";
-    if (earlier?.write !== undefined && earlier !== held) {
-      // This is a retry of a write that is already in the outbox, and must not get a second dot.
-      if (!isSameValue(earlier.write.value, write.value)) throw new OperationReusedError(write.operation);
-      this.withdraw(draft);
-      return { write: { ...write, ...earlier.write, at: earlier.at, siblingsMax: undefined }, row: earlier };
+  /** Leaves the write in the outbox. Resolves when the disk has it. The tab goes on holding what it may compute again. */
+  async queue(draft: Draft): Promise<void> {
+    const { outbox, stamps } = this.#device;
+    const [{ key }, row] = [draft, draft.row!];
+    const wasSent = draft.state === "sent" || stamps.isInDoubt(key, row.operation) || draft.displaced !== undefined;
+    // The entry stands for those that it includes, so it has to report their removals too.
+    const removes = outbox.rowsOf(key).some((old) => old.clearsUntil !== undefined && includes(row, old));
+    const queued = {
+      ...released(row),
+      ...(draft.terms.kind === "update" && isConditional(row) && { holder: row.holder }),
+      ...(removes && { clearsUntil: CLEARS_NOTHING }),
+      ...(!wasSent && { since: UNSENT }),
+    };
+    try {
+      await outbox.queue(queued, wasSent, this.#host.guest()?.outbox.isChecked(key));
+    } catch (error) {
+      if (draft.row?.state === "queued" && this.#device.isOpen) outbox.withdraw(draft.row);
+      throw error;
     }
-    if (isAdopted) {
-      const isTaken = this.isTaken(draft, write.context);
-      const row = isTaken ? drafted : this.#updated(drafted, write.context, conditions);
-      if (row !== drafted && outbox.hold(row, held)) draft.row = row;
-      const policy = contact.lastWinsPolicy(key, write) ?? write.policy;
-      return { write: { ...write, ...row.write, at: row.at, policy, ...(isTaken && { siblingsMax: undefined }) }, row };
-    }
-    const dotted = this.#withDot(key, { ...write, context: this.#superseding(draft, write.context) });
-    const coversLater = this.#waiting(key).some(({ row }) => row !== undefined && covers(dotted.context, dotOf(row)));
-    draft.basis = write.context;
-    const row = this.#rowOf(key, dotted, conditions);
-    // The write may include changes that another tab made before its first link, and must then get new actors for them.
-    if (draft.planner?.replacesShown === true) inherit(row, this.#device.callsElsewhere(key));
-    const isHeld = outbox.hold(row, held ?? earlier);
-    if (!isHeld && held !== undefined) outbox.withdraw(held);
-    draft.row = isHeld ? row : undefined;
-    if (isHeld) draft.uncount?.();
-    this.planAgain(key);
-    return { write: dotted, row, coversLater };
   }
 
-  /** Moves a committed write, which a member has denied, to the dot that the member has lent. */
-  borrow(draft: Draft, { write, row: denied }: Committed, dot: Dot): Committed {
-    const { outbox } = this.#device;
-    const [held, saved] = [this.#heldRow(draft), outbox.find(draft.key, write.operation)];
-    const row = rowUnderLoan(saved?.write === undefined ? denied : saved, dot);
-    if (held !== undefined && outbox.hold(row, held)) draft.row = row;
-    else if (saved !== undefined) outbox.amend(saved, row);
-    this.planAgain(draft.key);
-    return { write: underLoan(write, dot), row };
+  /** Brings the key's entries up to date after a read. `waiting` has the drafts from before its start. */
+  onRead(key: Key, read: Read, waiting: readonly Draft[]): void {
+    for (const draft of waiting) draft.isRead = true;
+    this.#device.outbox.together(() => {
+      if (this.isAnswer(read)) this.stale.settle(key, read.stored);
+      this.rebase(key, read);
+    });
   }
 
-  /** Notes the time at which a committed write is first sent, if its entry needs that. Returns the entry. */
-  markSent(draft: Draft, row: Row): Row {
-    if (row.reapAfterMs === undefined || row.sentAt !== undefined) return row;
-    const sent = { ...row, sentAt: this.#host.wall() };
-    if (this.#heldRow(draft) === row && this.#device.outbox.hold(sent, row)) draft.row = sent;
-    return sent;
+  /** A member that hears only itself has learned nothing about a key that it does not know. */
+  isAnswer({ reached, report }: Read): boolean {
+    return (
+      report.answered.some((node) => node !== this.#host.self()) || (reached && !this.#device.contact.missesServer)
+    );
   }
 
-  /** Plans the key's waiting calls again, because a write that they were built on has changed. */
-  planAgain(key: Key): void {
-    const calls = this.#calls.get(key) ?? [];
-    const waiting = this.#waiting(key);
-    // Each entry is replaced in one step, so that no tab sees an empty outbox in between.
-    const outdated = new Set(waiting);
-    for (const draft of waiting) {
-      this.#plan(
-        draft,
-        calls.filter((call) => !outdated.has(call)),
-      );
-      outdated.delete(draft);
-    }
+  /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */
+  rebase(key: Key, read?: Read): void {
+    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)];
+    if (chain === undefined) return;
+    this.#learn(key, chain, read);
+    outbox.together(() => {
+      const open = this.#openDrafts(key, chain);
+      this.#yieldToQueued(key, open);
+      const guesses = [...open].flatMap(({ row }) => (row?.state === "queued" && !row.spared ? row : []));
+      let previous: Draft | undefined;
+      for (const draft of chain.drafts) {
+        if (open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
+          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read };
+          if (!this.#plan(draft, base)) this.#giveUp(draft, guesses);
+        }
+        if (draft.row !== undefined && draft.planner !== undefined) previous = draft;
+      }
+    });
+  }
+
+  /** Whether entries of the key have been superseded since the last call of this method. */
+  takeUnsaved(key: Key): boolean {
+    const chain = this.#chains.get(key);
+    return chain?.isUnsaved === true && delete chain.isUnsaved;
   }
 
   /** Returns the entry for a write that belongs to no call. */
-  finalRow(key: Key, write: ClientWrite, steps?: Conditions["steps"]): Row {
-    return { ...released(this.#rowOf(key, this.#withDot(key, write), { steps })), since: UNSENT };
+  finalRow(key: Key, write: ClientWrite): Row {
+    const order = this.#device.outbox.nextOrder();
+    return { ...released(this.#rowOf(key, this.#withDot(key, write, order), order, {})), since: UNSENT };
+  }
+
+  #learn(key: Key, chain: Chain, read?: Read): void {
+    const { cache, contact } = this.#device;
+    const followed = read === undefined ? this.#host.followed(key) : undefined;
+    const stored = read?.stored ?? followed?.set ?? cache.get(key);
+    if (stored !== EMPTY || read?.reached === true || followed?.isLive === true) chain.stored = stored;
+    if (read?.reached === true) chain.isAbsent = contact.trustsAbsence;
+  }
+
+  /** The drafts that may be planned again. */
+  #openDrafts(key: Key, { drafts, stored }: Chain): Set<Draft> {
+    const { outbox } = this.#device;
+    const unsent = drafts.slice(drafts.findLastIndex(({ state }) => state === "sent") + 1);
+    const updates = new Set(drafts.flatMap((draft) => (draft.terms.kind === "put" || draft.isTaken ? [] : draft.row)));
+    const finals = outbox.rowsOf(key).filter((row) => !updates.has(row) && !isConditional(row));
+    const isOpen = ({ row, planner, terms }: Draft): boolean => {
+      if (row === undefined) return true;
+      if (planner === undefined || terms.isFinal === true || covers(stored.clock, dotOf(row))) return false;
+      if (this.#host.guest()?.outbox.refusalOf(row) !== undefined) return false;
+      // A second result would escape the put that has replaced the first.
+      const binds = (later: Row) => row.spared !== undefined || outbox.holds.heldElsewhereMs(later) === 0;
+      return terms.kind !== "update" || !finals.some((later) => covers(later.clock, dotOf(row)) && binds(later));
+    };
+    return new Set(unsent.filter(isOpen));
+  }
+
+  /** Moves waiting updates behind those that another tab has queued meanwhile, so that they build on each other. */
+  #yieldToQueued(key: Key, open: ReadonlySet<Draft>): void {
+    const { outbox } = this.#device;
+    const last = outbox.rowsOf(key).findLast(({ state }) => state !== "draft");
+    const waiting = this.of(key).filter(({ row }) => (row?.state ?? "draft") === "draft");
+    if (last === undefined || waiting.length === 0 || last.order < waiting[0]!.order) return;
+    if (!waiting.every((draft) => open.has(draft) && !draft.isTaken && draft.terms.kind !== "put")) return;
+    for (const draft of waiting) {
+      draft.order = outbox.nextOrder();
+      if (draft.row !== undefined) outbox.hold({ ...draft.row, order: draft.order }, draft.row);
+    }
+  }
+
+  /** `isCurrent` means that `previous` has just been planned on the chain's record. */
+  #baseOf(draft: Draft, previous: Draft | undefined, isCurrent: boolean): Base {
+    const { key, order, terms } = draft;
+    const { stored, isAbsent, drafts } = this.#chains.get(key)!;
+    // A write that the sender has must not build on one that may never be handed to it.
+    const skipped =
+      draft.state === "paused" ? [] : drafts.filter((each) => each.state === "paused" && each.order < order);
+    const row = previous?.terms.kind === "put" || skipped.length > 0 || terms.replacesShown ? undefined : previous?.row;
+    const isBetween = (other: Row) => other.state !== "draft" && other.order > row!.order && other.order < order;
+    const isChained = row !== undefined && (isCurrent || isConditional(row)) && !covers(stored.clock, dotOf(row));
+    if (isChained && !previous!.isTaken && !this.#device.outbox.rowsOf(key).some(isBetween))
+      return { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" };
+    const earlier = (own: Row) => skipped.every((each) => each.row !== own);
+    const base = this.#device.baseOf(key, stored, { before: order, earlier, replacesShown: terms.replacesShown });
+    return isAbsent === true && base.standing === "unknown" ? { ...base, standing: "known" } : base;
+  }
+
+  /** Returns false if the draft's last result has to stand although it does not fit this base. */
+  #plan(draft: Draft, base: Base): boolean {
+    const { outbox } = this.#device;
+    const former = draft.row;
+    draft.failure?.uncount();
+    draft.failure = undefined;
+    try {
+      const plan = draft.planner!(base);
+      // The function may have aborted its own call.
+      if (draft.state === "ended") return true;
+      if (plan !== undefined && this.#apply(draft, base, plan)) return true;
+    } catch (error) {
+      if (former !== undefined && (former.state === "queued" || error instanceof Unrepeatable)) return false;
+      // The error may come from an unknown or outdated value, so the call fails only after a read.
+      draft.failure = { error, uncount: outbox.countCall() };
+    } finally {
+      draft.base = base;
+    }
+    draft.plan = undefined;
+    if (former !== undefined) outbox.withdraw(former);
+    return true;
+  }
+
+  /** Gives the draft an entry for this plan. Returns false if it needs none. */
+  #apply(draft: Draft, base: Base, { value, options }: NonNullable<ReturnType<Planner>>): boolean {
+    const [device, { outbox, stamps }] = [this.#device, this.#device];
+    const { key, order, terms, row: former } = draft;
+    const { expiresMs, conditions = {}, laterThan = 0, ...rest } = options;
+    if (draft.base === undefined && !device.serves(key, options)) return false;
+    // A second result is dated now, because it includes what others have written since the call.
+    const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
+    const deadline = expiresMs === undefined ? rest.deadline : draft.at + expiresMs;
+    const { write, prefer } = this.#host.prepare(key, value, { ...rest, deadline }, { at });
+    const { operation, context } = write;
+    if (former?.operation === operation) {
+      this.#widen(draft, context, conditions);
+      return true;
+    }
+    // The change of an entry that was sent long ago may have been applied without leaving a trace.
+    if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
+    const twin = outbox.named(key, operation);
+    if (twin !== undefined || base.set.siblings.some((one) => one.operation === operation)) {
+      // The call is a retry, or reuses an id. It finds out which after the key's earlier calls.
+      if (draft.state === "paused") return false;
+      if (twin?.write && !twin.refusal && !isSameValue(twin.write.value, write.value))
+        throw new OperationReusedError(operation);
+      if (twin?.state === "queued") return false;
+      if (twin?.state !== "draft") draft.displaced = twin;
+    }
+    const isRepeat = twin?.write !== undefined && twin.state !== "refused";
+    const dotted = isRepeat
+      ? { ...write, ...twin.write, at: twin.at }
+      : this.#withDot(key, { ...write, context: this.#superseding(draft, context) }, order);
+    const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
+    // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
+    // the same ones. Before the first link, any actor may turn out to be old.
+    const era = stamps.era ?? { generation: Infinity, floor: Infinity };
+    inherit(
+      row,
+      outbox
+        .rowsOf(key)
+        .filter(
+          (old) => old.order < order && (old.since === UNSENT || old.state === "draft") && hasOldActors(old, era),
+        ),
+    );
+    if (former !== undefined) this.#chains.get(key)!.isUnsaved = true;
+    if (twin !== undefined) outbox.remove(twin);
+    if (former?.state !== "queued") outbox.hold(row, former);
+    else {
+      outbox.amend(former, { ...row, state: "queued", heldUntil: undefined, since: UNSENT, madeAt: draft.at });
+      if (isSameValue(former.write!.value, write.value)) terms.saw?.(row.clock);
+    }
+    draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
+    if (former === undefined && draft.base !== undefined)
+      for (const later of this.of(key))
+        if (later.order > order && later.terms.replacesEarlier) this.#widen(later, row.clock);
+    return true;
+  }
+
+  /** Makes a write replace more versions, and with it the later puts that replace it. */
+  #widen(draft: Draft, clock: Clock, conditions?: Conditions): void {
+    const [{ outbox }, { row }] = [this.#device, draft];
+    if (row === undefined || draft.isTaken) return;
+    const { guess, clearsUntil } = row.state === "draft" ? (conditions ?? row) : row;
+    const others = clock.filter(({ actor }) => actor !== row.write!.actor);
+    if (guess === row.guess && clearsUntil === row.clearsUntil && descends(row.clock, others)) return;
+    const next = { ...widened(row, others), guess, clearsUntil };
+    if (row.state === "draft") outbox.hold(next, row);
+    else outbox.amend(row, next);
+    for (const later of conditions === undefined ? [] : this.of(draft.key))
+      if (later.order > draft.order && later.row !== undefined && includes(later.row, row)) this.#widen(later, others);
+  }
+
+  /** Turns a result that cannot be computed again into a conflict. */
+  #giveUp(draft: Draft, guesses: readonly Row[]): void {
+    const { outbox } = this.#device;
+    const { stored, drafts } = this.#chains.get(draft.key)!;
+    if (!guesses.includes(draft.row!)) {
+      draft.plan = { operation: this.stale.toConflict(draft.row!, stored).operation, context: [], policy: "siblings" };
+      draft.planner = undefined;
+      return;
+    }
+    // In a value that merges, a second result also supersedes the later changes, so either all run again or none does.
+    for (const { row, order } of drafts) if (guesses.some((old) => old.order === order)) outbox.remove(row!);
+    const last = released(guesses.at(-1)!);
+    inherit(last, guesses);
+    this.stale.toConflict(last, stored);
   }
 
   /** Returns the held entry for a write that has its dot. */
-  #rowOf(key: Key, write: ClientWrite, { guess, clearsUntil, steps }: Conditions): Row {
+  #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions): Row {
     const origin = this.#host.guest()?.outbox.origin;
     const { reapAfterMs, isLight, isLinked } = this.#device.contact;
     return {
-      ...rowOf(key, write),
+      ...rowOf(key, write, order),
+      ...conditions,
+      state: "draft",
       // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
       since: isLinked ? this.#device.stamps.generation : UNSENT,
       holder: this.#host.self(),
       heldUntil: this.#host.wall() + HELD_MS_MAX,
-      ...(guess && { guess }),
-      ...(clearsUntil !== undefined && { clearsUntil }),
-      ...(steps && { steps }),
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };
   }
 
   /** Returns the write with a dot from this store's actors. */
-  #withDot(key: Key, write: ClientWrite): ClientWrite {
+  #withDot(key: Key, write: ClientWrite, order: number): ClientWrite {
     const { contact } = this.#device;
     const policy = contact.lastWinsPolicy(key, write);
     // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
-    const replaced = policy === undefined ? [] : this.#device.rowsToRead(key);
-    const seen = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
-    const context = this.#host.guest()?.rejected.cover(key, seen) ?? seen;
+    const replaced = policy === undefined ? [] : this.#device.rowsToRead(key).filter((row) => row.order < order);
+    const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
     return contact.dots().assign(key, { ...write, context }, policy);
   }
 
   /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */
-  #superseding(draft: Draft, context: Clock): Clock {
-    if (draft.row === undefined) return context;
-    const { actor } = dotOf(draft.row);
-    // A dot covers all earlier dots of its actor. If the write has not seen the one that the draft was built on, as
-    // after an eviction, it must take a new actor instead.
-    if (counterOf(context, actor) < counterOf(draft.basis ?? [], actor)) return context;
-    const dots = [draft, ...this.#waiting(draft.key)].flatMap(({ row }) =>
-      row?.write!.actor === actor ? [dotOf(row)] : [],
-    );
-    return dots.reduce((clock, dot) => joinClocks(clock, [dot]), context);
-  }
-
-  /** The draft with what its call has learned since. Returns the same object if that is nothing. */
-  #updated(row: Row, context: Clock, { guess, clearsUntil }: Conditions): Row {
-    const isSame = guess === row.guess && (clearsUntil === undefined) === (row.clearsUntil === undefined);
-    if (isSame && context.every((dot) => covers(row.clock, dot))) return row;
-    return { ...widened(row, context), guess, clearsUntil };
-  }
-
-  /** Gives the draft a new entry, which builds on those of the `earlier` calls. */
-  #plan(draft: Draft, earlier: readonly Draft[]): void {
-    const { outbox } = this.#device;
-    const former = draft.row;
-    const row = this.#planned(
-      draft,
-      earlier.flatMap((call) => this.#heldRow(call) ?? []),
-    );
-    draft.row = row !== undefined && outbox.hold(row, former) ? row : undefined;
-    if (draft.row !== undefined) return draft.uncount?.();
-    // The write is then only in this page, which must not say that everything is saved.
-    if (row !== undefined || former !== undefined) this.#count(draft);
-    if (former !== undefined) outbox.withdraw(former);
-  }
-
-  #count(draft: Draft): void {
-    const before = draft.uncount;
-    draft.uncount = this.#device.outbox.countCall();
-    before?.();
-  }
-
-  #planned(draft: Draft, earlier: readonly Row[]): Row | undefined {
-    const { key, planner, at, row: former } = draft;
-    const device = this.#device;
-    if (planner === undefined) return undefined;
-    const base = device.baseOf(key, this.#storedOf(key), new Set(earlier), planner.replacesShown);
-    const pending = earlier.reduce<Clock>((clock, row) => joinClocks(clock, row.clock), []);
-    try {
-      const plan = planner(base, pending);
-      if (plan === undefined || !device.serves(key, plan.options)) return undefined;
-      const { write } = this.#host.prepare(key, plan.value, plan.options, { at });
-      // The call is a retry, or reuses an id. It finds out which when its turn comes.
-      const isRepeat = base.set.siblings.some(({ operation }) => operation === write.operation);
-      if (isRepeat || (write.operation !== former?.operation && device.outbox.has(rowOf(key, write)))) return undefined;
-      draft.basis = write.context;
-      const row = this.#rowOf(key, this.#withDot(key, write), plan.options.conditions ?? {});
-      // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
-      // the same ones. Before the first link, any actor may turn out to be old.
-      const era = device.stamps.era ?? { generation: Infinity, floor: Infinity };
-      const below = [...device.rowsToRead(key), ...earlier.slice(-1)].filter((old) => hasOldActors(old, era));
-      inherit(row, below);
-      return row;
-    } catch {
-      // The error may come from planning on an unknown or outdated value. If it does not, the call meets it again.
-      this.#count(draft);
-      return undefined;
-    }
-  }
-
-  /** The key's calls whose drafts can still be planned again. */
-  #waiting(key: Key): Draft[] {
-    return this.#calls.get(key)?.filter((draft) => draft.state === "planned" && !this.isTaken(draft, [])) ?? [];
-  }
-
-  #heldRow({ row }: Draft): Row | undefined {
-    return row !== undefined && this.#device.outbox.holds.isOwn(row) ? row : undefined;
+  #superseding({ key, row, plan, order }: Draft, context: Clock): Clock {
+    if (row === undefined || covers(context, dotOf(row))) return context;
+    const { actor } = dotOf(row);
+    // A dot covers all earlier dots of its actor. If the write no longer includes the one that the draft was built on,
+    // it must take a new actor instead.
+    if (counterOf(context, actor) < counterOf(plan!.context, actor)) return context;
+    const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
+    if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
+    return later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);
   }
 }

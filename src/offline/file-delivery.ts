@@ -8,14 +8,15 @@ import { AccessError, OverloadedError } from "../base/errors.ts";
 import { isDormant, isGone } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { DvvSet } from "../core/replica/dvvset.ts";
-import { type Kept, isAbsence, keptGet, pause } from "../store/buckets/kept-requests.ts";
-import type { Got, RequestHost } from "../store/buckets/request-host.ts";
-import type { StoreHost } from "../store/parts.ts";
+import { type Kept, isAbsence, keptGet, pause } from "./kept-requests.ts";
+import type { Got, RequestHost } from "./request-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import type { DeviceFile } from "./device-files.ts";
-import type { DeviceParts } from "./device-requests.ts";
 import type { Device } from "./device.ts";
+import type { Drafts } from "./drafts.ts";
 import { FileSending, type SendingHost, replicate } from "./file-sending.ts";
 import { type Row, isUnsentFile } from "./outbox-row.ts";
+import type { Sender } from "./sender.ts";
 
 const FILES_IN_FLIGHT = 2;
 const RETRY_MS: Millis = 1_000;
@@ -32,7 +33,7 @@ interface Host extends RequestHost, Pick<SendingHost, "newOperation"> {
 export class FileDelivery {
   readonly device: Device;
   readonly #host: Host & SendingHost;
-  readonly #store: StoreHost;
+  readonly #store: NodeHost;
   /** The keys that may have an unsent file. */
   readonly #keys = new Set<Key>();
   /** This tab's claims, by the prefix of their chunks. */
@@ -44,13 +45,13 @@ export class FileDelivery {
   #aloneSince = Infinity;
   #isDiskFull = false;
 
-  constructor(host: Host, store: StoreHost, { device, drafts, delivery }: Omit<DeviceParts, "guesses">) {
+  constructor(host: Host, store: NodeHost, device: Device, drafts: Drafts, sender: Sender) {
     this.device = device;
     this.#host = {
       ...host,
       bytesPerSecond: () => store.guest()?.rights?.limits.bytesPerSecond ?? Infinity,
       rowOf: (key, write) => drafts.finalRow(key, write),
-      deliver: (row) => delivery.send(row),
+      deliver: (row) => sender.sendManifest(row),
       writersNow: (key, hasFailed) => this.#writersNow(key, hasFailed),
     };
     this.#store = store;

@@ -15,8 +15,8 @@ import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
 import { inRealTime } from "../driver/on-demand.ts";
-import { endOf, isAbsence, pause } from "../store/buckets/kept-requests.ts";
-import type { RequestHost, Timed } from "../store/buckets/request-host.ts";
+import { endOf, isAbsence, pause } from "./kept-requests.ts";
+import type { RequestHost, Timed } from "./request-host.ts";
 import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { cutFile } from "./file-cutting.ts";
@@ -76,7 +76,7 @@ export class FileSending {
 
   /** The entry, until a node has stored it. */
   get #row(): Row | undefined {
-    return this.entry?.isStored === false ? this.entry : undefined;
+    return this.entry?.state === "queued" ? this.entry : undefined;
   }
 
   /** The entry, unless a later write in flight has seen it. Under a new dot, the file would outlive that write. */

@@ -16,7 +16,7 @@ import { nodeId } from "../memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { CACHED } from "./record-cache.ts";
-import { ROW, type Row, nameOf } from "./outbox-row.ts";
+import { ROW, type Row, type SavedRow, nameOf } from "./outbox-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");
@@ -359,7 +359,7 @@ test("a stored write is confirmed although its clock has entries that were forgo
   await forget();
   const { generation } = horizonOf(server.store.inspector.view?.view)!;
   const spare = { actor: `${nodeId(9)}${"0".repeat(16)}` as Actor, counter: 1 };
-  const row: Row = {
+  const row: SavedRow = {
     key: "notes/a" as Key,
     operation: siblings[0]!.operation,
     at: cluster.memory.clock.wall(),

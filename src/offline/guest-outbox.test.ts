@@ -248,6 +248,6 @@ test("a delete waits for the put of another tab that it replaces", async () => {
   expect(await deleteWhileSending({})).toEqual({ stored: [], shown: undefined });
 });
 
-test("a tab shows that a value has stayed if its delete had no time to wait for the put", async () => {
-  expect(await deleteWhileSending({ timeoutMs: 400 })).toEqual({ stored: ["tea"], shown: "tea" });
+test("a delete goes on waiting for that put after its call has timed out", async () => {
+  expect(await deleteWhileSending({ timeoutMs: 400 })).toEqual({ stored: [], shown: undefined });
 });

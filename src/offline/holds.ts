@@ -38,9 +38,13 @@ export class Holds {
     return this.#own.has(row);
   }
 
+  isHeld(row: Row): boolean {
+    return this.#own.has(row) || this.heldElsewhereMs(row) > 0;
+  }
+
   /** Whether the call that made the entry is still in flight, in this tab or another. */
   isInCall(row: Row): boolean {
-    return row.heldUntil !== undefined && (this.#own.has(row) || this.heldElsewhereMs(row) > 0);
+    return row.state === "draft" && this.isHeld(row);
   }
 
   /** How much longer another tab holds the entry. */

@@ -12,31 +12,65 @@ import { crc32 } from "../base/crc32.ts";
 import type { AccessError } from "../base/errors.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { sinceOf } from "../core/forgetting/old-writes.ts";
-import type { Actor, Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, type Dot, type DvvSet, EMPTY, counterOf, joinClocks, update } from "../core/replica/dvvset.ts";
+import {
+  type Clock,
+  type Dot,
+  type DvvSet,
+  EMPTY,
+  type Sibling,
+  covers,
+  counterOf,
+  descends,
+  joinClocks,
+  update,
+} from "../core/replica/dvvset.ts";
 import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import { birthOf } from "../reconcile/actor-ages.ts";
 import type { OwnSteps } from "../reconcile/redating.ts";
-import { halfId } from "../store/buckets/versions.ts";
+import { clockWithout, halfId, unseenBy } from "../values/version-order.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
 export const ROW = "outbox";
 
+/**
+ * - "draft": its call is waiting, and may still fail.
+ * - "queued": only this device has it, and its call has resolved.
+ * - "stored": a node has it, but no quorum does.
+ * - "kept": the same, but that node is a keeping server, so the entry is no longer counted.
+ * - "refused": it is neither shown nor sent until the application retries it.
+ */
+export type RowState = "draft" | "queued" | "stored" | "kept" | "refused";
+
+/** The states that may follow each state. An entry can also be amended within its state, or removed. */
+export const NEXT_STATES: Readonly<Record<RowState, readonly RowState[]>> = {
+  draft: ["queued", "stored", "kept", "refused"],
+  queued: ["stored", "kept", "refused"],
+  stored: ["kept", "refused", "queued"],
+  kept: ["stored"],
+  refused: ["queued", "stored", "kept"],
+};
+
 /** What has to be decided before an entry may be sent. */
 export interface Conditions {
   /**
-   * Set if the value was computed without knowing the key; see `guesses.ts`.
+   * Set if the write is valid only while the key has no versions other than those that it replaces and these, which
+   * are the older sides of a conflict that its function was not given.
+   */
+  readonly spared?: readonly OperationId[] | undefined;
+  /**
+   * Set if the value was computed without knowing the key; see `stale-rows.ts`.
    * - "change": the result of an `update`.
    * - "initial": the value of a `create`.
    * - "initial-merged": the same, in a bucket whose readers would merge it into an existing value.
-   * - "conflict": the key has turned out to have a value, and this write becomes its sibling.
+   * - "conflict": the key has turned out to have another value, and this write becomes its sibling.
    */
   readonly guess?: "change" | "initial" | "initial-merged" | "conflict" | undefined;
   /**
    * Set if the write includes a removal that did not know the key: the time of the call, or CLEARS_NOTHING. The entry
-   * may also replace the versions that were written until then; see `guesses.ts`.
+   * may also replace the versions that were written until then; see `stale-rows.ts`.
    */
   readonly clearsUntil?: Millis | undefined;
   /** The changes that the write makes to a counter, set or record; see `dated-rows.ts`. */
@@ -47,21 +81,19 @@ export const CLEARS_NOTHING: Millis = -1;
 /** The stamp of an entry that has never left the device. It is above every floor. */
 export const UNSENT: Generation = Infinity;
 
-/** An entry is stored on disk in this shape; see `toDisk`. Older builds ignore the fields that they do not know. */
 export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" | "dw">, Conditions {
   readonly key: Key;
+  readonly state: RowState;
+  /** Orders the calls of this device, across keys and tabs. It follows the wall clock, but never goes back. */
+  readonly order: number;
   /** Covers the write and every version that it replaces. */
   readonly clock: Clock;
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
   /** When the write was made, if `at` has been lowered to rank it below another version. */
   readonly madeAt?: Millis;
-  /** True if at least one node has stored the write. */
-  readonly isStored: boolean;
-  /** True if a keeping server has stored the write. The entry still waits for its quorum, but is no longer counted. */
-  readonly isOnServer?: boolean;
   /** The node whose tab may still replace or withdraw the entry; see `holds.ts`. */
   readonly holder?: NodeId | undefined;
-  /** Set while the call that created the entry is in flight. Tabs of 0.3.0 do not send the entry before this time. */
+  /** Tabs of 0.3.0 know no leases, and do not send a draft before this time. */
   readonly heldUntil?: Millis | undefined;
   /**
    * Set if a member that reaps tombstones wrote the entry. This long after `sentAt`, the write may have been deleted
@@ -108,8 +140,8 @@ export function recordOf(row: Row): DvvSet {
   return records.get(row)!;
 }
 
-export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite): Row {
-  const row = { key, operation, at, w, pw, dw, isStored: false };
+export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite, order = at): Row {
+  const row = { key, operation, at, w, pw, dw, order, state: "queued" } as const;
   if (actor === undefined) return { ...row, clock: context };
   const clock = joinClocks(context, [{ actor, counter: counterOf(context, actor) + 1 }]);
   return { ...row, clock, write: { value, context, actor } };
@@ -162,14 +194,16 @@ export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): 
   return {
     ...released(row),
     write,
-    isStored: true,
+    state: row.state === "kept" ? "kept" : "stored",
+    spared: undefined,
     guess: needsRead(row) ? undefined : row.guess,
     clearsUntil: undefined,
   };
 }
 
+/** The entry once any tab may send it. */
 export function released(row: Row): Row {
-  return { ...row, holder: undefined, heldUntil: undefined };
+  return { ...row, state: "queued", holder: undefined, heldUntil: undefined };
 }
 
 /** Whether the key has to be read before the entry is sent. */
@@ -177,22 +211,60 @@ export function needsRead({ guess, clearsUntil }: Row): boolean {
   return (guess !== undefined && guess !== "conflict") || clearsUntil !== undefined;
 }
 
-/**
- * A tab of 0.3.0 sends a guess without reading the key. Dated 0, the guess then ranks below the value of a `create`,
- * which has a common operation id too.
- */
-export function toDisk(row: Row): Row & { readonly guessedAt?: Millis } {
-  return row.guess !== undefined && needsRead(row) ? { ...row, at: 0, guessedAt: row.at } : row;
+export const isStored = ({ state }: Row): boolean => state === "stored" || state === "kept";
+
+/** Whether the entry's value is right only if the key still is what the value was computed from. */
+export const isConditional = (row: Row): boolean =>
+  row.spared !== undefined || (row.guess !== undefined && row.guess !== "conflict");
+
+/** Whether `later` replaces or includes the write of `earlier`. */
+export const includes = (later: Row, earlier: Row): boolean => descends(later.clock, earlier.clock);
+
+/** An entry on disk. Released builds share it, so its state is spelled with their flags. */
+export interface SavedRow extends Omit<Row, "state" | "order"> {
+  readonly order?: number;
+  readonly isStored: boolean;
+  readonly isOnServer?: boolean;
+  readonly guessedAt?: Millis;
 }
 
-export function fromDisk({ guessedAt, ...row }: ReturnType<typeof toDisk>): Row {
-  return guessedAt === undefined || row.isStored ? row : { ...row, at: guessedAt };
+export function toDisk(row: Row): SavedRow {
+  const { state, ...fields } = row;
+  const saved = { ...fields, isStored: isStored(row), ...(state === "kept" && { isOnServer: true }) };
+  // A tab of 0.3.0 sends a guess without reading the key. Dated 0, the guess then ranks below the value of a `create`,
+  // which has a common operation id too.
+  return row.guess !== undefined && needsRead(row) ? { ...saved, at: 0, guessedAt: row.at } : saved;
+}
+
+export function fromDisk({ guessedAt, isStored, isOnServer, ...row }: SavedRow): Row {
+  const at = isStored ? row.at : (guessedAt ?? row.at);
+  const fields = { ...row, at, order: row.order ?? row.madeAt ?? at };
+  if (row.refusal !== undefined) return { ...fields, state: "refused" };
+  if (isStored) return { ...fields, state: isOnServer === true ? "kept" : "stored", spared: undefined };
+  return { ...fields, state: row.heldUntil === undefined ? "queued" : "draft" };
 }
 
 /** The common prefix of the names of a key's entries on the device's disk. */
 export const rowsPrefix = (key: Key): string => `${ROW}/${key}\0`;
 /** Tabs of 0.3.0 do not load these names. They would send a manifest without its chunks. */
 export const fileRowsPrefix = (key: Key): string => `${ROW}-file/${key}\0`;
-export const nameOf = ({ key, operation, file }: Row): string => (file ? fileRowsPrefix : rowsPrefix)(key) + operation;
+export const nameOf = ({ key, operation, file }: Pick<Row, "key" | "operation" | "file">): string =>
+  (file ? fileRowsPrefix : rowsPrefix)(key) + operation;
 
-export const isUnsentFile = ({ file, isStored }: Row): boolean => file !== undefined && !isStored;
+export const isUnsentFile = (row: Row): boolean => row.file !== undefined && !isStored(row);
+
+/** The versions that have appeared since the entry was computed. */
+function rivalsOf(row: Row, stored: DvvSet): Sibling[] {
+  return unseenBy(row.clock, stored.siblings).filter(({ operation }) => row.spared?.includes(operation) !== true);
+}
+
+/** Whether the entry was computed from something other than the `stored` record, which does not include it either. */
+export function isStale(row: Row, stored: DvvSet): boolean {
+  if ((row.spared === undefined && row.guess === undefined) || covers(stored.clock, dotOf(row))) return false;
+  return rivalsOf(row, stored).some(({ value }) => value !== null || row.guess === undefined);
+}
+
+export function withoutRivals(stored: DvvSet, row: Row): DvvSet {
+  const clock = clockWithout(stored.clock, rivalsOf(row, stored));
+  return { clock, siblings: stored.siblings.filter(({ dots }) => dots.every((dot) => covers(clock, dot))) };
+}

@@ -2,9 +2,9 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { onDemand } from "../driver/on-demand.ts";
-import { pause } from "../store/buckets/kept-requests.ts";
-import type { RequestHost } from "../store/buckets/request-host.ts";
-import type { StoreHost } from "../store/parts.ts";
+import { pause } from "./kept-requests.ts";
+import type { RequestHost } from "./request-host.ts";
+import type { NodeHost } from "./node-host.ts";
 import type { Device } from "./device.ts";
 
 /** The page's own first reads go first, and confirm their records. */
@@ -14,7 +14,7 @@ const RETRY_MS: Millis = 30_000;
 const reviewCode = onDemand("reviewing the cache", () => import("./cache-review.ts"));
 
 /** Returns the function to call when the store's status may have changed. */
-export function scheduleReviews(host: RequestHost, store: StoreHost, device: Device): () => void {
+export function scheduleReviews(host: RequestHost, store: NodeHost, device: Device): () => void {
   let [reviewed, isRunning] = [0, false];
   const isDue = () => device.isOpen && device.stamps.floor > reviewed && device.contact.reachesRing;
   const review = async (): Promise<boolean> => new (await reviewCode()).CacheReview(host, store, device).run();

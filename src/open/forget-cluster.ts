@@ -5,7 +5,7 @@ import type { IdentityHost } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import { serverMemory } from "../browser/server-memory.ts";
 import { checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../browser/slots.ts";
-import { deliverOutbox } from "../offline/last-delivery.ts";
+import { deliverOutbox } from "./last-delivery.ts";
 import { takeCouriers } from "./couriers.ts";
 import { forgetGuests } from "./forget-guests.ts";
 import { type Reopener, takeReopener } from "./reopeners.ts";

@@ -5,7 +5,7 @@
 
 import { deleteDB } from "idb";
 import { forgetDevice } from "../browser/device-database.ts";
-import { deliverOutbox } from "../offline/last-delivery.ts";
+import { deliverOutbox } from "./last-delivery.ts";
 import type { Courier } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 

@@ -8,7 +8,7 @@ import { SAME_BROWSER } from "../browser/same-browser-room.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
 import type { Storage } from "../driver/ports.ts";
 import type { StoreParts } from "../store/parts.ts";
-import { random } from "./secret.ts";
+import { random } from "../store/access/secret.ts";
 
 export const NO_DISK: Storage = {
   open: () => Promise.resolve(),

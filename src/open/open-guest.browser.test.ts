@@ -9,7 +9,7 @@ import { takeCouriers } from "./couriers.ts";
 import { forgetCluster } from "./forget-cluster.ts";
 import { updateKeyring } from "./guest-database.ts";
 import { openStore } from "./open-store.ts";
-import { newCluster, newSealKey } from "./secret.ts";
+import { newCluster, newSealKey } from "../store/access/secret.ts";
 
 let cluster: string;
 beforeEach(() => void ({ cluster } = newCluster()));

@@ -12,9 +12,9 @@ import * as proofCode from "../wire/guest-proof.ts";
 import { addCourier } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 import { lightParts } from "./light-parts.ts";
-import type { LoginListener } from "./page-logins.ts";
+import type { LoginListener } from "../store/access/page-logins.ts";
 import { type Opening, PageStore } from "./page-store.ts";
-import { random } from "./secret.ts";
+import { random } from "../store/access/secret.ts";
 
 const FORGOTTEN = "`forgetCluster` has deleted this guest's data";
 

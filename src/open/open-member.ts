@@ -20,7 +20,7 @@ import type { StoreParts } from "../store/parts.ts";
 import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
 import { type CloseBecause, type Opening, PageStore } from "./page-store.ts";
 import { reopeners } from "./reopeners.ts";
-import { random } from "./secret.ts";
+import { random } from "../store/access/secret.ts";
 
 const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
 

@@ -5,7 +5,7 @@ import type { Identity } from "../browser/identity.ts";
 import { LateTransport } from "../browser/late-transport.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { random } from "./secret.ts";
+import { random } from "../store/access/secret.ts";
 
 export function inviteOf({ cluster, secret, seeds, seal }: OpenStoreOptions): Invite {
   return { cluster, secret, seeds, ...(seal && { seal }) };

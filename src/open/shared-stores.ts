@@ -8,6 +8,7 @@
 
 import type { Store } from "../api.ts";
 import { asError } from "../driver/request-errors.ts";
+import { untilAborted } from "../driver/until-aborted.ts";
 
 interface Entry<Opened> {
   readonly opening: Promise<Opened>;
@@ -56,22 +57,6 @@ export class SharedStores<Opened extends Pick<Store, "close" | "status">> {
     this.#closing.set(name, all);
     return closed;
   }
-}
-
-/** Calls `giveUp` synchronously on abort, because the next `open` may follow in the same turn. */
-export function untilAborted<Value>(
-  work: Promise<Value>,
-  signal: AbortSignal | undefined,
-  giveUp?: () => unknown,
-): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      giveUp?.();
-      reject(asError(signal?.reason));
-    };
-    signal?.addEventListener("abort", abort);
-    work.finally(() => signal?.removeEventListener("abort", abort)).then(resolve, reject);
-  });
 }
 
 function handleOf<Opened extends object>(store: Opened, close: () => Promise<void>): Opened {

@@ -6,6 +6,7 @@
 
 import type { Era } from "../reconcile/actor-ages.ts";
 import type { OwnSteps } from "../reconcile/redating.ts";
+import type { CHANGE_INTENT } from "./extension-host.ts";
 
 /** True on a change function whose result merges correctly with any value, so that it is never a guess. */
 export const CHANGE_IS_BLIND = Symbol.for("tabring.change-is-blind");
@@ -19,12 +20,19 @@ export const CHANGE_REPLACES_SHOWN = Symbol.for("tabring.change-replaces-shown")
 /** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
 export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 
+export type Change<Value> = ((value: Value | undefined) => Value) & {
+  readonly [CHANGE_INTENT]?: unknown;
+  readonly [CHANGE_IS_BLIND]?: boolean;
+  readonly [CHANGE_REMOVES]?: boolean;
+  readonly [CHANGE_REPLACES_SHOWN]?: boolean;
+  readonly [CHANGE_AS_GUESS]?: (value: Value | undefined) => Value;
+};
+
 /**
  * An option of `delete`: a function that is told what the delete's read has found, before anything is sent. It may
  * abort the call's signal. Keyv's `delete` has to say whether the key existed, and must not read before it saves.
  */
 export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
-export type DeleteFinds = (found: { readonly hasValue: boolean; readonly isMissing: boolean }) => void;
 
 /** The property in which a codec offers a `Runs` for each call, given an object that identifies the store. */
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");

@@ -19,7 +19,7 @@ import type { BucketHost } from "./buckets/bucket-host.ts";
 import type { ExtensionHost } from "./extension-host.ts";
 import { exactJson } from "./json.ts";
 import { Listeners } from "./listeners.ts";
-import { warnAside } from "./live.ts";
+import { warnAside } from "../values/live.ts";
 import type { StoreHost } from "./parts.ts";
 
 const PER_SECOND = 60;

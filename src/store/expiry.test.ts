@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
-import { deadlineOf, withDeadline } from "./expiry.ts";
+import { deadlineOf, withDeadline } from "../values/expiry.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 
 let cluster: MemoryCluster;

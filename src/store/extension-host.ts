@@ -26,7 +26,7 @@ export interface ExtensionHost {
   /** Undefined unless the store is a guest. */
   guest(): GuestHost | undefined;
   /** Keeps writes on the device that are sent only if the page closes before it ends them. */
-  drafts(): Pick<Drafts, "begin" | "keep" | "end">;
+  drafts(): Pick<Drafts, "begin" | "queue" | "end">;
   /** The unsent and cached files on the device. */
   files(): FileDelivery;
   /** Shows a stored value in this page's live values and lists, until the result is called. */

@@ -7,7 +7,7 @@ import { NotReadyError, StorageError } from "../base/errors.ts";
 import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import { forgetAfterMsOf, purgeOf, unpurgedOf } from "../core/forgetting/settings.ts";
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
-import { pause } from "./buckets/kept-requests.ts";
+import { pause } from "../offline/kept-requests.ts";
 import type { StoreHost } from "./parts.ts";
 
 const POLL_MS: Millis = 250;

@@ -29,6 +29,9 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["bench/", 6],
 ];
 
+/** The order within layer 5, lowest first. Apart from tests, a file imports nothing from a later folder, not even types. */
+const CLIENT_ORDER = ["src/values/", "src/offline/", "src/store/", "src/files/", "src/bindings/", "src/open/"];
+
 const TABLES = "src/core/tables/";
 
 /**
@@ -171,8 +174,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       // The rooms tell light clients from members by their ids.
       "src/browser/light-ids.ts",
       "src/dynamodb/",
-      "src/store/expiry.ts",
-      "src/store/leftovers.ts",
+      "src/values/expiry.ts",
+      "src/files/leftovers.ts",
       "src/store/internals.ts",
       "src/bindings/checks/",
       "src/store/backup/archive.ts",
@@ -245,6 +248,15 @@ function importsAgainstTableOrder(files: Files): string[] {
     const isAllowed = typeOnly || own.prefix === other.prefix || other.line < own.line;
     return isAllowed ? undefined : `${other.prefix} does not precede ${own.prefix} in TABLE_ORDER`;
   });
+}
+
+function importsAgainstClientOrder(files: Files): string[] {
+  const placeOf = (path: string) => CLIENT_ORDER.findIndex((prefix) => path.startsWith(prefix));
+  return eachImport(files, (from, to) =>
+    placeOf(from) < 0 || placeOf(to) <= placeOf(from) || TEST_CODE.test(from)
+      ? undefined
+      : "CLIENT_ORDER forbids this import",
+  );
 }
 
 function forbiddenImports(files: Files): string[] {
@@ -367,6 +379,13 @@ test("the folders of the tables import code only from the folders before them", 
   expect(violations("plain/a.ts", `import type { B } from "../serving/b.ts";`)).toEqual([]);
   expect(violations("serving/a.ts", `import "../plain/b.ts"; import "./c.ts";`)).toEqual([]);
   expect(importsAgainstTableOrder(tree)).toEqual([]);
+});
+
+test("the folders of the client import only from the folders before them", () => {
+  const violations = (path: string, text: string): string[] => importsAgainstClientOrder(files({ [path]: text }));
+  expect(violations("src/offline/a.ts", `import type { B } from "../store/b.ts";`)).toHaveLength(1);
+  expect(violations("src/store/a.ts", `import "../offline/b.ts";`)).toEqual([]);
+  expect(importsAgainstClientOrder(tree)).toEqual([]);
 });
 
 test("Raft imports nothing that knows of items or requests", () => {

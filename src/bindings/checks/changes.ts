@@ -7,7 +7,7 @@
 
 import type { Age, CheckedWrite } from "../../core/access/value-checks.ts";
 import { NEVER, deadlineOf, withoutDeadline } from "../../core/replica/deadline.ts";
-import { type Version, compareAge } from "../../store/buckets/versions.ts";
+import { type Version, compareAge } from "../../values/version-order.ts";
 import type { Reading } from "./readings.ts";
 
 const WORK_BYTES_MAX = 16 * 1_048_576;

@@ -8,7 +8,7 @@ import type { ClientWrite } from "../../core/protocol/message.ts";
 import { withDeadline } from "../../core/replica/deadline.ts";
 import { EMPTY } from "../../core/replica/dvvset.ts";
 import { mint } from "../../core/replica/mint.ts";
-import { COMMON } from "../../store/buckets/versions.ts";
+import { COMMON } from "../../values/version-order.ts";
 import { changesOf } from "./changes.ts";
 import { valueReading } from "./readings.ts";
 

@@ -5,10 +5,12 @@
 
 import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument } from "../../driver/arguments.ts";
+import { Unrepeatable } from "../../offline/draft.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bulk-calls.ts";
+import { repeatedChange } from "../../store/buckets/repeated-change.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REPLACES_SHOWN, CODEC_RUNS } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json } from "../../store/json.ts";
@@ -20,6 +22,7 @@ import { RecordSchema } from "./record-schema.ts";
 import {
   IMPLIED,
   NOTHING,
+  type Texts,
   type View,
   guessRank,
   historyOf,
@@ -206,14 +209,30 @@ export function recordBucket(
   const updateOf = (key: string, change: Change) => {
     const address = addressOf(key);
     const call = views.call(address);
+    const repeated = repeatedChange<Fields>(() => !call.isOver());
+    let first: (Required<FieldEdit> & { readonly texts: Texts }) | undefined;
+    /** Returns the fields of the change's result, and which of them it writes if that is not for a comparison to say. */
+    const run = (shown: () => Fields | undefined, record: FieldRecord): [Texts, FieldEdit | undefined] => {
+      try {
+        const result = FIELD_EDIT in change ? change(shown()) : repeated(shown, change);
+        return [textsOf("The result of `change`", toStore(address, result)), change[FIELD_EDIT]];
+      } catch (error) {
+        if (!(error instanceof Unrepeatable) || first === undefined) throw error;
+        // The first result is saved like a form, so a field that somebody else has changed becomes a conflict.
+        const { names, texts } = first;
+        const others = [...textsOf("The record", shownFields(record))].filter(([name]) => !names.includes(name));
+        return [new Map([...others, ...[...texts].filter(([name]) => names.includes(name))]), first];
+      }
+    };
     const apply = (stored: Fields | undefined, isGuess = false): Fields => {
       const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
       if (invalid) throw invalid.error;
       call.viewBefore(record);
-      const texts = textsOf("The result of `change`", toStore(address, change(stored && toShow(address, record))));
+      const [texts, edit] = run(() => stored && toShow(address, record), record);
       const current = viewOf(record);
       const before = (stored && unchangedView(address, record)) ?? current;
-      const { names = namesChanged(before, texts), view = current } = (stored && change[FIELD_EDIT]) ?? {};
+      const { names = namesChanged(before, texts), view = current } = (stored && edit) ?? {};
+      first ??= { names, view, texts };
       const implied = without(namesChanged(current, texts), names);
       const withDefaults = written(
         record,

@@ -6,7 +6,7 @@ import { z } from "zod";
 import { SchemaError } from "../../base/errors.ts";
 import { WrongKindError, conflictsOf, edited, record, resolving } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
-import { newSealKey } from "../../open/secret.ts";
+import { newSealKey } from "../../store/access/secret.ts";
 import { testCluster } from "../../testing.ts";
 
 type Card = Record<string, unknown>;

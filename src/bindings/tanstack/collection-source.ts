@@ -5,7 +5,7 @@ import type { Store } from "../../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { asError } from "../../driver/request-errors.ts";
-import { LiveSource } from "../../store/live.ts";
+import { LiveSource } from "../../values/live.ts";
 import { CollectionSync, type Settings, type SyncParams, type TabringCollectionStatus } from "./collection-sync.ts";
 import { RefusedRows } from "./refused-rows.ts";
 import { type RowWrite, RowWriter, writeOf } from "./row-writes.ts";

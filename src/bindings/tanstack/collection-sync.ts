@@ -7,7 +7,7 @@ import { composed, spellingsOf } from "../../base/spellings.ts";
 import { type Kind, TEXTS, parseArgument } from "../../driver/arguments.ts";
 import { asError, callAside } from "../../driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "../../store/extension-host.ts";
-import { isSignedOut, warnAside } from "../../store/live.ts";
+import { isSignedOut, warnAside } from "../../values/live.ts";
 import { type ListLimits, type PrefixList, PrefixLists, isDenied } from "./prefix-lists.ts";
 import { type Fields, type Row, type RowKey, rowOf } from "./rows.ts";
 

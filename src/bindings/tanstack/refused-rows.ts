@@ -8,7 +8,7 @@
 import type { RefusedWrite, Store } from "../../api.ts";
 import { composed, isInBucket } from "../../base/spellings.ts";
 import { keyWithin } from "../../store/buckets/key-forms.ts";
-import { LiveSource, isSignedOut } from "../../store/live.ts";
+import { LiveSource, isSignedOut } from "../../values/live.ts";
 import type { CollectionSync } from "./collection-sync.ts";
 import type { RowWrite } from "./row-writes.ts";
 import type { Fields } from "./rows.ts";

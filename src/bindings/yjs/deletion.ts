@@ -11,9 +11,9 @@ import type { Bucket, Store } from "../../api.ts";
 import { IncompleteListError, OverloadedError, TabringError } from "../../base/errors.ts";
 import { spellingsOf } from "../../base/spellings.ts";
 import { parseArgument, rejectOptions } from "../../driver/arguments.ts";
-import { REQUEST_MS, pause } from "../../store/buckets/kept-requests.ts";
+import { REQUEST_MS, pause } from "../../offline/kept-requests.ts";
 import { extensionHost } from "../../store/extension-host.ts";
-import { MARKER } from "./document-keys.ts";
+import { MARKER } from "../../values/document-keys.ts";
 import { NAME, PIECES, generationOf, latestGeneration, prefixOf, suffixOf } from "./pieces.ts";
 
 const NOTHING = "Nothing was deleted.";

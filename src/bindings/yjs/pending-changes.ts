@@ -12,7 +12,7 @@ import type { Store } from "../../api.ts";
 import { AccessError, NotReadyError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { LiveSource } from "../../store/live.ts";
+import { LiveSource } from "../../values/live.ts";
 import { intervalMs } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
 import { Drafts } from "./drafts.ts";

@@ -11,7 +11,7 @@ import type { BucketOptions, Entry } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
 import { kind } from "../../driver/arguments.ts";
 
-export { generationOf, latestGeneration, prefixOf, suffixOf } from "./document-keys.ts";
+export { generationOf, latestGeneration, prefixOf, suffixOf } from "../../values/document-keys.ts";
 
 export type Part = Pick<Entry<Uint8Array>, "key" | "value" | "author" | "local"> & { readonly conflict?: boolean };
 

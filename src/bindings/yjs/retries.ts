@@ -2,9 +2,9 @@
 
 import { AccessError, IncompleteListError, TabringError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { isAbsence, pause } from "../../store/buckets/kept-requests.ts";
+import { isAbsence, pause } from "../../offline/kept-requests.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { reportAside } from "../../store/live.ts";
+import { reportAside } from "../../values/live.ts";
 
 const RETRY_MS: Millis = 1_000;
 

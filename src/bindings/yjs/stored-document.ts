@@ -12,10 +12,10 @@
 import * as Y from "yjs";
 import type { Bucket, BucketPutResult, Context, Store } from "../../api.ts";
 import type { TabringError } from "../../base/errors.ts";
-import { pause } from "../../store/buckets/kept-requests.ts";
+import { pause } from "../../offline/kept-requests.ts";
 import { type Key, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { reportAside, warnAside } from "../../store/live.ts";
+import { reportAside, warnAside } from "../../values/live.ts";
 import { DocumentDeletedError, removeKeys } from "./deletion.ts";
 import { LostPieces } from "./lost-pieces.ts";
 import { missingFrom } from "./missing-content.ts";

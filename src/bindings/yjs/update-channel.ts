@@ -11,7 +11,7 @@ import { fromBase64, toBase64 } from "../../base/base64.ts";
 import type { AccessError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { warnAside } from "../../store/live.ts";
+import { warnAside } from "../../values/live.ts";
 import { intervalMs, trySend } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
 import { assertValidUpdate, mergeAll } from "./updates.ts";

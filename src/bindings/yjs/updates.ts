@@ -1,7 +1,7 @@
 /** Checks, merges and applies updates. Yjs trusts its input, and throws halfway through some malformed updates. */
 
 import * as Y from "yjs";
-import { warnAside } from "../../store/live.ts";
+import { warnAside } from "../../values/live.ts";
 
 /** Throws if the update cannot be decoded, has an empty range, or has an item that refers to its own future. */
 export function assertValidUpdate(update: Uint8Array): void {

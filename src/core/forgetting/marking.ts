@@ -44,7 +44,7 @@ export class Marking {
     return count;
   }
 
-  /** Values that may be garbage need ordinary deletes, which `store/leftovers.ts` makes. */
+  /** Values that may be garbage need ordinary deletes, which `files/leftovers.ts` makes. */
   #reportLeftovers(records: readonly KeyedRecord[]): void {
     if (this.#node.generation() === undefined) return;
     const expiredBy = this.#node.wall() - EXPIRED_MARGIN_MS;

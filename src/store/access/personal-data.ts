@@ -14,8 +14,8 @@ import { FLAG, type Kinds, parseOptions } from "../../driver/arguments.ts";
 import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
 import { namesOfFiles } from "../../offline/device-files.ts";
 import type { Device } from "../../offline/device.ts";
-import { ROW, type Row } from "../../offline/outbox.ts";
-import { pause } from "../buckets/kept-requests.ts";
+import { ROW, type SavedRow } from "../../offline/outbox-row.ts";
+import { pause } from "../../offline/kept-requests.ts";
 import { TIMED_AND_STOPPABLE } from "../call-options.ts";
 import { InvalidClusterOptionsError } from "../open-options.ts";
 import type { StoreHost } from "../parts.ts";
@@ -125,7 +125,7 @@ export class PersonalData {
         leaving?.isCaller === false ? [...this.#written].filter((name) => name !== MET) : await namesOfFiles(read);
       // A departed member has only its cached files left to delete.
       if (leaving?.isCaller) names.push(...(await read("")).map(([name]) => name));
-      const rows = new Map((await read(ROW)) as [string, Row][]);
+      const rows = new Map((await read(ROW)) as [string, SavedRow][]);
       const unsentFiles = [...rows.values()].flatMap(({ file, isOnServer }) =>
         file && !isOnServer ? file.prefix : [],
       );
@@ -172,8 +172,10 @@ export class PersonalData {
           "Retry, or pass `discardUnsent: true`.",
       );
     });
-    const refused = rows.filter(([, row]) => (row as Row).refusal !== undefined).length;
-    const unsent = rows.filter(([, row]) => (row as Row).refusal === undefined && !(row as Row).isOnServer).length;
+    const refused = rows.filter(([, row]) => (row as SavedRow).refusal !== undefined).length;
+    const unsent = rows.filter(
+      ([, row]) => (row as SavedRow).refusal === undefined && !(row as SavedRow).isOnServer,
+    ).length;
     return {
       unsent: Math.max(unsent, outbox.count.current),
       refused: Math.max(refused, outbox.refused.size),

@@ -5,7 +5,7 @@ import type { Store } from "../../api.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
 import { keysOf } from "../../files/testing/file-world.ts";
 import { files } from "../../files.ts";
-import { newSealKey } from "../../open/secret.ts";
+import { newSealKey } from "./secret.ts";
 import { denied, guestRoom, notes, subscribed } from "../buckets/testing/guest-room.ts";
 
 const limited = (storedBytes: number) => ({

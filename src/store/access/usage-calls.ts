@@ -24,7 +24,7 @@ import {
 } from "../../driver/arguments.ts";
 import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently, mergedByKey } from "../backup/bulk-work.ts";
 import { partway } from "../backup/rewritten-versions.ts";
-import { USER } from "../../open/new-grant.ts";
+import { USER } from "./new-grant.ts";
 import type { StoreHost } from "../parts.ts";
 import { PERSON, personsOf } from "./member-calls.ts";
 import { holdsOthersChanges } from "./shared-values.ts";

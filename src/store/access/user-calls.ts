@@ -18,7 +18,7 @@ import {
 import { hasDeparted } from "../../core/membership/membership.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { InvalidArgumentError, parseArgument } from "../../driver/arguments.ts";
-import { USER } from "../../open/new-grant.ts";
+import { USER } from "./new-grant.ts";
 import { personOfUser, scopesFault } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
 import { certainTime } from "./certain-time.ts";

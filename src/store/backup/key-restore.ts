@@ -9,7 +9,7 @@ import { IncompleteListError, InvalidKeyError, TabringError } from "../../base/e
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Sibling } from "../../core/replica/dvvset.ts";
 import { type ArchiveRecord, restoredOperation } from "../../wire/archive.ts";
-import { compareAge } from "../buckets/versions.ts";
+import { compareAge } from "../../values/version-order.ts";
 import { clientKey } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
 import { WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";

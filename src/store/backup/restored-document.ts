@@ -4,7 +4,7 @@
  * depend on removed pieces. The earlier pieces therefore start a new generation, as after `deleteDocument`.
  */
 
-import { MARKER, generationOf, latestGeneration, suffixOf } from "../../bindings/yjs/document-keys.ts";
+import { MARKER, generationOf, latestGeneration, suffixOf } from "../../values/document-keys.ts";
 import type { Key, Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY } from "../../core/replica/dvvset.ts";
 import type { ArchiveRecord } from "../../wire/archive.ts";

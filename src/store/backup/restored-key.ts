@@ -2,11 +2,11 @@
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { COMMON, GUEST_COMMON, halfId, isCommon, newestOf } from "../buckets/versions.ts";
+import { COMMON, GUEST_COMMON, halfId, isCommon, newestOf } from "../../values/version-order.ts";
 import { type Person, operationPrefix } from "../../core/access/person.ts";
 import type { Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../core/replica/dvvset.ts";
-import { hasExpired, isLiveAt, readableAt } from "../expiry.ts";
+import { hasExpired, isLiveAt, readableAt } from "../../values/expiry.ts";
 
 /** The guest who wrote this value. */
 export function authorOf(version: Sibling): Person | undefined {

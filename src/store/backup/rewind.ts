@@ -11,7 +11,7 @@
 
 import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
-import { isExpiry } from "../buckets/versions.ts";
+import { isExpiry } from "../../values/version-order.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
 import { IncompleteGatheringError, MomentNotCoveredError, NotReadyError, OverloadedError } from "../../base/errors.ts";
@@ -20,7 +20,7 @@ import { isGone } from "../../core/membership/membership.ts";
 import type { Key, Millis, Partition } from "../../core/protocol/identifiers.ts";
 import { stateAt } from "../../core/backup/point-in-time.ts";
 import { callAside } from "../../driver/request-errors.ts";
-import { hasExpired, readableAt } from "../expiry.ts";
+import { hasExpired, readableAt } from "../../values/expiry.ts";
 import { addToDocument, planDocument } from "./restored-document.ts";
 import { overwrite, partway } from "./rewritten-versions.ts";
 import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";

@@ -5,8 +5,8 @@ import { TabringError } from "../../base/errors.ts";
 import { guestId, operationPrefix } from "../../core/access/person.ts";
 import type { Actor, Key, OperationId } from "../../core/protocol/identifiers.ts";
 import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
-import { compareAge } from "../buckets/versions.ts";
-import { isLiveAt } from "../expiry.ts";
+import { compareAge } from "../../values/version-order.ts";
+import { isLiveAt } from "../../values/expiry.ts";
 import type { StoreHost } from "../parts.ts";
 import { authorOf, readsAsDeleted, readsTheSame } from "./restored-key.ts";
 

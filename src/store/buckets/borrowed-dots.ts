@@ -16,8 +16,8 @@ import type { Clock, Dot } from "../../core/replica/dvvset.ts";
 import { LOANS_MAX, SPARE_ENTRIES_MAX } from "../../core/replica/operation-dots.ts";
 import { loanIn } from "../../driver/request-errors.ts";
 import type { BucketHost } from "./bucket-host.ts";
-import { endOf } from "./kept-requests.ts";
-import type { WriteOptions } from "./request-host.ts";
+import { endOf } from "../../offline/kept-requests.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
 
 const KEYS_MAX = 4_096;
 /** A value with fewer writers gets a new entry, which costs no round trip. */

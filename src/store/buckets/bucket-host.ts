@@ -3,27 +3,29 @@
 import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { bucketSpelled } from "../../core/membership/buckets.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { type Deadline, wholeMs, within } from "../../driver/time-limit.ts";
 import { ClusterContact } from "../../offline/cluster-contact.ts";
-import { DeviceRequests } from "../../offline/device-requests.ts";
+import { DeviceReads } from "../../offline/device-reads.ts";
 import { Device } from "../../offline/device.ts";
 import { Drafts } from "../../offline/drafts.ts";
 import { FileDelivery } from "../../offline/file-delivery.ts";
-import { Guesses } from "../../offline/guesses.ts";
-import { type DeliveryHost, OutboxDelivery } from "../../offline/outbox-delivery.ts";
-import { showRefusedWrites } from "../../offline/refused-writes.ts";
+import { showRefusedWrites } from "./refused-writes.ts";
 import { scheduleReviews } from "../../offline/review-schedule.ts";
+import { Sender } from "../../offline/sender.ts";
+import type { ReportingHost } from "../../offline/stale-rows.ts";
 import type { Guest } from "../access/guest.ts";
-import { LiveSource } from "../live.ts";
+import { assertAdmitted } from "../access/store-access.ts";
+import { LiveSource } from "../../values/live.ts";
 import type { StoreHost } from "../parts.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
 import type { GuestBuckets } from "./guest-buckets.ts";
-import { MEMBER_IDS } from "./operation-ids.ts";
+import type { KeyForms } from "./key-forms.ts";
+import { MEMBER_IDS } from "../../values/operation-ids.ts";
 import { OperationUses } from "./operation-uses.ts";
-import type { RequestHost, Turn } from "./request-host.ts";
+import type { RequestHost, Turn } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import type { MergeRules } from "./versions.ts";
 
@@ -35,8 +37,9 @@ const prefixReader = onDemand("lists from older builds", () => import("./prefix-
 export interface BucketHost extends RequestHost, MergeRules {
   readonly seen: SeenVersions;
   readonly device: Device;
-  /** The requests of buckets with `offline: "keep"`. */
-  readonly kept: DeviceRequests;
+  /** The reads of buckets with `offline: "keep"`. */
+  readonly kept: DeviceReads;
+  readonly sender: Sender;
   readonly drafts: Drafts;
   readonly files: FileDelivery;
   readonly followed: FollowedPrefixes;
@@ -46,7 +49,6 @@ export interface BucketHost extends RequestHost, MergeRules {
   cluster(): string;
   /** Called when the store's status may have changed. */
   onStatus(): void;
-  firstOwner(key: Key): NodeId;
   readonly newOperation: () => string;
   /** A random whole number from 0 to `bound` - 1. */
   below(bound: number): number;
@@ -55,6 +57,8 @@ export interface BucketHost extends RequestHost, MergeRules {
    * happened by `endsAt`, rejects with a `TimedOutError` and never runs `work`.
    */
   inTurn<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Resolves when the calls that the sender has for the key have ended. Undefined if there are none. */
+  callsEnded(forms: KeyForms, endsAt: Deadline | undefined): Promise<unknown> | undefined;
   /** Takes the next place in the key's queue, for work that starts later. */
   reserveTurn(key: Key): Turn;
   /** Whether `inTurn` has running or queued work for the key. */
@@ -63,6 +67,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Throws unless the store is open. */
   assertOpen(): void;
+  /** Throws if the members have turned this guest away. */
+  assertAdmitted(): void;
 }
 
 export function bucketHost(
@@ -72,7 +78,7 @@ export function bucketHost(
     undeliverable,
     ...calls
   }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "silence" | "closed" | "guest" | "ids"> &
-    Pick<DeliveryHost, "undeliverable">,
+    Pick<ReportingHost, "undeliverable">,
   closed: AbortSignal,
 ): BucketHost {
   const { parts, driver, wall, random, assertOpen } = storeHost;
@@ -85,7 +91,7 @@ export function bucketHost(
     if (own === undefined || guestBuckets !== undefined) return guestBuckets;
     own.onChange(() => {
       followed.review();
-      delivery.onAccess();
+      sender.lanes.retryAll();
     });
     return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device));
   };
@@ -109,19 +115,18 @@ export function bucketHost(
     parts().inTurnOfTabs?.(`tabring/${parts().cluster}/${name}`, work, waitMs) ?? work();
   const device = new Device(new ClusterContact(store, storeHost), requests);
   const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
-  const drafts = new Drafts(requests, device, storedOf);
-  const guesses = new Guesses({ ...requests, undeliverable }, device, drafts);
-  const delivery = new OutboxDelivery(
-    { ...requests, undeliverable, inTurnOfTabs: (work) => inTurnOfTabs("outbox", work) },
-    device,
-    guesses,
-  );
+  const below = (bound: number) => random().below(bound);
+  const writing = { ...requests, undeliverable, inTurnOfTabs, below, followed: (key: Key) => followed.recordOf(key) };
+  const drafts = new Drafts(writing, device);
+  const sender = new Sender(writing, device, drafts);
   const newOperation = () => requests.ids().own(toHex(parts().random(16)));
-  const files = new FileDelivery({ ...requests, undeliverable, storedOf, newOperation }, storeHost, {
+  const files = new FileDelivery(
+    { ...requests, undeliverable, storedOf, newOperation },
+    storeHost,
     device,
     drafts,
-    delivery,
-  });
+    sender,
+  );
   const reviewCache = scheduleReviews(requests, storeHost, device);
   // A guest's delivery must see the outbox's progress from the start, even if no call has been made.
   device.watch(guest);
@@ -134,7 +139,10 @@ export function bucketHost(
   const followed: FollowedPrefixes = new FollowedPrefixes({
     ...requests,
     device,
-    onRead: (key, set) => expired.onRead(key, set),
+    onRead(key, set) {
+      expired.onRead(key, set);
+      sender.lanes.onPushed(key);
+    },
     onGone: (key) => seen.forget(key),
     follow: (...wanted) => driver().follow(...wanted),
     readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
@@ -149,27 +157,26 @@ export function bucketHost(
     turns.set(key, turn);
     return result;
   };
-  const firstOwner = (key: Key): NodeId =>
-    store.preferenceList(key).find(({ role, reachable }) => role === "owner" && reachable)?.node ?? parts().node;
   return {
     ...requests,
     refusedWrites,
     cluster: () => parts().cluster,
     assertOpen,
-    firstOwner,
+    assertAdmitted: () => assertAdmitted(storeHost),
     operations: new OperationUses({
       ...requests,
-      firstOwner,
+      firstOwner: (key) => device.contact.arbiterOf(key).node,
       read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
     }),
     expired,
     seen,
     device,
     drafts,
-    kept: new DeviceRequests(requests, storeHost, { device, drafts, guesses, delivery }),
+    kept: new DeviceReads(requests, storeHost, device, drafts),
+    sender,
     onStatus() {
       device.onStatus();
-      delivery.onStatus();
+      sender.lanes.onStatus();
       files.onStatus();
       reviewCache();
       followed.review();
@@ -177,8 +184,12 @@ export function bucketHost(
     followed,
     files,
     newOperation,
-    below: (bound) => random().below(bound),
+    below,
     inTurn,
+    callsEnded({ all }, endsAt) {
+      const outcomes = all.flatMap((key) => sender.calls.ended(key) ?? []);
+      return outcomes.length === 0 ? undefined : within(requests, endsAt, Promise.all(outcomes), EARLIER_CALL);
+    },
     reserveTurn(key) {
       let release!: () => void;
       const released = new Promise<void>((resolve) => (release = resolve));

@@ -18,9 +18,9 @@ import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 import { assertAdmitted } from "../access/store-access.ts";
-import { isLiveAt } from "../expiry.ts";
+import { isLiveAt } from "../../values/expiry.ts";
 import type { StoreInternals } from "../internals.ts";
-import { pause } from "./kept-requests.ts";
+import { pause } from "../../offline/kept-requests.ts";
 import { isKey } from "./key-forms.ts";
 import { SILENCE_MS, readWindow } from "./key-window.ts";
 

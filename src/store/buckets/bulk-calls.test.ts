@@ -6,7 +6,7 @@ import { BulkWriteError } from "../../base/errors.ts";
 import { add, counter } from "../../crdt.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
-import { newSealKey } from "../../open/secret.ts";
+import { newSealKey } from "../access/secret.ts";
 import { json } from "../json.ts";
 import { denied, guestRoom, notes } from "./testing/guest-room.ts";
 

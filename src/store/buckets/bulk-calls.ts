@@ -13,14 +13,15 @@ import { within } from "../../driver/time-limit.ts";
 import type { Draft } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
 import { REQUEST, type RequestOptions } from "../call-options.ts";
-import type { BucketDrafts } from "./bucket-drafts.ts";
+import type { Change } from "../change-traits.ts";
+import { isLiveAt } from "../../values/expiry.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
-import { PACED_MAX, UNPACED_MAX } from "./guest-support.ts";
-import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "./kept-requests.ts";
+import type { BucketWrite } from "./bucket-writes.ts";
+import { PACED_MAX, UNPACED_MAX } from "../../offline/guest-support.ts";
+import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "../../offline/kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
-import type { Change } from "./read-modify-write.ts";
-import type { Timed, Turn, WriteOptions } from "./request-host.ts";
+import type { Timed, Turn } from "../../offline/request-host.ts";
 
 const REQUESTS_MAX = 32;
 /** Small writes share frames and transactions, so more of them run at once. */
@@ -45,14 +46,9 @@ interface Write<Value> {
   readonly change?: Change<Value>;
 }
 
-type Begun = BegunWrite & Pick<Write<never>, "key" | "forms" | "bytes"> & { readonly turn: Turn };
-
-/** A write whose draft is saved. */
-export interface BegunWrite {
-  readonly draft: Draft | undefined;
-  /** If the value depends on a read: reads the key, and returns the unsealed bytes that `write` is going to store. */
-  readonly read?: (asked: Asked) => Promise<Uint8Array>;
-  readonly write: (asked: Asked, turn: Turn) => Promise<BucketPutResult>;
+interface Begun<Value> extends Write<Value> {
+  readonly write: BucketWrite<Value>;
+  readonly turn: Turn;
 }
 
 /** A bucket's internal call for `record()`, whose `putMany` computes its values from a read. */
@@ -73,10 +69,9 @@ export interface BulkSteps<Value> {
   readonly whenReady: <Result>(asked: Asked, call: () => Promise<Result>) => Promise<Result>;
   /** Throws if the write would be rejected without being sent. */
   readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => void;
-  readonly beginPut: (forms: KeyForms, bytes: Uint8Array | null, asked: WriteOptions) => BegunWrite;
-  readonly beginUpdate: (forms: KeyForms, change: Change<Value>, asked: Asked) => BegunWrite;
-  readonly known: BucketDrafts["known"];
-  readonly end: (drafts: readonly (Draft | undefined)[]) => Promise<void> | undefined;
+  /** Saves the draft of a put, a delete or an update. */
+  readonly begin: (forms: KeyForms, what: Uint8Array | null | Change<Value>, asked: Asked) => BucketWrite<Value>;
+  readonly usesDevice: boolean;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
 }
@@ -156,42 +151,53 @@ export function bulkCalls<Value>(
     return errors;
   };
 
+  const withdraw = (drafts: readonly (Draft | undefined)[]) =>
+    host.sender.calls.withdraw(drafts.filter((draft): draft is Draft => draft?.state === "paused"));
+
+  /** The keys with a value that the device knows under a prefix, going by the writes whose calls have ended. */
+  const knownUnder = ({ all }: KeyForms): (readonly [Key, Clock])[] => {
+    const [{ followed, device }, wall] = [host, host.wall()];
+    return [...new Set(steps.usesDevice ? all.flatMap((prefix) => device.keys(prefix)) : [])].flatMap((key) => {
+      const stored = followed.recordOf(key)?.set ?? device.cache.get(key);
+      const { clock, siblings } = device.outbox.over(key, stored, device.rowsToRead(key));
+      return siblings.some((one) => isLiveAt(wall, one)) ? [[key, clock] as const] : [];
+    });
+  };
+
   /** The drafts of the writes take the place of the `provisional` ones in one step. */
   const writeAll = (writes: readonly Write<Value>[], asked: Asked, provisional: readonly (Draft | undefined)[] = []) =>
     steps.whenReady(asked, async (): Promise<BucketPutResult[]> => {
       // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
       const distinct = new Map(writes.map((write) => [write.forms.fresh, write]));
       for (const { forms, bytes, context } of distinct.values()) steps.check(forms, bytes, { ...asked, context });
-      const begun: Begun[] = [];
-      const replacing = steps.end(provisional);
+      const begun: Begun<Value>[] = [];
+      const replacing = withdraw(provisional);
       try {
         // Every key takes its place in its queue now, so that a later call cannot overtake this one.
-        for (const { key, forms, bytes, context, change } of distinct.values()) {
-          const write = change
-            ? steps.beginUpdate(forms, change, asked)
-            : steps.beginPut(forms, bytes, { ...asked, context });
-          begun.push({ ...write, key, forms, bytes, turn: host.reserveTurn(forms.fresh) });
+        for (const each of distinct.values()) {
+          const write = steps.begin(each.forms, each.change ?? each.bytes, { ...asked, context: each.context });
+          begun.push({ ...each, write, turn: host.reserveTurn(each.forms.fresh) });
         }
-        const reads = begun.filter(({ read }) => read !== undefined);
-        const errors = await inParallel(reads, asked, async ({ forms, read, turn }, own) =>
-          steps.check(forms, await turn.run(own.endsAt, () => read!(own)), own),
+        const changes = begun.filter(({ change }) => change !== undefined);
+        const errors = await inParallel(changes, asked, ({ write, turn }, own) =>
+          turn.run(own.endsAt, () => write.readAhead(own)),
         );
         if (errors.length > 0) throw errors[0];
         const results = await sendAll(begun, asked);
         return writes.map(({ forms }) => results.get(forms.fresh)!);
       } finally {
-        const ending = steps.end(begun.map(({ draft }) => draft));
+        const ending = withdraw(begun.map(({ write }) => write.draft));
         for (const { turn } of begun) turn.release();
         await (replacing ? Promise.all([replacing, ending]) : ending);
       }
     });
 
-  const sendAll = async (begun: readonly Begun[], asked: Asked): Promise<Map<Key, BucketPutResult>> => {
+  const sendAll = async (begun: readonly Begun<Value>[], asked: Asked): Promise<Map<Key, BucketPutResult>> => {
     const results = new Map<Key, BucketPutResult>();
     const uncertain = new Set<Key>();
-    const send = async ({ forms, write, turn }: Begun, own: Asked): Promise<void> => {
+    const send = async ({ forms, write, turn }: Begun<Value>, own: Asked): Promise<void> => {
       try {
-        results.set(forms.fresh, await write(own, turn));
+        results.set(forms.fresh, await write.run(own, turn));
         turn.release();
       } catch (error) {
         const { code, mayTakeEffect = !UNWRITTEN.test(code!) } = Object(error) as Record<string, string | undefined>;
@@ -206,12 +212,10 @@ export function bulkCalls<Value>(
     if (errors.length === 0) return results;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
     // A store that has closed cannot withdraw its drafts, so the next visit sends them.
-    const isUncertain = (address: Key) => uncertain.has(address) || host.drafts.isAbandoned(address);
-    for (const {
-      key,
-      forms: { fresh: address },
-    } of begun)
-      keys[results.has(address) ? "written" : isUncertain(address) ? "uncertain" : "unwritten"].push(key);
+    for (const { key, forms, write } of begun) {
+      const isUncertain = uncertain.has(forms.fresh) || (write.draft?.state === "paused" && write.draft.isTaken);
+      keys[results.has(forms.fresh) ? "written" : isUncertain ? "uncertain" : "unwritten"].push(key);
+    }
     throw new BulkWriteError(keys, errors[0]);
   };
 
@@ -270,20 +274,20 @@ export function bulkCalls<Value>(
       const provisional = new Map<Key, Draft | undefined>();
       try {
         // The list can take long, so the deletes of the keys that the device knows are saved first.
-        for (const { forms, context } of [...steps.known(formsOf(prefix))].map(deletionOf))
-          provisional.set(forms.fresh, steps.beginPut(forms, null, { ...asked, context }).draft);
+        for (const { forms, context } of knownUnder(formsOf(prefix)).map(deletionOf))
+          provisional.set(forms.fresh, steps.begin(forms, null, { ...asked, context }).draft);
         const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
         const complete = listing.complete!;
         if (!complete && incomplete !== "tell")
           throw new IncompleteListError(steps.name, listing.unreached, '`incomplete: "tell"`');
         // The provisional deletes hide their keys from the list, which has brought the device's records up to date.
-        const hidden = [...steps.known(formsOf(prefix))].filter(([address]) => provisional.get(address) !== undefined);
+        const hidden = knownUnder(formsOf(prefix)).filter(([address]) => provisional.get(address) !== undefined);
         const listed = listing.map(({ value: { address, clock } }) => [address, clock] as const);
         const writes = [...new Map([...hidden, ...listed])].map(deletionOf).sort((a, b) => (a.key < b.key ? -1 : 1));
         const results = await writeAll(writes, asked, [...provisional.values()]);
         return { deleted: writes.map(({ key }) => key), complete, reached: results.every(({ reached }) => reached) };
       } finally {
-        await steps.end([...provisional.values()]);
+        await withdraw([...provisional.values()]);
       }
     },
   };

@@ -4,7 +4,7 @@
  */
 
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import type { RequestHost } from "./kept-requests.ts";
+import type { RequestHost } from "../../offline/kept-requests.ts";
 
 /** A burst begins when the changed keys exceed the steady rate by BURST_KEYS. */
 const STEADY_KEYS_PER_MS = 0.1;

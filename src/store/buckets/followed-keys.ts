@@ -25,11 +25,11 @@ import {
   isDeleted,
   sync,
 } from "../../core/replica/dvvset.ts";
-import { deadlineOf, readableAt } from "../expiry.ts";
+import { deadlineOf, readableAt } from "../../values/expiry.ts";
 import type { CompleteSince, Device, Overlaid } from "../../offline/device.ts";
 import { UNSENT } from "../../offline/outbox-row.ts";
-import { type RequestHost, isAbsence, pause } from "./kept-requests.ts";
-import type { Version } from "./versions.ts";
+import { type RequestHost, isAbsence, pause } from "../../offline/kept-requests.ts";
+import type { Version } from "../../values/version-order.ts";
 
 const LINGER_MS: Millis = 3_000;
 const POLL_MS: Millis = 1_000;
@@ -485,7 +485,7 @@ export class FollowedKeys {
     if (deadlines.length > 0) this.#deadlines.set(address, Math.min(...deadlines));
     const versions = set.siblings.map((one) => readableAt(wall, one));
     // The dot of a call in flight must not count as seen, or the write of an earlier call would replace it.
-    const { clock } = device.outbox.over(address, record, device.rowsToRead(address));
+    const { clock } = device.shownOver(address, record, device.rowsToRead(address));
     this.shown.set(address, { address, versions, clock, isLocal, stored: record });
     this.#host.onRead(address, set);
   }

@@ -3,10 +3,10 @@
 import { type AccessError, FollowLimitError } from "../../base/errors.ts";
 import { type WantedKeys, nameOf } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { reportAside } from "../live.ts";
+import { reportAside } from "../../values/live.ts";
 import { type FollowHost, FollowedKeys, type Shown, type State, type Stored } from "./followed-keys.ts";
 import type { KeyForms } from "./key-forms.ts";
-import type { Version } from "./versions.ts";
+import type { Version } from "../../values/version-order.ts";
 
 /** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
 export function limitReporter(watched: Pick<Watched, "windows">): () => void {

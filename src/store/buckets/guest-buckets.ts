@@ -12,19 +12,19 @@ import { type Clock, type Dot, covers, joinClocks } from "../../core/replica/dvv
 import { dotOfWrite } from "../../core/replica/operation-dots.ts";
 import { loanIn } from "../../driver/request-errors.ts";
 import type { Device } from "../../offline/device.ts";
-import { GuestOutbox } from "../../offline/guest-outbox.ts";
+import { GuestOutbox } from "./guest-outbox.ts";
 import { underLoan } from "../../offline/outbox-row.ts";
 import { encodeContext } from "../../wire/context.ts";
 import type { GuestHost } from "../access/guest-host.ts";
 import type { StoreHost } from "../parts.ts";
 import { guestOperationIds } from "./guest-operation-ids.ts";
 import { GuestPacer } from "./guest-pacer.ts";
-import type { CountedWindow, GuestSupport } from "./guest-support.ts";
-import { isAbsence } from "./kept-requests.ts";
+import type { CountedWindow, GuestSupport } from "../../offline/guest-support.ts";
+import { isAbsence } from "../../offline/kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
-import type { OperationIds } from "./operation-ids.ts";
+import type { OperationIds } from "../../values/operation-ids.ts";
 import { RejectedDots } from "./rejected-dots.ts";
-import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "./request-host.ts";
+import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "../../offline/request-host.ts";
 
 const MOVED_KEYS_MAX = 256;
 
@@ -32,7 +32,7 @@ export class GuestBuckets implements GuestSupport {
   readonly ids: OperationIds;
   readonly outbox: GuestOutbox;
   readonly pacer: GuestPacer;
-  readonly rejected = new RejectedDots();
+  readonly #rejected = new RejectedDots();
   /** The last write of each key that was lent a dot. */
   readonly #moved = new BoundedMap<Key, { readonly from: Dot; readonly to: Dot }>(MOVED_KEYS_MAX);
   readonly #store: StoreHost;
@@ -104,8 +104,8 @@ export class GuestBuckets implements GuestSupport {
       if (to !== undefined) this.#moved.set(key, { from: dotOfWrite(write), to });
       if (error instanceof OverloadedError) this.pacer.onUnstored(bytes);
       const hasLostRace = error instanceof TooManySiblingsError && write.siblingsMax === 1;
-      // After an overload, a caller that has chosen the dot sends the same write again.
-      if (hasLostRace || (error instanceof OverloadedError && choseDot)) this.rejected.add(key, write);
+      // A caller that has chosen the dot may send the same write again.
+      if (choseDot && (hasLostRace || error instanceof OverloadedError)) this.#rejected.add(key, write);
       return this.#explain(error);
     }
   }
@@ -155,7 +155,7 @@ export class GuestBuckets implements GuestSupport {
 
   #withDot(key: Key, write: ClientWrite): ClientWrite {
     const { contact } = this.#device;
-    const context = this.rejected.cover(key, write.context);
+    const context = this.#rejected.cover(key, write.context);
     return contact.dots().assign(key, { ...write, context }, contact.lastWinsPolicy(key, write));
   }
 

@@ -5,8 +5,8 @@
 
 import { operationPrefix } from "../../core/access/person.ts";
 import type { GuestHost } from "../access/guest-host.ts";
-import type { OperationIds } from "./operation-ids.ts";
-import { GUEST_COMMON, halfId } from "./versions.ts";
+import type { OperationIds } from "../../values/operation-ids.ts";
+import { GUEST_COMMON, halfId } from "../../values/version-order.ts";
 
 export function guestOperationIds(guest: GuestHost): OperationIds {
   const prefix = operationPrefix(guest.person);

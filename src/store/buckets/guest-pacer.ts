@@ -11,8 +11,8 @@
 import { TokenBucket } from "../../base/token-bucket.ts";
 import type { Rights } from "../../core/access/rights.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
-import { PACED_MAX, type Pacer } from "./guest-support.ts";
-import type { RequestHost } from "./request-host.ts";
+import { PACED_MAX, type Pacer } from "../../offline/guest-support.ts";
+import type { RequestHost } from "../../offline/request-host.ts";
 
 const WINDOW_MIN = 32;
 /** A reply that takes this much longer than the fastest has waited in a queue. */

@@ -9,13 +9,9 @@ import { composed, spellingsOf } from "../../base/spellings.ts";
 import { clientKey } from "../canary.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { describeValue } from "../../driver/invalid-argument.ts";
+import type { KeyForms } from "../../offline/guest-support.ts";
 
-export interface KeyForms {
-  /** The forms to look up, in order. The form as typed comes first, in case several exist. */
-  readonly all: readonly Key[];
-  /** The form to store the key under if none of them exists. */
-  readonly fresh: Key;
-}
+export type { KeyForms };
 
 /** Throws an `InvalidKeyError` unless the key is a string or a number. All objects would map to "[object Object]". */
 export function formsOf(bucket: string, key: unknown, keys: BucketOptions<unknown>["keys"]): KeyForms {

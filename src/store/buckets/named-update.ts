@@ -4,22 +4,24 @@
  * from the caller's id, a hash that identifies the change function, and a hash of what was read and written.
  */
 
-import type { BucketGetResult, BucketPutResult } from "../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual, toHex } from "../../base/bytes.ts";
 import { OperationReusedError } from "../../base/errors.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { parseOperation } from "../../driver/request.ts";
+import type { Looked } from "../../offline/device-reads.ts";
+import { halfId } from "../../values/version-order.ts";
+import type { Change } from "../change-traits.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
-import type { Found } from "./bucket-drafts.ts";
-import { type UpdateAttempt, type Use, refuseOtherCalls } from "./operation-uses.ts";
-import type { WriteOptions } from "./request-host.ts";
-import { halfId } from "./versions.ts";
-import { type BucketSteps, type Change, type RequestOptions, repeat, useOf } from "./read-modify-write.ts";
+import { type UpdateAttempt, type Use, refuseOtherCalls, useAt } from "./operation-uses.ts";
+import { type BucketSteps, type Found, type Plan, type RequestOptions, repeat } from "./write-call.ts";
 
 export class NamedUpdate<Value> {
+  readonly address: Key;
+  /** True once this call has sent an attempt. */
+  isUsed = false;
   readonly #steps: BucketSteps<Value>;
-  readonly #address: Key;
   readonly #change: Change<Value>;
   readonly #given: RequestOptions;
   readonly #operation: string;
@@ -39,12 +41,12 @@ export class NamedUpdate<Value> {
     // The intent can contain plaintext, such as the items added to a set.
     const intent = steps.versions.seal?.cipher!.digest(address, operation, source) ?? halfId(source);
     this.#steps = steps;
-    this.#address = address;
+    this.address = address;
     this.#change = change;
     this.#given = given;
     this.#operation = operation;
     this.#start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
-    this.#use = useOf(steps.host, `update ${intent}`, given);
+    this.#use = useAt(steps.host.wall(), `update ${intent}`, given);
     const isRetry = operations.check(address, operation, this.#use);
     this.#before = isRetry ? operations.updateOf(address, operation) : undefined;
     if (this.#before?.differs(change as never) === true) throw new OperationReusedError(operation);
@@ -55,50 +57,60 @@ export class NamedUpdate<Value> {
     return this.#steps.host.ids().common(this.#start);
   }
 
-  /** Whether this store, or a version in this record, has used the caller's id before. */
-  isRepeatedIn({ siblings }: Found): boolean {
-    const family = this.#steps.host.ids().family(this.#operation);
-    return (
-      this.#before !== undefined ||
-      siblings.some(({ operation }) => operation.startsWith(family) || operation === this.guessId)
-    );
+  /** What an earlier attempt has written, if this record or this store knows of one. */
+  attemptIn(found: Found): { readonly value: Uint8Array | null } | undefined {
+    return this.#storedIn(found) ?? (this.#before?.result && { value: this.#before.bytes });
   }
 
   /** The outcome of an earlier attempt, if one was stored. Throws if the key has a different write with the id. */
-  async earlierOutcome(
-    got: BucketGetResult<Value>,
-    call: Pick<WriteOptions, "endsAt" | "draft">,
-  ): Promise<{ value: Value; result: BucketPutResult } | undefined> {
+  earlier(got: Looked): { bytes: Uint8Array | null; outcome: Plan | BucketPutResult } | undefined {
+    const made = this.#storedIn(got);
+    if (made !== undefined) return { bytes: made.value, outcome: repeat(made, got, this.#given) };
+    // If the key no longer has an acknowledged attempt, a later write has built on that attempt and replaced it.
+    return this.#before?.result && { bytes: this.#before.bytes, outcome: this.#before.result };
+  }
+
+  #storedIn({ siblings }: Found): Found["siblings"][number] | undefined {
     const ids = this.#steps.host.ids();
     const family = ids.family(this.#operation);
-    const attempts = got.siblings.filter(({ operation }) => operation.startsWith(family));
+    const attempts = siblings.filter(({ operation }) => operation.startsWith(family));
     const made =
       attempts.find(
         ({ operation }) => operation.startsWith(this.#start) || !operation.startsWith(family + ids.intentMark),
-      ) ?? got.siblings.find(({ operation }) => operation === this.guessId);
-    const valueOf = (value: Uint8Array | null) =>
-      this.#steps.versions.read(this.#address, [{ value, at: 0, operation: "" }]).value!;
-    if (made !== undefined)
-      return {
-        value: valueOf(made.value),
-        result: await repeat(this.#steps, this.#address, made, got, { ...this.#given, ...call }),
-      };
+      ) ?? siblings.find(({ operation }) => operation === this.guessId);
+    if (made !== undefined) return made;
     if (attempts.length > 0) throw new OperationReusedError(this.#operation);
-    refuseOtherCalls(ids, "update", this.#operation, got.siblings);
-    // If the key no longer has an acknowledged attempt, a later write has built on that attempt and replaced it.
-    return this.#before?.result && { value: valueOf(this.#before.bytes), result: this.#before.result };
+    refuseOtherCalls(ids, "update", this.#operation, siblings);
+    return undefined;
   }
 
   idOf(got: Found, bytes: Uint8Array): string {
     return this.#start + halfId(got.clock, toHex(md5Of(bytes))).slice(0, this.#steps.host.ids().hashDigits);
   }
 
-  async record(got: Found, bytes: Uint8Array, writing: Promise<BucketPutResult | undefined>) {
-    const { host, versions, encode } = this.#steps;
-    const [address, first] = [this.#address, this.#change];
+  /** `last` returns the call's last result, and the record that it was computed from. */
+  async record(last: () => { found: Found; bytes: Uint8Array } | undefined, writing: Promise<BucketPutResult>) {
+    const { operations } = this.#steps.host;
+    let result: BucketPutResult | undefined;
+    this.isUsed = true;
+    try {
+      return (result = await operations.record(this.address, this.#operation, this.#use, writing));
+    } finally {
+      const attempt = last();
+      if (attempt)
+        operations.onUpdate(this.address, this.#operation, {
+          ...this.#attemptOf(attempt.found, attempt.bytes),
+          ...(result && { result }),
+        });
+    }
+  }
+
+  #attemptOf(got: Found, bytes: Uint8Array): UpdateAttempt {
+    const { versions, encode, sealed } = this.#steps;
+    const [address, first] = [this.address, this.#change];
     const gives = (change: Change<Value>): boolean => {
       try {
-        return bytesEqual(bytes, encode(address, change(versions.read(address, got.siblings).value)));
+        return bytesEqual(bytes, sealed(address, encode(address, change(versions.read(address, got.siblings).value))));
       } catch {
         return false;
       }
@@ -107,10 +119,6 @@ export class NamedUpdate<Value> {
     // reads a clock or uses random numbers does not even reproduce its own result, and then nothing can be concluded.
     const differs = (change: Change<Value>) =>
       change !== first && !(CHANGE_INTENT in change) && !gives(change) && gives(first);
-    const attempt: UpdateAttempt = { differs, bytes };
-    host.operations.onUpdate(address, this.#operation, attempt);
-    const result = await host.operations.record(address, this.#operation, this.#use, writing);
-    if (result !== undefined) attempt.result = result;
-    return result;
+    return { differs, bytes };
   }
 }

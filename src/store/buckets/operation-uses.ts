@@ -9,7 +9,7 @@
  * Limits: USES_MAX ids, evicted oldest first. The last UPDATES_MAX updates can be replayed.
  */
 
-import type { BucketPutResult } from "../../api.ts";
+import type { BucketPutResult, PutOptions } from "../../api.ts";
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { OperationReusedError, QuorumError } from "../../base/errors.ts";
@@ -20,9 +20,9 @@ import { deadlineOf, withoutDeadline } from "../../core/replica/deadline.ts";
 import type { Clock, DvvSet, Sibling } from "../../core/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../../core/replica/write-clock.ts";
 import { type Clocks, Deadline, within } from "../../driver/time-limit.ts";
-import { expiring } from "../expiry.ts";
-import { endOf } from "./kept-requests.ts";
-import type { OperationIds } from "./operation-ids.ts";
+import { expiring } from "../../values/expiry.ts";
+import { endOf } from "../../offline/kept-requests.ts";
+import type { OperationIds } from "../../values/operation-ids.ts";
 
 const USES_MAX = 10_000;
 const UPDATES_MAX = 64;
@@ -79,6 +79,10 @@ export function refuseOtherCalls(
 
 export function fingerprintOf(value: Uint8Array): string {
   return `${value.length} ${crc32(value)}`;
+}
+
+export function useAt(at: Millis, what: string, { expiresMs = Infinity }: Pick<PutOptions, "expiresMs">): Use {
+  return { what, at, ...expiring(at + expiresMs) };
 }
 
 function useOf({ value, at }: Pick<Sibling, "value" | "at">): Use {

@@ -16,6 +16,8 @@ const KEYS_MAX = 20_000;
 
 interface Seen {
   readonly clock: Clock;
+  /** The part of the clock that covers this store's last write. */
+  readonly written: Clock;
   /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
 }
@@ -38,24 +40,32 @@ export class SeenVersions {
   }
 
   /** Merges instead of replacing, because a read that began before the last write may finish after it. */
-  add(key: Key, clock: Clock, unplaced: readonly string[] = []): void {
-    const before = this.#keys.get(key) ?? { clock: [], unplaced: [] };
+  add(key: Key, clock: Clock): void {
+    const before = this.#keys.get(key) ?? { clock: [], written: [], unplaced: [] };
     this.#keys.delete(key);
     this.#keys.set(key, {
+      ...before,
       // A page that stays open would otherwise collect the entries of all writers for ever.
       clock: pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock,
-      unplaced: [...before.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
     });
   }
 
-  /** Marks the `unplaced` writes among these siblings as seen, so that the next write replaces them and no others. */
-  place(key: Key, siblings: readonly Sibling[]): void {
+  wrote(key: Key, written: Clock, unplaced: readonly string[] = []): void {
+    this.add(key, written);
+    const seen = this.#keys.get(key)!;
+    this.#keys.set(key, { ...seen, written, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });
+  }
+
+  /** Marks the `unplaced` writes among these siblings as seen. Returns a clock that covers them, and no others. */
+  place(key: Key, siblings: readonly Sibling[]): Clock {
     const seen = this.#keys.get(key);
-    if (seen === undefined) return;
+    if (seen === undefined) return [];
     const dotsOf = (own: boolean) =>
       siblings.flatMap(({ operation, dots }) => (seen.unplaced.includes(operation) === own ? dots : []));
     const unseen = dotsOf(false).filter((dot) => !covers(seen.clock, dot));
     const own = dotsOf(true).filter((dot) => !unseen.some((other) => covers([dot], other)));
-    this.#keys.set(key, { clock: own.reduce((clock, dot) => joinClocks(clock, [dot]), seen.clock), unplaced: [] });
+    const placed = own.reduce<Clock>((clock, dot) => joinClocks(clock, [dot]), []);
+    this.#keys.set(key, { ...seen, clock: joinClocks(seen.clock, placed), unplaced: [] });
+    return placed;
   }
 }

@@ -63,7 +63,7 @@ test("the put of an offline light client ends within the default limit", async (
   expect(tookMs).toBeLessThanOrEqual(15_000);
 });
 
-test("a call that times out while queued never runs, and later calls keep their order", async () => {
+test("a timeout ends only the wait of a queued call, and the calls keep their order", async () => {
   const cluster = await OfflineCluster.of(3);
   const tab = cluster.tabs[0]!;
   const notes = tab.store.bucket<string>("notes");
@@ -72,8 +72,9 @@ test("a call that times out while queued never runs, and later calls keep their 
   const [, second] = await cluster.during(
     Promise.allSettled([append("1", 9_000), append("2", 50), append("3", 30_000)]),
   );
-  expect(second).toEqual({ status: "rejected", reason: expect.any(TimedOutError) as unknown });
-  expect((await cluster.during(notes.get("a"))).values).toEqual(["13"]);
+  expect(second).toMatchObject({ value: { value: "12", result: { local: true } } });
+  await cluster.setOffline(tab, false);
+  expect((await cluster.during(notes.get("a", { r: 3 }))).values).toEqual(["123"]);
 });
 
 test("a put with an id is sent although the read that checks the id stalls", async () => {

@@ -1,34 +1,30 @@
-/** `Bucket.update`: a write that depends on a read, and runs again if another device wrote first. */
+/** `Bucket.update`: a write that is computed from the key's value, and again if that turns out to be another. */
 
-import type { BucketGetResult, BucketPutResult } from "../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
-import { type Dot, clocksEqual, descends } from "../../core/replica/dvvset.ts";
-import type { Draft, Planner } from "../../offline/draft.ts";
+import type { Dot } from "../../core/replica/dvvset.ts";
+import type { Looked } from "../../offline/device-reads.ts";
+import { type Terms, Unrepeatable } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
+import { clockWithout, unseenBy } from "../../values/version-order.ts";
 import type { Era } from "../../reconcile/actor-ages.ts";
+import { encodeContext } from "../../wire/context.ts";
 import {
   CHANGE_AS_GUESS,
   CHANGE_IS_BLIND,
   CHANGE_REMOVES,
   CHANGE_REPLACES_SHOWN,
+  type Change,
   type Runs,
 } from "../change-traits.ts";
+import { expiryOf } from "../../values/expiry.ts";
+import { CHANGE_INTENT } from "../extension-host.ts";
 import { borrowDot } from "./borrowed-dots.ts";
-import type { Found } from "./bucket-drafts.ts";
-import type { ReadOptions } from "./request-host.ts";
 import { NamedUpdate } from "./named-update.ts";
-import {
-  type BucketSteps,
-  CHANGES_MAX,
-  type Change,
-  type RequestOptions,
-  type Write,
-  beforeNextTry,
-  isChecked,
-} from "./read-modify-write.ts";
-
-type Read = Pick<BucketGetResult<unknown>, "reached" | "report">;
+import { type Repeated, repeatedChange } from "./repeated-change.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
+import { type BucketSteps, type Found, type Plan, type RequestOptions, type WriteCall, clockOf } from "./write-call.ts";
 
 /** One result of an update's change, and the record that it was computed from. */
 interface Attempt<Value> {
@@ -38,130 +34,143 @@ interface Attempt<Value> {
   readonly era: Era | undefined;
   readonly value: Value;
   readonly bytes: Uint8Array;
-  readonly options: Write;
+  readonly operation: string;
 }
 
-/**
- * One call of `update`. Its change first runs on what the device knows, and again only if the record turns out to
- * differ.
- */
-export class Update<Value> {
+export class Update<Value> implements WriteCall {
+  /** Set when the call ends. Its change may still run again. */
+  isOver = false;
   readonly #steps: BucketSteps<Value>;
   readonly #change: Change<Value>;
   readonly #given: RequestOptions;
   readonly #runs: Runs;
+  readonly #repeated: Repeated<Value>;
+  #named: NamedUpdate<Value> | undefined;
   #last: Attempt<Value> | undefined;
-  #ahead: Awaited<ReturnType<BucketSteps<Value>["read"]>> | undefined;
+  /** What an earlier attempt with the caller's operation id has written. */
+  #earlier: { readonly address: Key; readonly bytes: Uint8Array | null } | undefined;
 
   constructor(steps: BucketSteps<Value>, change: Change<Value>, given: RequestOptions) {
     this.#steps = steps;
     this.#change = change;
     this.#given = given;
     this.#runs = steps.newRuns();
+    // The package's own functions describe their intent, and read nothing but their argument.
+    this.#repeated =
+      CHANGE_INTENT in change
+        ? (input, run) => run(input())
+        : repeatedChange(() => !this.isOver, this.#runs.steps !== undefined);
   }
 
-  plannerOf(address: Key): Planner {
-    let named: NamedUpdate<Value> | undefined;
-    const planner: Planner = (base) => {
-      const found = this.#steps.drafts.found(address, base);
-      named ??= this.#named(address);
-      if (named?.isRepeatedIn(found) === true) return undefined;
-      const { bytes, options } = this.#attemptOn(address, found, named);
-      return { value: bytes, options };
+  /** The value that the call has written. `isDecoded` returns it as a read would, since a schema may have changed it. */
+  valueWritten(isDecoded: boolean): Value {
+    if (this.#earlier === undefined && !isDecoded) return this.#last!.value;
+    const { address, bytes } = this.#earlier ?? this.#last!;
+    return this.#steps.versions.read(address, [{ value: bytes, at: 0, operation: "" }]).value!;
+  }
+
+  termsOf(address: Key): Terms {
+    const [change, runs] = [this.#change, this.#runs];
+    const isLastWins = this.#steps.isLastWriteWins(address, this.#given);
+    return {
+      kind: "update",
+      get reads() {
+        return isLastWins || runs.wantsRead?.() === true ? "always" : "if-unsure";
+      },
+      replacesShown: change[CHANGE_REMOVES] === true || change[CHANGE_REPLACES_SHOWN] === true,
     };
-    return Object.assign(planner, { replacesShown: this.#replacesShown });
   }
 
-  /** Makes the read of the first attempt now, and returns the value that the attempt would write. */
-  async readAhead(address: Key, draft: Draft | undefined, given: RequestOptions): Promise<Value> {
-    const steps = this.#steps;
-    const read = () => steps.read(address, { ...steps.timesOfTry(given).read, replacesShown: this.#replacesShown });
-    const found = steps.drafts.followed(address, draft) ?? (this.#ahead = await read());
-    const isTaken = this.#isFinal(address, draft, found);
-    return (isTaken ? this.#last! : this.#attemptOn(address, found, undefined, this.#ahead)).value;
+  plan(address: Key, found: Found, loan?: Dot): Plan | undefined {
+    const { host, versions } = this.#steps;
+    const made = this.#namedOf(address)?.attemptIn(found);
+    this.#earlier = made && { address, bytes: made.value };
+    if (made !== undefined) return undefined;
+    const { bytes, operation, isGuess } = this.#attemptOn(address, found, loan);
+    const shown = versions.shown(found.siblings);
+    // The older sides of a conflict stay, unless the caller's context says that it has dealt with them.
+    const isHidden = ({ value }: Found["siblings"][number]) =>
+      value !== null && !(shown[0] && bytesEqual(shown[0].value!, value));
+    const hidden = versions.showsNewest
+      ? unseenBy(clockOf(address, this.#given.context), found.siblings.filter(isHidden))
+      : [];
+    const clock = clockWithout(found.clock, hidden);
+    const spared = unseenBy(clock, found.siblings);
+    const steps = this.#runs.steps?.();
+    const options: Plan["options"] = {
+      ...this.#given,
+      operation,
+      context:
+        (hidden.length === 0 && (found as Partial<Looked>).context) ||
+        encodeContext({ key: address, clock, first: host.self() }),
+      ...(loan && { actor: loan.actor }),
+      // The value keeps its deadline unless the caller gives `expiresMs`.
+      deadline: expiryOf(shown).expiresAt,
+      laterThan: Math.max(0, ...spared.map(({ at }) => at)),
+      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
+      // none.
+      ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
+      conditions: {
+        ...(versions.showsNewest && { spared: spared.map((one) => one.operation) }),
+        ...(isGuess && { guess: "change", clearsUntil: this.#change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
+        ...(steps?.length && { steps }),
+      },
+    };
+    return { value: bytes, options };
   }
 
-  async run(
-    address: Key,
-    draft: Draft | undefined,
-    given = this.#given,
-  ): Promise<{ value: Value; result: BucketPutResult }> {
-    const [steps, named] = [this.#steps, this.#named(address)];
-    const { host, versions } = steps;
-    // A guest may have lost its right, and with it its draft, while the call waited for its turn.
-    host.guest()?.assertAllowed("write", address);
-    for (let tries = 1; ; tries++) {
-      const { read, endsAt } = steps.timesOfTry(given);
-      const mayShortcut = tries === 1 && named === undefined && this.#runs.wantsRead?.() !== true;
-      const merged = mayShortcut ? this.#mergeable(address, draft) : undefined;
-      let got = tries === 1 ? this.#ahead : undefined;
-      const maySkipRead = mayShortcut && !(merged ?? got) && !steps.isLastWriteWins(address, given);
-      const followed = maySkipRead ? steps.drafts.followed(address, draft) : undefined;
-      const found = merged ?? followed ?? (got ??= await this.#read(address, read));
-      const earlier = got && (await named?.earlierOutcome(got, { endsAt, draft }));
-      if (earlier !== undefined) return earlier;
-      const isTaken = this.#isFinal(address, draft, found);
-      const own = isTaken ? this.#last! : this.#attemptOn(address, found, named, got);
-      const isConditional = followed !== undefined || (versions.showsNewest && tries < CHANGES_MAX);
-      // A put that is rejected would waste the lent actor.
-      const writers = isConditional || draft !== undefined ? 0 : (this.#runs.joined?.() ?? 0);
-      const loan = writers > 0 ? await borrowDot(host, address, found.clock, writers, { ...given, endsAt }) : undefined;
-      const { value, bytes, options } = loan === undefined ? own : this.#attemptOn(address, found, named, got, loan);
-      const context = isTaken ? options.context : found.context;
-      const asked = {
-        ...options,
-        ...(given.signal && { signal: given.signal }),
-        context,
-        endsAt,
-        draft,
-        isChecked: isChecked(host, got),
-      };
-      const make = isConditional ? steps.writeFirst : steps.write;
-      const writing = steps.showing(address, bytes, asked, () => make(address, bytes, asked));
-      const result = await (named?.record(found, bytes, writing) ?? writing);
-      if (result !== undefined) return { value: steps.shownAs(address, value, bytes), result };
-      if (followed === undefined) await beforeNextTry(host, tries, given);
-    }
+  earlier(address: Key, got: Looked): Plan | BucketPutResult | undefined {
+    // The key's earlier calls have ended since the draft was planned, and one of them may have had the same id.
+    if (this.#named?.isUsed !== true) this.#named = undefined;
+    const earlier = this.#namedOf(address)?.earlier(got);
+    this.#earlier = earlier && { address, bytes: earlier.bytes };
+    return earlier?.outcome;
   }
 
-  get #replacesShown(): boolean {
-    return this.#change[CHANGE_REMOVES] === true || this.#change[CHANGE_REPLACES_SHOWN] === true;
+  async borrow(address: Key, found: Found, asked: WriteOptions): Promise<Plan | undefined> {
+    const loan = await borrowDot(this.#steps.host, address, found.clock, this.#runs.joined?.() ?? 0, asked);
+    return loan && this.plan(address, found, loan);
   }
 
-  /** Whether the call must send its draft as it is, instead of running the change on what it has found. */
-  #isFinal(address: Key, draft: Draft | undefined, found: Found & { readonly reached?: boolean }): boolean {
-    if (draft?.row === undefined || draft.key !== address) return false;
-    // Without a quorum's answer, a record that has been evicted meanwhile is no reason to forget what the draft knew.
-    const hasForgotten = found.reached === false && !descends(found.clock, this.#last!.found.clock);
-    return hasForgotten || this.#steps.host.drafts.isTaken(draft, found.clock);
+  record(_: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult> {
+    return this.#named?.record(() => this.#last, writing) ?? writing;
   }
 
-  async #read(address: Key, options: ReadOptions) {
-    const onReached = this.#steps.host.drafts.reading(address);
-    const got = await this.#steps.read(address, { ...options, replacesShown: this.#replacesShown });
-    if (got.reached) onReached();
-    return got;
+  #namedOf(address: Key): NamedUpdate<Value> | undefined {
+    if (this.#given.operation === undefined || this.#named?.address === address) return this.#named;
+    return (this.#named = new NamedUpdate(this.#steps, address, this.#change, this.#given));
   }
 
-  /**
-   * The record that the draft was planned on, if the call may send the draft without a read of its own: its change
-   * merges with any value, and an earlier call has read the key since this call was made. Otherwise a burst of
-   * additions would be planned again after each write of another device.
-   */
-  #mergeable(address: Key, draft: Draft | undefined): Found | undefined {
-    const isPlanned = draft?.isRead === true && draft.key === address && draft.row !== undefined;
-    if (!isPlanned || this.#change[CHANGE_IS_BLIND] !== true || this.#last!.isGuess) return undefined;
-    return this.#isSameEra(this.#eraOf()) ? this.#last!.found : undefined;
+  #attemptOn(address: Key, found: Found, loan: Dot | undefined): Attempt<Value> {
+    const { host, versions, encode, sealed } = this.#steps;
+    const [change, last, named, era] = [this.#change, this.#last, this.#named, this.#eraOf(found)];
+    const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
+    const isSame =
+      loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
+    if (isSame && last.isGuess === isGuess) return last;
+    const asGuess = change[CHANGE_AS_GUESS];
+    const isKept = isSame && asGuess === undefined;
+    const input = () => versions.read(address, found.siblings).value;
+    const run = (before: Value | undefined) => this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
+    const value = isKept ? last.value : this.#repeated(input, run);
+    const bytes = isKept ? last.bytes : sealed(address, encode(address, value));
+    // A change that ignores its argument would overwrite a value that nobody on this device has seen.
+    const isUnseen = (one: Found["siblings"][number]) => one.value !== null && !bytesEqual(one.value, bytes);
+    const wasBlind = this.isOver && last?.isGuess === true && last.found.siblings.length === 0;
+    if (wasBlind && bytesEqual(bytes, last.bytes) && found.siblings.some(isUnseen)) throw new Unrepeatable();
+    const guessId = () => (last === undefined && named?.guessId) || host.ids().common(host.newOperation());
+    const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    return (this.#last = { address, found, isGuess, era, value, bytes, operation });
   }
 
   /** The outbox cannot give new actors to a sealed value, so its actors have no birth. */
-  #eraOf(got?: Read): Era | undefined {
+  #eraOf({ reached, report }: Found): Era | undefined {
     const { host, versions } = this.#steps;
+    if (versions.seal !== undefined || this.#runs.steps === undefined) return undefined;
     const { era } = host.device.stamps;
-    if (versions.seal !== undefined || this.#runs.steps === undefined || era?.generation === 0) return undefined;
     // Tabs that go on without the server pass their changes to each other, and cannot all give them new actors later.
-    if (host.device.contact.isWithoutServer) return undefined;
-    const isComplete = got?.reached === true && host.device.contact.hasServersCopy(got.report);
+    if (era?.generation === 0 || host.device.contact.isWithoutServer) return undefined;
+    const isComplete = reached === true && host.device.contact.hasServersCopy(report!);
     return era === undefined ? { generation: 0, floor: 0 } : { ...era, isComplete };
   }
 
@@ -170,60 +179,16 @@ export class Update<Value> {
     if (era?.isComplete === true && this.#runs.wantsRead?.() === true) return false;
     return era?.generation === this.#last?.era?.generation && era?.floor === this.#last?.era?.floor;
   }
-
-  #named(address: Key): NamedUpdate<Value> | undefined {
-    const given = this.#given;
-    return given.operation === undefined ? undefined : new NamedUpdate(this.#steps, address, this.#change, given);
-  }
-
-  /** `decoded` saves decoding a record a second time. */
-  #attemptOn(
-    address: Key,
-    found: Found,
-    named: NamedUpdate<Value> | undefined,
-    decoded?: Pick<BucketGetResult<Value>, "value" | "expiresAt"> & Read,
-    loan?: Dot,
-  ): Attempt<Value> {
-    const { host, versions, encode } = this.#steps;
-    const [change, last] = [this.#change, this.#last];
-    const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
-    const era = this.#eraOf(decoded);
-    const isSame =
-      loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
-    if (isSame && last.isGuess === isGuess) return last;
-    const { value: before, expiresAt: deadline } = decoded ?? versions.read(address, found.siblings);
-    const asGuess = change[CHANGE_AS_GUESS];
-    const isKept = isSame && asGuess === undefined;
-    const value = isKept ? last.value : this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
-    const bytes = isKept ? last.bytes : encode(address, value);
-    const guessId = () => named?.guessId ?? host.ids().common(host.newOperation());
-    const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
-    const steps = this.#runs.steps?.();
-    const options: Write = {
-      ...this.#given,
-      operation,
-      context: found.context,
-      ...(loan && { actor: loan.actor }),
-      // The value keeps its deadline unless the caller gives `expiresMs`.
-      deadline,
-      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
-      // none.
-      ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
-      conditions: {
-        ...(isGuess && { guess: "change", clearsUntil: change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
-        ...(steps?.length && { steps }),
-      },
-    };
-    return (this.#last = { address, found, isGuess, era, value, bytes, options });
-  }
 }
 
-/** The values can differ under the same clock, because one may have expired, or have got new actors in the outbox. */
-function isSameRecord(a: Found, b: Found): boolean {
-  if (!clocksEqual(a.clock, b.clock) || a.siblings.length !== b.siblings.length) return false;
-  return a.siblings.every(({ operation, value }, i) => {
-    const other = b.siblings[i]!;
-    if (operation !== other.operation) return false;
-    return value === other.value || (value !== null && other.value !== null && bytesEqual(value, other.value));
-  });
+/** A version's value can change, because it may have expired, or have got new actors in the outbox. */
+function isSameRecord({ siblings: a }: Found, { siblings: b }: Found): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ operation, value }, i) => {
+      const other = b[i]!;
+      if (operation !== other.operation) return false;
+      return value === other.value || (value !== null && other.value !== null && bytesEqual(value, other.value));
+    })
+  );
 }

@@ -1,18 +1,15 @@
 /** Resolves the versions of a key into the single value that a bucket returns. */
 
-import type { Codec, Merge, ReadSibling, Siblings } from "../../api.ts";
-import { bytesEqual, toHex, utf8Encode } from "../../base/bytes.ts";
+import type { Codec, Merge, Siblings } from "../../api.ts";
+import { bytesEqual } from "../../base/bytes.ts";
 import { UnknownMergeError } from "../../base/errors.ts";
-import { md5Of } from "../../base/md5.ts";
 import { CODEC, type ChosenOptions } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
-import { expiryOf } from "../expiry.ts";
+import { type Version, compareAge, isCommon, newestOf } from "../../values/version-order.ts";
+import { expiryOf } from "../../values/expiry.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
 import { decoding } from "./decoding.ts";
-
-export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt" | "author"> &
-  Partial<Pick<ReadSibling, "dots">> & { readonly operation: string };
 
 /**
  * Creates a merge function for `openStore({ merges })` from a codec and a function that reconciles values. Throws an
@@ -37,20 +34,6 @@ export function mergeOf<Value>(codec: Codec<Value>, reconcile: (siblings: Siblin
     );
 }
 
-/** Derives half of an operation id (16 hexadecimal digits) from a hash of the arguments. */
-export function halfId(...facts: readonly unknown[]): string {
-  return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
-}
-
-/** The start of a common operation id; see `OperationIds.common`. */
-export const COMMON = "c0aa0a1d00000000";
-/** A guest's ids must start with its person, so its common ids have this marker in their second half. */
-export const GUEST_COMMON = "c0aa0a1d";
-
-export function isCommon({ operation }: Pick<Version, "operation">): boolean {
-  return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
-}
-
 export function hasGuestValue(versions: readonly Version[]): boolean {
   return versions.some(({ author, value }) => author !== undefined && value !== null);
 }
@@ -68,21 +51,6 @@ function distinctValues<One extends Version>(versions: readonly One[]): One[] {
 /** The property is not enumerable, and not a second argument, which an existing merge function might misread. */
 function withAuthors<Value>(values: Value[], authors: Siblings<Value>["authors"]): Siblings<Value> {
   return Object.defineProperty(values, "authors", { value: authors });
-}
-
-/** Whether this is an expired value, or the tombstone that a reader has put in its place. */
-export function isExpiry({ value, expiresAt, operation }: Version): boolean {
-  return value === null && (expiresAt !== undefined || isCommon({ operation }));
-}
-
-/** Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then the rest. */
-export function compareAge(a: Version, b: Version): number {
-  const rank = (one: Version) => (!isCommon(one) ? 2 : one.value === null ? 0 : 1);
-  return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
-}
-
-export function newestOf<One extends Version>(versions: readonly One[]): One {
-  return versions.reduce((best, version) => (compareAge(version, best) > 0 ? version : best));
 }
 
 export interface MergeRules {

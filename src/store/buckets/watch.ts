@@ -15,11 +15,12 @@ import {
 import type { RequestOptions } from "../call-options.ts";
 import { descends } from "../../core/replica/dvvset.ts";
 import { MILLIS_MAX } from "../../driver/arguments.ts";
-import { reportAside, warnAside } from "../live.ts";
+import { reportAside, warnAside } from "../../values/live.ts";
 import type { BucketHost } from "./bucket-host.ts";
-import { pause } from "./kept-requests.ts";
+import { pause } from "../../offline/kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
-import { type Version, hasGuestValue } from "./versions.ts";
+import { hasGuestValue } from "./versions.ts";
+import type { Version } from "../../values/version-order.ts";
 
 const PASSING_ERRORS = [QuorumError, NotReadyError, OverloadedError, StorageError];
 

@@ -23,7 +23,7 @@ import {
 } from "../../core/tables/table-request.ts";
 import { FLAG, oneOf, parseArgument } from "../../driver/arguments.ts";
 import { type Deadline, within } from "../../driver/time-limit.ts";
-import { untilAborted } from "../../open/shared-stores.ts";
+import { untilAborted } from "../../driver/until-aborted.ts";
 import type { StoreHost } from "../parts.ts";
 import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
 import { MOMENT } from "../point-in-time/history-arguments.ts";

@@ -11,7 +11,7 @@ import { TabringStore } from "../../store.ts";
 import { Credentials } from "../../store/access/credentials.ts";
 import { Guest } from "../../store/access/guest.ts";
 import { MemoryKeyring } from "../../store/access/keyring.ts";
-import { removeLeftovers } from "../../store/leftovers.ts";
+import { removeLeftovers } from "../../files/leftovers.ts";
 import type { StoreParts } from "../../store/parts.ts";
 import { CLUSTER } from "../application/kinds.ts";
 import { Line, Network, VirtualTransport } from "../application/network.ts";

@@ -3,10 +3,10 @@
 import type { Store } from "../api.ts";
 import { DeviceDatabase } from "../browser/device-database.ts";
 import { pageClock } from "../browser/page-clock.ts";
-import { pause } from "../store/buckets/kept-requests.ts";
+import { pause } from "../offline/kept-requests.ts";
 import { extensionHost } from "../store/extension-host.ts";
-import { LINK, isLinkRow } from "./link-disk.ts";
-import { ROW, type Row } from "./outbox.ts";
+import { LINK, isLinkRow } from "../offline/link-disk.ts";
+import { ROW, type SavedRow } from "../offline/outbox-row.ts";
 
 /** The limits on silence for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */
 const REACH_MS = 5_000;
@@ -24,7 +24,7 @@ export async function deliverOutbox(
 ): Promise<boolean> {
   const disk = new DeviceDatabase(cluster, person);
   const rows = async () => [...(await disk.read(ROW)), ...(await disk.read(LINK)).filter(([name]) => isLinkRow(name))];
-  const writes = async () => ((await rows()) as [string, Row][]).filter(([, row]) => row.write !== undefined);
+  const writes = async () => ((await rows()) as [string, SavedRow][]).filter(([, row]) => row.write !== undefined);
   const undelivered = async () => (await writes()).filter(([, row]) => !row.isStored);
   const hasUnsent = async () => (await undelivered()).some(([, row]) => row.refusal === undefined);
   let store: Store | undefined;

@@ -2,7 +2,7 @@
  * The operation ids that buckets derive, rather than generate. Guests use another layout (`guest-operation-ids.ts`).
  */
 
-import { COMMON, halfId } from "./versions.ts";
+import { COMMON, halfId } from "./version-order.ts";
 
 /** In an update's id, this marker precedes six digits that identify the change function. Older builds omit both. */
 const INTENT_MARK = "c4a9";

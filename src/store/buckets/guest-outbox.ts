@@ -7,17 +7,18 @@
  * its own copy of the role forbids it, because the copy may be out of date.
  */
 
-import { AccessError, OverloadedError } from "../base/errors.ts";
-import { Rights } from "../core/access/rights.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
-import { type Dot, counterOf } from "../core/replica/dvvset.ts";
-import { loanIn } from "../driver/request-errors.ts";
-import { termsText } from "../store/access/keyring.ts";
-import type { GuestDelivery } from "../store/buckets/guest-support.ts";
-import type { RequestHost } from "../store/buckets/request-host.ts";
-import type { StoreHost } from "../store/parts.ts";
-import type { Device } from "./device.ts";
-import { type Origin, type Row, rowUnderLoan } from "./outbox-row.ts";
+import { AccessError, OverloadedError } from "../../base/errors.ts";
+import { Rights } from "../../core/access/rights.ts";
+import { bucketIn, requiresCheck } from "../../core/access/value-checks.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { type Dot, counterOf } from "../../core/replica/dvvset.ts";
+import { loanIn } from "../../driver/request-errors.ts";
+import { termsText } from "../access/keyring.ts";
+import type { GuestDelivery } from "../../offline/guest-support.ts";
+import type { RequestHost } from "../../offline/request-host.ts";
+import type { StoreHost } from "../parts.ts";
+import type { Device } from "../../offline/device.ts";
+import { type Origin, type Row, isStored, rowUnderLoan } from "../../offline/outbox-row.ts";
 
 /** Delivery pauses this long when the guest exceeds its rates, which members measure per second. */
 const THROTTLED_MS: Millis = 1_000;
@@ -61,6 +62,11 @@ export class GuestOutbox implements GuestDelivery {
     return this.#store.guest()!.ended !== undefined;
   }
 
+  isChecked(key: Key): boolean {
+    const role = this.#store.guest()!.rights?.terms.definition;
+    return role === undefined || requiresCheck(role, bucketIn(key));
+  }
+
   deferralOf(row: Row): Millis {
     const [own, { origin = own }] = [this.origin, row];
     const isOwn = origin.terms === own.terms && (!this.hasEnded || origin.grant === own.grant);
@@ -91,17 +97,16 @@ export class GuestOutbox implements GuestDelivery {
     if (error instanceof OverloadedError) return this.#throttle();
     const dot = loanIn(error);
     // The record of a file's upload names the dot of its manifest, so that dot must stay.
-    if (dot !== undefined && !row.isStored && row.file === undefined) return this.#borrow(row, dot);
+    if (dot !== undefined && !isStored(row) && row.file === undefined) return this.#borrow(row, dot);
     if (!(error instanceof AccessError)) return false;
     if (error.reason === "invalid") this.#invalid.add(row);
     if (!this.#isFinal(row, error)) return false;
-    const hasArrived = row.isStored || (await this.#hasArrived(row));
+    const hasArrived = isStored(row) || (await this.#hasArrived(row));
     if (hasArrived === undefined) return this.#throttle();
     const { outbox } = this.#device;
     if (!outbox.rowsOf(row.key).includes(row)) return true;
-    const { message, reason, role, action, target, allowed, issues } = error;
-    if (hasArrived) outbox.remove(row);
-    else outbox.refuse(row, { message, reason, role, action, target, allowed, issues });
+    if (hasArrived) outbox.settle(row);
+    else outbox.refuse(row, error);
     return true;
   }
 

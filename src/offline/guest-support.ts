@@ -1,10 +1,8 @@
 /** What buckets, followed keys and the outbox need in a guest's store. `guest-buckets.ts` implements it. */
 
-import type { WantedKeys } from "../../core/follow/followed.ts";
-import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import type { Origin, Row } from "../../offline/outbox-row.ts";
-import type { KeyForms } from "./key-forms.ts";
-import type { RejectedDots } from "./rejected-dots.ts";
+import type { WantedKeys } from "../core/follow/followed.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import type { Origin, Row } from "./outbox-row.ts";
 
 /** The most records of bulk calls and of the outbox that a guest has in flight. */
 export const PACED_MAX = 256;
@@ -25,7 +23,6 @@ export interface Pacer {
 export interface GuestSupport {
   readonly pacer: Pacer;
   readonly outbox: GuestDelivery;
-  readonly rejected: RejectedDots;
   assertAllowed(action: "read" | "write", key: Key): void;
   /**
    * Returns the Unicode forms that the role allows, because a pattern matches only one form. Throws if there is none.
@@ -53,8 +50,20 @@ export interface GuestDelivery {
   readonly origin: Origin;
   /** True if entries can be refused without asking a member. */
   readonly hasEnded: boolean;
+  /** Whether a server's check may apply to the key. */
+  isChecked(key: Key): boolean;
+  /** Why this tab's rights, or those of the writer, do not allow the entry. */
+  refusalOf(row: Row): Error | undefined;
   /** How much longer this tab leaves the entry to tabs with another grant; 0 if this tab handles it. */
   deferralOf(row: Row): Millis;
   /** Handles a failed delivery. Resolves with true if the entry needs no backoff of its own. Never rejects. */
   onFailure(row: Row, error: unknown): Promise<boolean>;
+}
+
+/** The Unicode forms of a key. */
+export interface KeyForms {
+  /** The forms to look up, in order. The form as typed comes first, in case several exist. */
+  readonly all: readonly Key[];
+  /** The form to store the key under if none of them exists. */
+  readonly fresh: Key;
 }

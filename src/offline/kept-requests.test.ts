@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { OverloadedError, QuorumError, TimedOutError } from "../../base/errors.ts";
-import type { Key } from "../../core/protocol/identifiers.ts";
+import { OverloadedError, QuorumError, TimedOutError } from "../base/errors.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
 import { keptGet } from "./kept-requests.ts";
 import type { Got } from "./request-host.ts";
 

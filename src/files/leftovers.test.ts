@@ -5,12 +5,12 @@ import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../core/forgetting/set-aside.t
 import { withDeadline } from "../core/replica/deadline.ts";
 import { MemoryDevice } from "../driver/device-disk.ts";
 import { files } from "../files.ts";
-import { CHUNK, blobOf, internalsOf, keysOf, printOf } from "../files/testing/file-world.ts";
-import { newSealKey } from "../open/secret.ts";
+import { CHUNK, blobOf, internalsOf, keysOf, printOf } from "./testing/file-world.ts";
+import { newSealKey } from "../store/access/secret.ts";
 import { MemoryCluster } from "../memory-cluster.ts";
 import type { Store } from "../api.ts";
 import { removeLeftovers } from "./leftovers.ts";
-import type { StoreParts } from "./parts.ts";
+import type { StoreParts } from "../store/parts.ts";
 
 const HOUR_MS = 3_600_000;
 /** Enough for a few rounds of the scrub, and then for the horizon. */

@@ -13,11 +13,11 @@ import {
   QuorumError,
   TimedOutError,
   TooManySiblingsError,
-} from "../../base/errors.ts";
-import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import { PROGRESS_EVERY_MS } from "../../core/protocol/link-progress.ts";
-import type { ClientWrite } from "../../core/protocol/message.ts";
-import { type Clocks, Deadline, wholeMs } from "../../driver/time-limit.ts";
+} from "../base/errors.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { PROGRESS_EVERY_MS } from "../core/protocol/link-progress.ts";
+import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
+import { type Clocks, Deadline, wholeMs } from "../driver/time-limit.ts";
 import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions, Timed } from "./request-host.ts";
 
 export type { RequestHost };
@@ -43,6 +43,13 @@ export function isAbsence(error: unknown): boolean {
   // No member that can check a guest's write is reachable.
   if (error instanceof AccessError) return error.reason === "unchecked";
   return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
+}
+
+/** The report of a request to which no node replied. */
+export function unanswered(host: Pick<RequestHost, "self">): RequestReport {
+  const counts = { counted: 0, ownersNeeded: 0, ownersAnswered: 0, strictNeeded: 0, strictAnswered: 0, inMemory: 0 };
+  const nodes = { answered: [], silent: [], refused: [], hintedFor: [] };
+  return { coordinator: host.self(), needed: 1, ...counts, ...nodes, elapsedMs: 0 };
 }
 
 /** Waits for `ms`, or until the signal aborts. */
@@ -100,11 +107,16 @@ export function keptPut(
   options: SendOptions,
   hasFallback = false,
 ): Promise<Kept<Acknowledged>> {
-  return kept(host, options, hasFallback, async (endsAt, missed) => {
+  // Without a dot, the rejection of a second attempt would not show whether the first has taken effect.
+  const isRisky = write.siblingsMax === 1 && write.actor === undefined;
+  const attempt = async (endsAt: Deadline, missed: QuorumError | undefined) => {
     const timed = { ...options, endsAt };
     if (missed === undefined) return host.send(key, write, timed);
-    const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined };
-    if (missed.answered.length === 0 || write.actor !== undefined) return host.send(key, fewer, timed);
+    const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0) };
+    if (missed.answered.length === 0 || write.actor !== undefined)
+      return host.send(key, fewer, timed).catch((error: unknown) => {
+        throw isRisky && error instanceof TooManySiblingsError ? missed : error;
+      });
     try {
       // A node has already stored the write under its own dot. If it has been replaced since, do not write it again.
       return await host.send(key, { ...fewer, siblingsMax: 0 }, timed);
@@ -113,7 +125,8 @@ export function keptPut(
       const { set, report } = await host.read(key, { r: 1, pr: 0, endsAt });
       return { clock: write.context, siblings: set.siblings.length, report };
     }
-  });
+  };
+  return kept(host, options, hasFallback, attempt, isRisky ? Infinity : QUORUM_MS);
 }
 
 async function kept<Result>(
@@ -121,13 +134,14 @@ async function kept<Result>(
   options: SendOptions,
   hasFallback: boolean,
   attempt: (endsAt: Deadline, missed: QuorumError | undefined) => Promise<Result>,
+  quorumMs = QUORUM_MS,
 ): Promise<Kept<Result>> {
   const deadline = endOf(host, options);
   const readyBy = hasFallback ? deadline.orSilence(QUORUM_MS) : deadline;
   let missed: QuorumError | undefined;
   for (;;) {
     const leftMs = wholeMs(deadline.leftMs);
-    const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : QUORUM_MS);
+    const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : quorumMs);
     try {
       return { ...(await attempt(deadline.orSilence(attemptMs), missed)), reached: missed === undefined };
     } catch (error) {

@@ -9,13 +9,13 @@ import type { Store } from "../api.ts";
 import { filesOfNotice, filesOfUpload } from "../core/access/file-parts.ts";
 import { isKeeper } from "../core/membership/membership.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
-import { Chunks } from "../files/chunks.ts";
-import { Collector } from "../files/collector.ts";
-import { collectNoticed } from "../files/deletion-notices.ts";
-import { FileBucket } from "../files/file-bucket.ts";
-import { UploadRecords } from "../files/upload-records.ts";
-import { extensionHost } from "./extension-host.ts";
-import type { StoreHost } from "./parts.ts";
+import { Chunks } from "./chunks.ts";
+import { Collector } from "./collector.ts";
+import { collectNoticed } from "./deletion-notices.ts";
+import { FileBucket } from "./file-bucket.ts";
+import { UploadRecords } from "./upload-records.ts";
+import { extensionHost } from "../store/extension-host.ts";
+import type { StoreHost } from "../store/parts.ts";
 
 const KEYS_MAX = 10_000;
 

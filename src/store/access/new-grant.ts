@@ -1,11 +1,11 @@
 /** Validates the options of a grant and issues it, for `store.grant` and for `tabring/grant`. */
 
-import type { Grant, GrantOptions } from "../api/access.ts";
-import { toHex } from "../base/bytes.ts";
-import { expiryOfGrant } from "../core/access/guest-protocol.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
-import { ANY, InvalidArgumentError, type Kinds, TEXT, kind, parseArgument } from "../driver/arguments.ts";
-import { type GrantIssuer, datedId, issueGrant, personOfUser, scopesFault } from "../wire/grant.ts";
+import type { Grant, GrantOptions } from "../../api/access.ts";
+import { toHex } from "../../base/bytes.ts";
+import { expiryOfGrant } from "../../core/access/guest-protocol.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
+import { ANY, InvalidArgumentError, type Kinds, TEXT, kind, parseArgument } from "../../driver/arguments.ts";
+import { type GrantIssuer, datedId, issueGrant, personOfUser, scopesFault } from "../../wire/grant.ts";
 
 export const NO_GRANT = "No grant was issued.";
 const USER_LENGTH_MAX = 1_024;

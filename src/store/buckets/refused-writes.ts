@@ -1,17 +1,17 @@
 /** `Store.refusedWrites`: presents the outbox's refused entries to the application, which retries or discards them. */
 
-import type { RefusedWrite } from "../api.ts";
-import { AccessError, WriteTooOldError } from "../base/errors.ts";
-import { withoutDeadline } from "../core/replica/deadline.ts";
-import { sealOf } from "../store/buckets/bucket-seal.ts";
-import { decoding } from "../store/buckets/decoding.ts";
-import { bucketOptions } from "../store/call-options.ts";
-import { json } from "../store/json.ts";
-import type { LiveSource } from "../store/live.ts";
-import type { StoreHost } from "../store/parts.ts";
-import type { Device } from "./device.ts";
+import type { RefusedWrite } from "../../api.ts";
+import { AccessError, WriteTooOldError } from "../../base/errors.ts";
+import { withoutDeadline } from "../../core/replica/deadline.ts";
+import { sealOf } from "./bucket-seal.ts";
+import { decoding } from "./decoding.ts";
+import { bucketOptions } from "../call-options.ts";
+import { json } from "../json.ts";
+import type { LiveSource } from "../../values/live.ts";
+import type { StoreHost } from "../parts.ts";
+import type { Device } from "../../offline/device.ts";
 import type { GuestOutbox } from "./guest-outbox.ts";
-import { type Row, UNSENT, withNewDot } from "./outbox-row.ts";
+import { type Row, UNSENT, withNewDot } from "../../offline/outbox-row.ts";
 
 export function showRefusedWrites(
   store: StoreHost,
@@ -58,7 +58,7 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | und
       // The chunks of a file that was deleted are gone too.
       if (isTooOld && row.file !== undefined) await device.files.setProgress({ ...row.file, key }, undefined);
       const origin = guest && { origin: guest.origin };
-      await outbox.queue({ ...withNewDot(row), refusal: undefined, since: UNSENT, ...origin }, false);
+      await outbox.queue({ ...withNewDot(row), state: "queued", refusal: undefined, since: UNSENT, ...origin }, false);
     },
     async discard() {
       store.assertOpen();

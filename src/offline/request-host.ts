@@ -1,15 +1,14 @@
 /** The store's requests as its buckets use them: with options that are already validated, and with a deadline. */
 
-import type { GetOptions, GetResult, PutResult } from "../../api.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
-import type { Timing } from "../../driver/silence-clock.ts";
-import type { Deadline } from "../../driver/time-limit.ts";
-import type { Draft, PlanOptions } from "../../offline/draft.ts";
-import type { Restamped } from "../../offline/write-stamps.ts";
-import type { DeleteFinds } from "../change-traits.ts";
+import type { GetOptions, GetResult, PutResult } from "../api.ts";
+import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite } from "../core/protocol/message.ts";
+import type { Timing } from "../driver/silence-clock.ts";
+import type { Deadline } from "../driver/time-limit.ts";
+import type { PlanOptions } from "./draft.ts";
+import type { Restamped } from "./write-stamps.ts";
 import type { GuestSupport } from "./guest-support.ts";
-import type { OperationIds } from "./operation-ids.ts";
+import type { OperationIds } from "../values/operation-ids.ts";
 
 export type Got = Omit<Extract<ClientResult, { outcome: "got" }>, "outcome">;
 export type Acknowledged = Omit<Extract<ClientResult, { outcome: "put" }>, "outcome">;
@@ -36,23 +35,16 @@ export interface Turn {
   release(): void;
 }
 
-export interface ReadOptions extends GetOptions, Timed {
-  /** A write is computed from the result; see `Device.baseOf`. */
-  readonly isBase?: boolean;
-  /** That write removes or replaces items or fields that the page has shown. */
-  readonly replacesShown?: boolean | undefined;
-}
+export type ReadOptions = GetOptions & Timed;
 
 /** The validated options of a write, plus the fields that the store adds. */
 export interface WriteOptions extends PlanOptions, Timed {
   /** The caller supplied `operation`, so the id may already have been used for a different write. */
   readonly isCallersId?: boolean;
-  /** The call's draft in the outbox. */
-  readonly draft?: Draft | undefined;
   /** A lent actor, whose earlier dots the context covers; see `borrowed-dots.ts`. */
   readonly actor?: ClientWrite["actor"];
   readonly finds?: DeleteFinds | undefined;
-  /** The write follows a quorum's answer, so neither a guess nor an old context needs another read first. */
+  /** The write follows a quorum's answer, so an old context needs no further read. */
   readonly isChecked?: boolean | undefined;
 }
 
@@ -93,3 +85,5 @@ export interface RequestHost {
   /** Aborts when the store is closed permanently. */
   readonly closed: AbortSignal;
 }
+
+export type DeleteFinds = (found: { readonly hasValue: boolean; readonly isMissing: boolean }) => void;

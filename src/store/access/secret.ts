@@ -1,7 +1,7 @@
 /** Generates and decodes a cluster's secret and keys. */
 
-import { fromBase64Url, toBase64Url } from "../base/base64.ts";
-import { toHex } from "../base/bytes.ts";
+import { fromBase64Url, toBase64Url } from "../../base/base64.ts";
+import { toHex } from "../../base/bytes.ts";
 
 /** Random bytes are fetched in batches: each put needs 16, and fetching 16 costs as much as fetching thousands. */
 const RANDOM_BYTES = 4_096;

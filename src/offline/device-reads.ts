@@ -1,0 +1,81 @@
+/**
+ * Reads for buckets with `offline: "keep"`. If no node replies, a read returns what the device knows, with `local` set.
+ */
+
+import type { GetResult } from "../api.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { EMPTY, equal } from "../core/replica/dvvset.ts";
+import { type Deadline, within } from "../driver/time-limit.ts";
+import { type Kept, endOf, isAbsence, keptGet, pause, pauseWhile, unanswered } from "./kept-requests.ts";
+import type { ReadOptions, RequestHost } from "./request-host.ts";
+import type { NodeHost } from "./node-host.ts";
+import type { Device } from "./device.ts";
+import type { Drafts } from "./drafts.ts";
+
+const READ_RETRY_MS: Millis = 250;
+
+export type Looked = Kept<GetResult>;
+
+export class DeviceReads {
+  readonly #host: RequestHost;
+  readonly #store: Pick<NodeHost, "assertOpen">;
+  readonly #device: Device;
+  readonly #drafts: Drafts;
+
+  constructor(host: RequestHost, store: NodeHost, device: Device, drafts: Drafts) {
+    this.#host = host;
+    this.#store = store;
+    this.#device = device;
+    this.#drafts = drafts;
+  }
+
+  /** `needsValue` means that the caller acts on the value, so a key unknown to the device is worth a longer wait. */
+  async get(key: Key, given: ReadOptions, needsValue: boolean): Promise<Looked> {
+    const [host, device] = [this.#host, this.#device];
+    const options = { ...given, endsAt: endOf(host, given) };
+    if (device.cache.unread.has(key)) await device.loading(key, true);
+    const [since, waiting] = [device.cache.tick, this.#drafts.of(key)];
+    if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
+    if (!device.serves(key, options)) {
+      const got = await keptGet(host, key, options);
+      device.over(key, got.set, got.reached ? since : undefined);
+      return { ...host.resultOf(key, got), reached: got.reached };
+    }
+    const isWorthWaiting = () => needsValue && !device.knows(key);
+    for (;;) {
+      const request = device.contact.isCutOff ? undefined : keptGet(host, key, options, !isWorthWaiting());
+      const got = await request?.catch(unlessAbsence);
+      if (got === undefined) {
+        await within(host, host.now() + options.endsAt.leftMs, device.refresh(key), "the device").catch(
+          () => undefined,
+        );
+        options.signal?.throwIfAborted();
+        this.#store.assertOpen();
+        host.guest()?.assertAllowed("read", key);
+        if (isWorthWaiting() && READ_RETRY_MS < Math.min(options.endsAt.leftMs, device.patienceMs(false))) {
+          await pause(host, READ_RETRY_MS, options.signal);
+          continue;
+        }
+      }
+      const { first, report, reached } = got ?? { first: host.self(), report: unanswered(host), reached: false };
+      const overlaid = device.over(key, got?.set ?? EMPTY, reached ? since : undefined, { isAnswered: !!got });
+      const { stored } = overlaid;
+      if (got !== undefined) this.#drafts.onRead(key, { stored, reached, report }, waiting);
+      const set = device.outbox.over(key, stored, device.rowsToRead(key));
+      const isLocal = got === undefined || overlaid.isCached || !equal(set, stored);
+      return { ...host.resultOf(key, { set, first, report }), reached, ...(isLocal && { local: true }) };
+    }
+  }
+
+  /** Waits for a newly opened node's first link, for at most half of the call's remaining time. */
+  #firstLink({ endsAt, signal }: ReadOptions & { readonly endsAt: Deadline }): Promise<void> {
+    const device = this.#device;
+    const msMax = Math.min(device.patienceMs(true), endsAt.leftMs / 2);
+    return pauseWhile(this.#host, () => device.contact.isCutOff, msMax, signal);
+  }
+}
+
+function unlessAbsence(error: unknown): undefined {
+  if (!isAbsence(error)) throw error;
+  return undefined;
+}

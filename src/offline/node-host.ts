@@ -1,0 +1,22 @@
+/** What the cache and the outbox need of their store. `StoreHost` provides it. */
+
+import type { Rights } from "../core/access/rights.ts";
+import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { Clock } from "../driver/ports.ts";
+
+export interface NodeHost {
+  readonly parts: () => {
+    readonly node: NodeId;
+    readonly light?: boolean | undefined;
+    readonly reapAfterMs?: Millis | undefined;
+    readonly clock: Clock;
+    readonly transport: { readonly seedState?: string | undefined };
+    readonly random: (length: number) => Uint8Array;
+  };
+  readonly driver: () => Driver;
+  readonly guest: () => { readonly rights: Rights | undefined } | undefined;
+  readonly isCut: () => boolean;
+  readonly isRefused: () => boolean;
+  readonly assertOpen: () => void;
+}

@@ -1,0 +1,314 @@
+/**
+ * The only code that sends outbox entries, whether their calls are waiting or have long resolved. Each key has at most
+ * one request in flight. A turn of a key reads it if necessary, plans the page's writes again (`drafts.ts`), sends the
+ * next batch (`batches.ts`), and acts on the answer. `lanes.ts` decides when a key gets a turn.
+ *
+ * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
+ * same entry, which is harmless.
+ */
+
+import type { BucketPutResult } from "../api.ts";
+import { AssertionError } from "../base/assert.ts";
+import {
+  AccessError,
+  OperationReusedError,
+  OverloadedError,
+  TimedOutError,
+  TooManySiblingsError,
+  WriteTooOldError,
+} from "../base/errors.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
+import { EMPTY, covers } from "../core/replica/dvvset.ts";
+import { loanIn } from "../driver/request-errors.ts";
+import { isAbsence, keptGet, pause, pauseWhile } from "./kept-requests.ts";
+import { type Batch, Batches } from "./batches.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
+import { hasOldActors } from "./dated-rows.ts";
+import type { Device } from "./device.ts";
+import type { Draft, Read, Wait } from "./draft.ts";
+import type { Drafts } from "./drafts.ts";
+import { HELD_MS_MAX } from "./holds.ts";
+import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
+import { CLEARS_NOTHING, type Row, UNSENT, dotOf, isConditional, isStored, needsRead } from "./outbox-row.ts";
+import { RowRequests } from "./row-requests.ts";
+import { WaitingCalls } from "./waiting-calls.ts";
+
+/** A write that is rejected this often, although reads show no other version, does not fit into the key. */
+const REJECTIONS_MAX = 12;
+/** The random pause after a lost race grows by this much with each further loss, up to BACKOFF_MS_MAX. */
+const BACKOFF_MS: Millis = 25;
+const BACKOFF_MS_MAX: Millis = 750;
+
+export interface SenderHost extends LanesHost {
+  /** A random whole number from 0 to `bound` - 1. */
+  below(bound: number): number;
+}
+
+export class Sender {
+  readonly calls: WaitingCalls;
+  readonly requests: RowRequests;
+  readonly lanes: Lanes;
+  readonly #host: SenderHost;
+  readonly #device: Device;
+  readonly #drafts: Drafts;
+  readonly #batches: Batches;
+
+  constructor(host: SenderHost, device: Device, drafts: Drafts) {
+    this.#host = host;
+    this.#device = device;
+    this.#drafts = drafts;
+    this.#batches = new Batches(host, device, drafts);
+    this.calls = new WaitingCalls(host, device, drafts);
+    this.requests = new RowRequests(host, device);
+    const { calls, requests } = this;
+    this.lanes = new Lanes(host, { device, calls, requests, batches: this.#batches, turn: (lane) => this.#turn(lane) });
+  }
+
+  /** Hands a call's draft to the sender, and waits for its outcome. */
+  submit(draft: Draft, wait: Wait): Promise<BucketPutResult> {
+    const { key } = draft;
+    wait.signal?.throwIfAborted();
+    draft.become("ready");
+    const lane = this.lanes.onCall(key);
+    const outcome = this.calls.add(draft, wait, () => this.lanes.onAbort(lane));
+    // The request in flight is a retry after silence, so the call would only wait in vain.
+    if (lane.isStalled && lane.state === "sending") void this.#inTurnOfTabs(key, () => this.#release(key));
+    return outcome;
+  }
+
+  /** Makes one attempt to send a file's manifest, which `file-sending.ts` holds back until its chunks have left. */
+  async sendManifest(row: Row): Promise<void> {
+    const { outbox } = this.#device;
+    // An interrupted delete must read its key first. It spares later versions by their time, but members lower that of
+    // a guest whose clock is ahead.
+    const isInterrupted = (each: Row) =>
+      (each.clearsUntil ?? CLEARS_NOTHING) > CLEARS_NOTHING && !outbox.holds.isOwn(each);
+    for (const removal of outbox.rowsOf(row.key).filter(isInterrupted)) {
+      await pause(this.#host, outbox.holds.heldElsewhereMs(removal), this.#host.closed);
+      await this.#read(row.key, true);
+    }
+    const batch = { rows: [row], last: row, drafts: [], draft: undefined, waitMs: 0 };
+    await this.lanes.aside(row.key, (lane) =>
+      this.#send(lane, batch).catch((error: unknown) => {
+        if (error instanceof WriteTooOldError) this.requests.onTooOld(row, error);
+        if (!lane.request.signal.aborted) throw error;
+      }),
+    );
+  }
+
+  async #turn(lane: Lane): Promise<void> {
+    const [device, { key }] = [this.#device, lane];
+    if (device.cache.unread.has(key)) await device.loading(key, true);
+    if (this.calls.of(key).length > 0) await this.#awaitOthers(key);
+    await this.#inTurnOfTabs(key, async () => {
+      let batch: Batch | undefined;
+      try {
+        batch = await this.#plan(lane);
+        if (batch !== undefined) await this.#send(lane, batch);
+      } catch (error) {
+        if (error instanceof AssertionError) throw error;
+        if (!lane.request.signal.aborted) await this.#onFailure(lane, batch, error);
+      }
+    });
+  }
+
+  /** Returns the batch to send. If the calls cannot get an answer now, ends their wait instead. */
+  async #plan(lane: Lane): Promise<Batch | undefined> {
+    const [device, drafts, { key }] = [this.#device, this.#drafts, lane];
+    const { contact, stamps } = device;
+    const isLive = this.#host.followed(key)?.isLive === true && !contact.missesServer;
+    this.calls.endTaken(key);
+    if (this.calls.of(key).length > 0) {
+      this.#host.guest()?.assertAllowed("write", key);
+      if (lane.isStalled || (contact.isCutOff && device.isUsable)) return this.#release(key);
+    }
+    drafts.rebase(key);
+    const isUnplanned = (draft: Draft) => draft.failure !== undefined && draft.base!.standing === "unknown";
+    const read = this.#needsRead(lane, isLive)
+      ? await this.#read(key, lane.isStalled || drafts.of(key).some(isUnplanned))
+      : undefined;
+    const [first] = drafts.of(key).filter(({ state }) => state !== "paused");
+    if (first !== undefined && first.plan === undefined) return void (read && this.calls.endUnwritten(first));
+    const batch = this.#batches.next(key, lane);
+    if (batch === undefined || batch.waitMs > 0) return this.#release(key);
+    const { last, draft } = batch;
+    if (isStored(last)) return this.calls.of(key).length > 0 ? this.#release(key) : batch;
+    const isChecked = read === undefined ? isLive || draft?.state === "sent" : drafts.isAnswer(read);
+    // Only a queued entry gets new actors and a check of its context; see `dated-bases.ts`.
+    const hasOldBase = () =>
+      !(read?.reached ?? isLive) &&
+      !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
+      hasBirthBelow(last.write, stamps.floor);
+    const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
+    if (!isOld && (isChecked || !needsRead(last))) return batch;
+    this.#batches.backOff(last);
+    return this.#release(key);
+  }
+
+  #needsRead(lane: Lane, isLive: boolean): boolean {
+    const [{ outbox }, { key, rejected }] = [this.#device, lane];
+    const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
+    // An unanswered request is repeated as it is.
+    if (drafts.some(({ state }) => state === "sent")) return false;
+    if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
+    if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
+    if (
+      outbox
+        .rowsOf(key)
+        .some((row) => needsRead(row) && (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row)))
+    )
+      return true;
+    return drafts.some(
+      ({ isRead, terms: { reads } }) => !isRead && (reads === "always" || (reads === "if-unsure" && !isLive)),
+    );
+  }
+
+  /** Reads the key, and brings its entries up to date. */
+  async #read(key: Key, isPatient: boolean): Promise<Read> {
+    const [device, drafts] = [this.#device, this.#drafts];
+    const [since, waiting] = [device.cache.tick, drafts.of(key)];
+    const { set, reached, report } = await keptGet(
+      this.#host,
+      key,
+      { retryMs: waiting[0]?.caller?.retryMs },
+      !isPatient,
+    );
+    const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
+    drafts.onRead(key, read, waiting);
+    this.calls.endTaken(key);
+    return read;
+  }
+
+  async #send(lane: Lane, batch: Batch): Promise<void> {
+    const [host, device, { requests }] = [this.#host, this.#device, this];
+    const [{ outbox }, { key, request }, { last, draft }] = [device, lane, batch];
+    lane.sending = last;
+    if (last.write === undefined) return requests.confirm(last, request.signal).then(() => this.#batches.backOff(last));
+    await requests.prepare(batch);
+    // The write supersedes the first results of later calls, which a crash would lose without their successors.
+    if (this.#drafts.takeUnsaved(key) && outbox.rowsOf(key).at(-1) !== last) await requests.briefly(device.flush());
+    if (batch.rows.some((row) => outbox.find(key, row.operation) !== row)) return;
+    // A call that has skipped its read relies on the condition instead.
+    const skipsRead = ({ isRead, terms, planner }: Draft) =>
+      !isRead && terms.reads !== "never" && planner !== undefined;
+    const isCreation = draft?.terms.kind === "create";
+    const presumes = batch.drafts.some((each) => each.terms.kind === draft?.terms.kind && skipsRead(each));
+    lane.isConditional = isConditional(last) || needsRead(last) || isCreation || presumes;
+    const clocks = batch.drafts.map(({ row }) => row!.clock);
+    for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
+    const sentAt = host.now();
+    const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
+    const answer = await requests.send(batch, { ...attempt, retryMs: draft?.caller?.retryMs });
+    // After a crash, `unspread` must still count a write that only this member's own node has.
+    if (answer.report.answered.length < device.contact.writersOf(key, last.w))
+      await requests.briefly(device.draftsSaved());
+    outbox.together(() => {
+      const result = requests.acknowledged(last, last.write!, answer);
+      for (const [at, each] of batch.drafts.entries())
+        this.calls.succeed(each, each === draft ? result : { ...result, clock: clocks[at]! });
+    });
+    // The entry remains if it was stored before, and still lacks its quorum.
+    this.#batches.backOff(last);
+    this.lanes.onAnswer(lane, last, host.now() - sentAt);
+    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#skipReads(key);
+  }
+
+  /** An answer has shown the waiting updates as much as a read would. */
+  #skipReads(key: Key): void {
+    for (const draft of this.#drafts.of(key))
+      if (draft.terms.kind === "update" && draft.terms.reads !== "always") draft.isRead = true;
+  }
+
+  /** `sent` is undefined if the turn has failed before it had a batch. */
+  async #onFailure(lane: Lane, sent: Batch | undefined, error: unknown): Promise<void> {
+    const [host, { outbox }, { key }] = [this.#host, this.#device, lane];
+    this.calls.endTaken(key);
+    const last = (sent ?? this.#batches.next(key, lane))?.last;
+    const row = last && outbox.find(key, last.operation);
+    const isSilence = isAbsence(error) || error instanceof TimedOutError;
+    if ((isSilence || error instanceof OverloadedError) && this.#device.isUsable) {
+      if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
+      if (sent !== undefined && isStored(sent.last)) return;
+      this.lanes.onStall(lane, isSilence);
+      return this.#release(key);
+    }
+    for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
+    if (sent === undefined) {
+      for (const draft of this.calls.of(key).reverse()) this.calls.fail(draft, error);
+      // The entries go out unread, so that the members say whether the guest may write them.
+      if (error instanceof AccessError && this.#sendUnread(lane)) return;
+    } else if (error instanceof TooManySiblingsError && lane.isConditional && this.#onLostRace(lane, sent.last)) return;
+    else if (loanIn(error) === undefined) {
+      const isInvalid = error instanceof AccessError && error.reason === "invalid";
+      const isWaiting = sent.draft?.caller !== undefined;
+      // `Outbox.restamp` has found that the write needs new actors.
+      if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT) return this.#release(key);
+      if (sent.rows.length > 1 && (isWaiting || isInvalid) && lane.stepsUntil !== sent.last.order)
+        return void (lane.stepsUntil = sent.last.order);
+      if (isWaiting) return this.calls.fail(sent.draft, error);
+    }
+    if (row !== undefined && outbox.has(row)) await this.#onRefusal(row, error);
+  }
+
+  /** Returns false if the rejection cannot be due to a race. */
+  #onLostRace(lane: Lane, row: Row): boolean {
+    lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
+    lane.rejected = row;
+    lane.isStalled = false;
+    lane.resumesAt = this.#host.now() + this.#host.below(1 + Math.min(BACKOFF_MS * lane.losses++, BACKOFF_MS_MAX));
+    this.#skipReads(lane.key);
+    return lane.rejections < REJECTIONS_MAX;
+  }
+
+  /** Returns false if that has been tried. */
+  #sendUnread({ key, rejected }: Lane): boolean {
+    const { outbox } = this.#device;
+    const rows = outbox.rowsOf(key).filter((row) => row.state === "queued" && outbox.holds.isOwn(row));
+    for (const row of rows) outbox.amend(row, { ...row, holder: undefined });
+    const isDue = rows.length > 0 || outbox.rowsOf(key).some((row) => needsRead(row) && !outbox.holds.isHeld(row));
+    if (isDue) this.#drafts.stale.settle(key, EMPTY);
+    return isDue && rejected === undefined;
+  }
+
+  /** No caller waits for this entry. It becomes a refused write, or is reported once and retried. */
+  async #onRefusal(row: Row, error: unknown): Promise<void> {
+    const host = this.#host;
+    if (error instanceof WriteTooOldError)
+      return this.requests.onTooOld(row, error) ? host.undeliverable(row.key, error) : undefined;
+    // A restored profile has given the write other actors than the copy that has arrived.
+    if (error instanceof OperationReusedError && row.steps !== undefined) return this.#device.outbox.settle(row);
+    if (await host.guest()?.outbox.onFailure(row, error)) return;
+    const isPassing = isAbsence(error) || error instanceof AccessError || row.write === undefined;
+    if (!isPassing && this.#batches.setAside(row)) host.undeliverable(row.key, error as Error);
+    this.#batches.backOff(row);
+  }
+
+  /** Ends the wait of the key's calls. They first build on what other tabs have saved. */
+  async #release(key: Key): Promise<undefined> {
+    const waiting = this.calls.of(key);
+    if (waiting.length === 0) return;
+    if (waiting.some(({ terms }) => terms.reads !== "never")) await this.requests.briefly(this.#device.refresh(key));
+    this.#drafts.rebase(key);
+    await this.calls.release(key);
+  }
+
+  async #awaitOthers(key: Key): Promise<void> {
+    const [host, device] = [this.#host, this.#device];
+    if (device.contact.isCutOff) {
+      const isGuess = ({ row }: Draft) => row === undefined || needsRead(row);
+      const patienceMs = device.patienceMs(!this.calls.of(key).some(isGuess));
+      return pauseWhile(host, () => device.contact.isCutOff, patienceMs, host.closed);
+    }
+    // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
+    const isReplaced = (old: Row) =>
+      !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));
+    if (host.guest())
+      await pauseWhile(host, () => device.callsElsewhere(key).some(isReplaced), HELD_MS_MAX, host.closed);
+  }
+
+  /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */
+  #inTurnOfTabs(key: Key, work: () => Promise<void>): Promise<void> {
+    const hasUpdate = this.calls.of(key).some(({ terms, caller }) => terms.kind === "update" && !caller!.isBulk);
+    return hasUpdate ? this.#host.inTurnOfTabs(`update/${key}`, work) : work();
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Runs the calls that do not use the outbox: those with a quorum, those of a bucket with `offline: "fail"`, and all
+ * calls of a store without a device disk. Such a call succeeds or fails as a whole, and leaves nothing to send later.
+ */
+
+import type { BucketPutResult } from "../../api.ts";
+import { OperationReusedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../base/errors.ts";
+import { personIn } from "../../core/access/person.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { descends } from "../../core/replica/dvvset.ts";
+import { rowOf } from "../../offline/outbox-row.ts";
+import { putResult } from "../../offline/waiting-calls.ts";
+import { expiring } from "../../values/expiry.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import { keptPut, pause } from "../../offline/kept-requests.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
+import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, unwritten } from "./write-call.ts";
+
+/** The maximum number of attempts while other devices keep writing. The last attempt may leave a conflict. */
+const CHANGES_MAX = 30;
+/** The random backoff before a retry is at most this long, multiplied by the number of attempts so far. */
+const CHANGE_AGAIN_MS: Millis = 25;
+
+export const UNREAD: Found = { siblings: [], clock: [] };
+
+export async function putDirectly<Value>(
+  steps: BucketSteps<Value>,
+  call: WriteCall,
+  address: Key,
+  given: WriteOptions,
+) {
+  const asked = steps.timed(given);
+  const look = () =>
+    steps.lookBeforeWrite(address, asked).catch((error: unknown) => {
+      if (!(error instanceof QuorumError) || !steps.deletesAll || call.plan(address, UNREAD)!.value) throw error;
+      // The write quorum decides whether a delete succeeds, and under last-write-wins a delete needs no context.
+      return steps.versions.lastWriteWins ? undefined : steps.look(address, { ...steps.halved(asked), r: 1, pr: 0 });
+    });
+  const got = call.termsOf(address).reads === "never" ? undefined : await look();
+  return write(steps, address, call.plan(address, got ?? UNREAD)!, asked);
+}
+
+/** Reads, computes and writes, until no other device has written in between. */
+export async function changeDirectly<Value>(
+  steps: BucketSteps<Value>,
+  call: WriteCall,
+  address: Key,
+  given: WriteOptions,
+) {
+  const { host } = steps;
+  for (let tries = 1; ; tries++) {
+    const timed = steps.timed(given);
+    const got = await steps.look(address, steps.offline === "keep" ? steps.halved(timed) : timed);
+    const asked = { ...timed, isChecked: got.reached && !host.device.contact.missesServer };
+    const earlier = call.earlier?.(address, got);
+    if (earlier !== undefined) return "options" in earlier ? write(steps, address, earlier, asked) : earlier;
+    const own = call.plan(address, got);
+    if (own === undefined) return unwritten(got);
+    const hasCondition = own.options.conditions?.spared !== undefined || call.termsOf(address).kind === "create";
+    const isConditional = hasCondition && tries < CHANGES_MAX;
+    // A put that is rejected would waste the lent actor.
+    const plan = (isConditional ? undefined : await call.borrow?.(address, got, asked)) ?? own;
+    const writing = showing(host, address, plan, () => write(steps, address, plan, asked, isConditional));
+    try {
+      return await (call.record?.(address, writing) ?? writing);
+    } catch (error) {
+      if (!isConditional || !(error instanceof TooManySiblingsError)) throw error;
+    }
+    const ms = host.below(tries * CHANGE_AGAIN_MS);
+    if (ms >= (given.endsAt?.leftMs ?? Infinity)) throw new TimedOutError("other devices to stop writing the key");
+    await pause(host, ms);
+  }
+}
+
+async function write<Value>(
+  { host, quorums, offline, overwrites }: BucketSteps<Value>,
+  key: Key,
+  { value, options }: Plan,
+  { endsAt, signal, retryMs, isChecked }: WriteOptions,
+  isConditional = false,
+): Promise<BucketPutResult> {
+  const { contact } = host.device;
+  const at = Math.max(host.wall(), (options.laterThan ?? 0) + 1);
+  const prepared = host.prepare(key, value, { ...quorums, ...options }, { at });
+  const spared = options.conditions?.spared;
+  const unnamed = { ...prepared.write, ...(isConditional && { siblingsMax: 1, spared }) };
+  // A context cannot cover a later dot of the coordinator's actor without the spared versions that it has minted.
+  const write = spared?.length && !host.guest() ? contact.dots().assign(key, unnamed, undefined) : unnamed;
+  const prefer = isConditional ? contact.arbiterOf(key).node : prepared.prefer;
+  const asked = { endsAt, signal, retryMs, isChecked, prefer, isCallersId: options.isCallersId === true };
+  let clock: typeof write.context | undefined = write.context;
+  try {
+    if (offline === "keep") {
+      const answer = await keptPut(host, key, write, asked);
+      clock = answer.clock;
+      const row = rowOf(key, { ...write, actor: undefined }, host.device.outbox.nextOrder());
+      return putResult(key, host.sender.requests.acknowledged(row, write, answer, answer.reached));
+    }
+    host.assertAdmitted();
+    const answer = await host.send(key, write, asked);
+    clock = answer.clock;
+    return putResult(key, { ...answer, reached: answer.report.answered.length >= contact.writersOf(key, write.w) });
+  } catch (error) {
+    // If the id was reused, the version with this id belongs to a different write, which this store has not seen.
+    if (error instanceof OperationReusedError) clock = undefined;
+    throw error;
+  } finally {
+    if (overwrites === "seen" && clock)
+      host.seen.wrote(key, clock, descends(write.context, clock) ? [write.operation] : []);
+  }
+}
+
+/** Live values show the write optimistically while `work` runs, and until the members report it. */
+export async function showing(
+  host: BucketHost,
+  address: Key,
+  { value, options }: Plan,
+  work: () => Promise<BucketPutResult>,
+) {
+  const [at, author, { operation, expiresMs, deadline }] = [host.wall(), personIn(host.self()), options];
+  const expiry = expiring(expiresMs === undefined ? deadline : at + expiresMs);
+  const ended = host.followed.writes(address, { value, operation, at, ...expiry, ...(author && { author }) });
+  let result: BucketPutResult | undefined;
+  try {
+    return (result = await work());
+  } finally {
+    ended?.(result && { clock: clockOf(address, result.context), isAlone: result.siblings === 1 });
+  }
+}

@@ -1,0 +1,163 @@
+/** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
+
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { type Clock, joinClocks } from "../../core/replica/dvvset.ts";
+import { parseOperation } from "../../driver/request.ts";
+import type { Terms } from "../../offline/draft.ts";
+import { clockWithout, unseenBy } from "../../values/version-order.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
+import { type BucketSteps, type Found, type Plan, type WriteCall, contextOf } from "./write-call.ts";
+
+/** A bulk call reads the key of a larger value first, because a rejected write has to be sent again. */
+const PRESUMED_BYTES_MAX = 4_096;
+
+/** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
+const overwriting = new WeakSet<object>();
+
+/** What the page knew of one form of the key when it made the call. */
+interface Known {
+  /** The versions that the write replaces. */
+  clock: Clock;
+  /** The write also replaces the versions that existed at the call, although the page had not seen them. */
+  readonly replacesUnseen: boolean;
+  readonly isLive: boolean;
+  /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
+  readonly isBehind: boolean;
+  value?: Uint8Array | null;
+}
+
+export class Put<Value> implements WriteCall {
+  readonly #steps: BucketSteps<Value>;
+  readonly #plain: Uint8Array | null;
+  readonly #asked: Plan["options"];
+  readonly #isBulk: boolean;
+  readonly #calledAt: Millis;
+  readonly #known: ReadonlyMap<Key, Known>;
+
+  /** `plain` is null for a delete. */
+  constructor(
+    steps: BucketSteps<Value>,
+    forms: KeyForms,
+    plain: Uint8Array | null,
+    given: WriteOptions,
+    isBulk = false,
+  ) {
+    const { host } = steps;
+    const operation = given.operation ?? host.newOperation();
+    this.#steps = steps;
+    this.#plain = plain;
+    this.#asked = {
+      ...given,
+      operation: host.guest() ? host.ids().own(parseOperation(operation)) : operation,
+      isCallersId: given.operation !== undefined,
+    };
+    this.#isBulk = isBulk;
+    this.#calledAt = host.wall();
+    this.#known = new Map(forms.all.map((form) => [form, this.#knownOf(form, host.hasTurns(forms.fresh))]));
+  }
+
+  termsOf(address: Key): Terms {
+    const { isCallersId, context } = this.#asked;
+    const replacesEarlier = context === undefined && this.#replacesSeen;
+    const [steps, reads] = [this.#steps, context === undefined ? this.#readsOf(address) : "never"] as const;
+    return {
+      ...{
+        kind: "put",
+        isCallersId,
+        replacesEarlier,
+        isFinal: reads === "never" && !this.#known.get(address)!.isBehind,
+      },
+      get reads() {
+        return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
+      },
+    };
+  }
+
+  plan(address: Key, found: Found): Plan {
+    const [{ host, versions, sealed }, asked, known] = [this.#steps, this.#asked, this.#known.get(address)!];
+    const isAtCall = known.value === undefined;
+    const value = (known.value ??= this.#plain && sealed(address, this.#plain));
+    if (asked.context !== undefined) return { value, options: asked };
+    // This throws before a value that cannot be unsealed is replaced, or gets a sibling under another key.
+    if (versions.seal) versions.unsealed(address, found.siblings);
+    if (asked.finds !== undefined) {
+      const read = versions.read(address, found.siblings);
+      asked.finds({
+        hasValue: read.value !== undefined,
+        isMissing: read.values.length === 0 && found.reached === true,
+      });
+    }
+    if (this.#replacesSeen && found.report)
+      known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
+    if (this.#replacesSeen && known.isBehind)
+      known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
+    if (known.replacesUnseen) {
+      known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(known, found));
+      if (found.report && value) overwriting[found.clock.length > 0 ? "add" : "delete"](this.#steps);
+    }
+    // A retry must not remove what others have written since its first attempt.
+    const clock = (this.#deletesAll && host.operations.contextOf(address, asked.operation)) || known.clock;
+    // Where values are merged, a delete of a key that the device does not know must find the key's versions later.
+    const isBlind =
+      this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
+    const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
+    const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
+    return { value, options: { ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
+  }
+
+  get #deletesAll(): boolean {
+    return this.#plain === null && this.#steps.deletesAll;
+  }
+
+  get #replacesSeen(): boolean {
+    return this.#deletesAll || this.#steps.overwrites === "seen";
+  }
+
+  /** Under last-write-wins the coordinator would also replace values that the seal has not been checked against. */
+  #isSealedLastWins(address: Key): boolean {
+    return this.#steps.versions.seal !== undefined && this.#steps.isLastWriteWins(address, this.#asked);
+  }
+
+  #knownOf(address: Key, isBehind: boolean): Known {
+    const { host } = this.#steps;
+    const seen = host.seen.of(address)?.clock;
+    const earlier = host.drafts.of(address).flatMap(({ row }) => (row?.state === "draft" ? row : []));
+    const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
+    const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
+    const isLive = wantsAll && host.followed.recordOf(address)?.isLive === true;
+    // A page that shows the key live has seen its versions. By the turn of a waiting call, a read would find later ones.
+    const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
+    return { clock, replacesUnseen: wantsAll && !isShown, isLive, isBehind };
+  }
+
+  /**
+   * The clock of a record that was found after the call, without the versions that are dated after it. A date in the
+   * future comes from a fast clock, and means nothing unless the page would have been shown an earlier write.
+   */
+  #existedAtCall({ clock, isLive }: Known, found: Found): Clock {
+    if (this.#steps.offline !== "keep") return found.clock;
+    const latest = isLive ? Infinity : this.#steps.host.wall();
+    return clockWithout(
+      found.clock,
+      unseenBy(clock, found.siblings).filter(({ at }) => at > this.#calledAt && at <= latest),
+    );
+  }
+
+  #readsOf(address: Key): Terms["reads"] {
+    const [{ host, versions, isLastWriteWins }, asked] = [this.#steps, this.#asked];
+    const [{ replacesUnseen, isBehind }, seen] = [this.#known.get(address)!, host.seen.of(address)];
+    if (asked.finds !== undefined || (this.#replacesSeen && seen?.unplaced.length)) return "always";
+    // An earlier put has read the key since.
+    const isRead = isBehind && seen?.written.length && !this.#deletesAll;
+    if ((!replacesUnseen || isRead) && !versions.seal) return "never";
+    if (asked.isCallersId === true || isLastWriteWins(address, asked)) return "always";
+    const isProbablyNew =
+      this.#isBulk &&
+      (this.#plain?.length ?? Infinity) <= PRESUMED_BYTES_MAX &&
+      !host.device.knows(address) &&
+      host.device.contact.isEveryCopyComplete(address, undefined) &&
+      host.guest()?.followRefusal({ prefix: address, isOneKey: true }) === undefined;
+    return isProbablyNew ? "if-rejected" : "if-unsure";
+  }
+}
