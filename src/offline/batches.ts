@@ -100,12 +100,12 @@ export class Batches {
       if (isInDoubt(row) && !isInDoubt(next))
         return !this.#setAside.has(row) && (isConditional(row) || row.steps !== undefined);
       // Members drop a dot of another actor from a guest's context, so the first would seem not to have arrived.
-      return isConditional(next) && row.write!.actor !== next.write!.actor;
+      return isConditional(next) && !drafts.has(row) && row.write!.actor !== next.write!.actor;
     };
     const breakAt = rows.findIndex((row, at) => !isSendable(row) || (at > 0 && !includes(row, rows[at - 1]!)));
     const run = breakAt < 0 ? rows : rows.slice(0, Math.max(1, breakAt));
     // An entry that is still here after its condition has failed was replaced by a put, which is sent in its place.
-    const rejectedAt = run.indexOf(answers.rejected!);
+    const rejectedAt = run.findIndex(({ operation }) => operation === answers.rejected?.operation);
     const put = rejectedAt < 0 ? -1 : run.findIndex((row, at) => at >= rejectedAt && !isConditional(row));
     const batch = run.slice(0, 1 + run.findIndex((row, at) => at >= put && (!run[at + 1] || isEnd(row, run[at + 1]!))));
     // A put must not depend on the condition of a later update.

@@ -4,12 +4,13 @@ import { AccessError } from "../base/errors.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, clocksEqual, counterOf, joinClocks } from "../core/replica/dvvset.ts";
+import { type Clock, clocksEqual, counterOf, descends, joinClocks } from "../core/replica/dvvset.ts";
 import { endOf, isAbsence, keptGet } from "./kept-requests.ts";
 import type { ReadOptions, SendOptions } from "./request-host.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
+import { inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Row, UNSENT, dotOf, withNewDot } from "./outbox-row.ts";
+import { type Row, UNSENT, dotOf, released, withNewDot } from "./outbox-row.ts";
 
 type Reader = Parameters<typeof keptGet>[0];
 
@@ -30,13 +31,19 @@ export class ContextChecks {
     return hasBirthBelow(row.write, floor) && this.#checkedIn.get(row) !== generation;
   }
 
-  /** Reads the key, and amends the entry if its context covers more than the cluster has. */
-  async check(row: Row): Promise<void> {
+  /** Reads the key, and amends the entry if its context covers more than the cluster and its own `steps` have. */
+  async check(row: Row, steps: readonly Row[]): Promise<void> {
     const { outbox, stamps } = this.#device;
     const { generation } = stamps;
-    const checked = replacingOnly(row, await clockInCluster(this.#host, row.key, {}));
+    let found = await clockInCluster(this.#host, row.key, {});
+    for (const step of steps) if (descends(found, step.write!.context)) found = joinClocks(found, step.clock);
+    const checked = replacingOnly(row, found);
     this.#checkedIn.set(checked, generation);
-    if (checked !== row && outbox.rowsOf(row.key).includes(row)) outbox.amend(row, checked);
+    if (checked === row || !outbox.rowsOf(row.key).includes(row)) return;
+    // The entry no longer covers its steps, so each of them would become a sibling.
+    inherit(row, steps);
+    outbox.amend(row, Object.assign(checked, { steps: row.steps }));
+    for (const step of steps) outbox.remove(step);
   }
 }
 
@@ -77,7 +84,12 @@ function replacingOnly(row: Row, found: Clock): Row {
   const write = row.write!;
   const context = lowered(write.context, found);
   if (clocksEqual(context, write.context)) return row;
-  const next = { ...row, since: UNSENT, write: { ...write, context }, clock: joinClocks(context, [dotOf(row)]) };
+  const next = {
+    ...released(row),
+    since: UNSENT,
+    write: { ...write, context },
+    clock: joinClocks(context, [dotOf(row)]),
+  };
   // A dot covers all earlier dots of its actor.
   return counterOf(context, write.actor!) < dotOf(row).counter - 1 ? withNewDot(next) : next;
 }

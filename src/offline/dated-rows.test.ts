@@ -85,7 +85,7 @@ test.each([false, true])("a change that may have arrived is not counted again (a
   if (more) await during(bucketsOf(tab).likes.update("a", add(10)));
   await age();
   await cluster.setOffline(tab, false, 40_000);
-  expect([await shown(), backlog(tab)]).toEqual([aged(1), [0, more ? 1 : 0]]);
+  expect([await shown(), backlog(tab)]).toEqual([aged(more ? 11 : 1), [0, 0]]);
 });
 
 test("a change sent into a dead link is refused, survives a later update, and counts when retried", async () => {

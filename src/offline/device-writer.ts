@@ -33,6 +33,7 @@ export class DeviceWriter {
   #disk: Disk | undefined;
   #cancelTimer: (() => void) | undefined;
   #next: Promise<void> | undefined;
+  #last: Promise<void> | undefined;
   #isStrict = false;
   /** The transaction that `flushSoon` has started, and whether another must follow it. */
   #soon: "writing" | "due" | undefined;
@@ -100,7 +101,7 @@ export class DeviceWriter {
   /** Resolves when all changes so far are on disk. Calls made in the same turn share a transaction. */
   flush(isStrict = false): Promise<void> {
     this.#isStrict ||= isStrict;
-    return (this.#next ??= Promise.resolve().then(() => this.#commit()));
+    return (this.#next ??= Promise.resolve().then(() => (this.#last = this.#commit())));
   }
 
   /** Starts writing the pending changes within the current task, because the page may be gone afterwards. */
@@ -127,7 +128,8 @@ export class DeviceWriter {
     this.#next = undefined;
     this.#isStrict = false;
     if (disk === undefined) throw new Error("the database is closed or was deleted");
-    if (changes.length === 0) return;
+    // An earlier transaction may have taken the changes, and still be in flight.
+    if (changes.length === 0) return this.#last?.catch(() => undefined);
     const writing = new Map(changes);
     this.#writing.add(writing);
     try {

@@ -116,6 +116,8 @@ export class Draft {
   failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
   /** True once nodes have shown the key's record since the call. */
   isRead = false;
+  /** True if an earlier plan was withdrawn, which the disk may still have. */
+  wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */
   displaced: Row | undefined;
   readonly #outbox: Outbox;

@@ -149,7 +149,9 @@ export class Drafts {
     outbox.together(() => {
       const open = this.#openDrafts(key, chain);
       this.#yieldToQueued(key, open);
-      const guesses = [...open].flatMap(({ row }) => (row?.state === "queued" && !row.spared ? row : []));
+      const guesses = [...open].flatMap(({ row }) =>
+        row?.state === "queued" && row.guess === "change" && !row.spared ? row : [],
+      );
       let previous: Draft | undefined;
       for (const draft of chain.drafts) {
         if (open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
@@ -158,6 +160,10 @@ export class Drafts {
         }
         if (draft.row !== undefined && draft.planner !== undefined) previous = draft;
       }
+      // A guess that has run on the real value now merges with any other, so any tab may send it.
+      for (const { row } of guesses.length > 0 ? open : [])
+        if (row?.state === "queued" && row.holder !== undefined && !isConditional(row))
+          outbox.amend(row, released(row));
     });
   }
 
@@ -247,6 +253,7 @@ export class Drafts {
       draft.base = base;
     }
     draft.plan = undefined;
+    draft.wasWithdrawn ||= former !== undefined;
     if (former !== undefined) outbox.withdraw(former);
     return true;
   }

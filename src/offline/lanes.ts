@@ -69,6 +69,7 @@ export class Lanes {
   #unpaced = 0;
   #reachable = 0;
   #present = 0;
+  #changedAt: Millis = 0;
 
   constructor(host: LanesHost, parts: Parts) {
     this.#host = host;
@@ -131,9 +132,10 @@ export class Lanes {
   onStatus(): void {
     const { contact, outbox } = this.#parts.device;
     const [reachable, present] = [contact.count(), contact.presentHolders];
-    if (reachable === this.#reachable && present === this.#present) return;
-    if (reachable > this.#reachable || present !== this.#present) this.retryAll();
-    [this.#reachable, this.#present] = [reachable, present];
+    // A link may have gone and returned since the last status.
+    if (reachable === this.#reachable && present === this.#present && contact.changedAt === this.#changedAt) return;
+    if (reachable >= this.#reachable || present !== this.#present) this.retryAll();
+    [this.#reachable, this.#present, this.#changedAt] = [reachable, present, contact.changedAt];
     // Hints and repair now spread the writes that only this member's own node has.
     const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || outbox.holds.isInCall(row));
     const rows = contact.isLight ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));

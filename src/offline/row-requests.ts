@@ -61,7 +61,8 @@ export class RowRequests {
     const isPresent = () => outbox.find(key, last.operation) === last;
     if (!outbox.holds.isInCall(last)) {
       this.#device.redate(key, isUnsent);
-      while (isPresent() && isUnsent(last) && this.#contexts.isDue(last)) await this.#contexts.check(last);
+      while (isPresent() && isUnsent(last) && this.#contexts.isDue(last))
+        await this.#contexts.check(last, rows.slice(0, -1));
     }
     const heirs = last.steps === undefined ? [] : outbox.rowsOf(key).filter((row) => sharesSteps(last, row));
     const due = [...rows, ...heirs].filter((row) => row.since !== stamps.generation && isUnsent(row));

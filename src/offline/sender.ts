@@ -29,7 +29,7 @@ import type { Draft, Read, Wait } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
-import { CLEARS_NOTHING, type Row, UNSENT, dotOf, isConditional, isStored, needsRead } from "./outbox-row.ts";
+import { CLEARS_NOTHING, type Row, UNSENT, dotOf, includes, isConditional, isStored, needsRead } from "./outbox-row.ts";
 import { RowRequests } from "./row-requests.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
 
@@ -140,7 +140,12 @@ export class Sender {
       !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
       hasBirthBelow(last.write, stamps.floor);
     const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
-    if (!isOld && (isChecked || !needsRead(last))) return batch;
+    // An update cannot run again once a put has replaced it, and that put may be waiting for the update's call to end.
+    const isReplaced =
+      last.operation === lane.rejected?.operation &&
+      isConditional(last) &&
+      device.outbox.rowsOf(key).some((row) => !isConditional(row) && includes(row, last));
+    if (!isOld && !isReplaced && (isChecked || !needsRead(last))) return batch;
     this.#batches.backOff(last);
     return this.#release(key);
   }

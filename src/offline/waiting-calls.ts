@@ -87,7 +87,9 @@ export class WaitingCalls {
   withdraw(drafts: readonly Draft[]): Promise<void> | undefined {
     const [host, device] = [this.#host, this.#device];
     // The write stays counted until the call ends, so that `unspread` does not report it as saved before its error.
-    const uncount = drafts.some(({ row }) => row?.state === "draft") ? device.outbox.countCall() : undefined;
+    const uncount = drafts.some(({ row, wasWithdrawn }) => row?.state === "draft" || wasWithdrawn)
+      ? device.outbox.countCall()
+      : undefined;
     for (const draft of drafts) this.#drafts.end(draft);
     return uncount && within(host, host.now() + WITHDRAWAL_MS, device.flush(), "the disk").then(uncount, uncount);
   }
@@ -99,8 +101,9 @@ export class WaitingCalls {
     const isLocal = read === undefined || !equal(set, stored);
     const { report = unanswered(this.#host), reached = false } = read ?? {};
     const result = { clock: set.clock, siblings: set.siblings.length, report, reached: reached && !isLocal };
-    take(draft)?.resolve(putResult(draft.key, { ...result, ...(isLocal && { local: true }) }));
-    this.#drafts.end(draft);
+    const caller = take(draft);
+    const resolve = () => caller?.resolve(putResult(draft.key, { ...result, ...(isLocal && { local: true }) }));
+    void Promise.resolve(this.withdraw([draft])).then(resolve);
   }
 
   /** Ends the drafts whose entries this tab no longer holds. */

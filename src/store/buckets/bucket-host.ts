@@ -65,6 +65,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   hasTurns(key: Key): boolean;
   /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
   inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
+  /** Whether the store has a device disk, which it cannot use until it has met its cluster. */
+  readonly isJoining: () => boolean;
   /** Throws unless the store is open. */
   assertOpen(): void;
   /** Throws if the members have turned this guest away. */
@@ -162,6 +164,12 @@ export function bucketHost(
     refusedWrites,
     cluster: () => parts().cluster,
     assertOpen,
+    isJoining: () =>
+      !device.isUsable &&
+      parts().device !== undefined &&
+      driver().view === undefined &&
+      !storeHost.isRefused() &&
+      !closed.aborted,
     assertAdmitted: () => assertAdmitted(storeHost),
     operations: new OperationUses({
       ...requests,

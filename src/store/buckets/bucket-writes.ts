@@ -94,12 +94,10 @@ export class BucketWrite<Value> {
 
   async #start(asked: WriteOptions, isBulk: boolean): Promise<Started> {
     const [steps, { host }, call, forms] = [this.#steps, this.#steps, this.#call, this.#forms];
-    const { device, sender } = host;
+    const { sender } = host;
     // On a first visit, the device can keep writes as soon as the store has met its cluster.
-    if (steps.offline === "keep" && device.isOpen && !device.isUsable) {
-      const patienceMs = Math.min(device.patienceMs(true), (asked.endsAt?.leftMs ?? Infinity) / 2);
-      await pauseWhile(host, () => !device.isUsable, patienceMs, asked.signal);
-    }
+    const limited = steps.offline === "keep" && host.isJoining() ? steps.timed(asked) : undefined;
+    if (limited !== undefined) await pauseWhile(host, host.isJoining, limited.endsAt!.leftMs / 2, asked.signal);
     const address = forms.all.length === 1 ? forms.fresh : await addressOf(steps, forms, asked);
     const isNamed = this.#given.operation !== undefined;
     let draft = this.#moveTo(address);
@@ -107,7 +105,7 @@ export class BucketWrite<Value> {
     if (earlierCalls !== undefined) await earlierCalls;
     // A guest may have lost its right while the call waited for its turn.
     host.guest()?.assertAllowed("write", address);
-    if (draft === undefined) return this.#startDirectly(address, asked, isBulk);
+    if (draft === undefined) return this.#startDirectly(address, limited ?? asked, isBulk);
     const earlier = isNamed ? call.earlier?.(address, await steps.look(address, steps.halved(asked))) : undefined;
     if (earlier !== undefined) {
       await sender.calls.withdraw([draft]);

@@ -11,6 +11,7 @@ import { type BucketSteps, type Found, type Plan, type WriteCall, contextOf } fr
 
 /** A bulk call reads the key of a larger value first, because a rejected write has to be sent again. */
 const PRESUMED_BYTES_MAX = 4_096;
+const PROMPT_MS: Millis = 1_000;
 
 /** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
 const overwriting = new WeakSet<object>();
@@ -34,6 +35,8 @@ export class Put<Value> implements WriteCall {
   readonly #isBulk: boolean;
   readonly #calledAt: Millis;
   readonly #known: ReadonlyMap<Key, Known>;
+  /** When the sender took the write up, by the clock that counts only silence. */
+  #askedAt: Millis | undefined;
 
   /** `plain` is null for a delete. */
   constructor(
@@ -136,8 +139,12 @@ export class Put<Value> implements WriteCall {
    * future comes from a fast clock, and means nothing unless the page would have been shown an earlier write.
    */
   #existedAtCall({ clock, isLive }: Known, found: Found): Clock {
-    if (this.#steps.offline !== "keep") return found.clock;
-    const latest = isLive ? Infinity : this.#steps.host.wall();
+    const { host, offline, versions } = this.#steps;
+    if (offline !== "keep") return found.clock;
+    // Clocks can be wrong, so after a silence the write replaces no more than it would offline.
+    this.#askedAt ??= host.silence.now();
+    if (versions.showsNewest && host.silence.now() - this.#askedAt > PROMPT_MS) return clock;
+    const latest = isLive ? Infinity : host.wall();
     return clockWithout(
       found.clock,
       unseenBy(clock, found.siblings).filter(({ at }) => at > this.#calledAt && at <= latest),

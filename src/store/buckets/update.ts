@@ -7,7 +7,7 @@ import type { Dot } from "../../core/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { type Terms, Unrepeatable } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
-import { clockWithout, unseenBy } from "../../values/version-order.ts";
+import { clockWithout, isCommon, unseenBy } from "../../values/version-order.ts";
 import type { Era } from "../../reconcile/actor-ages.ts";
 import { encodeContext } from "../../wire/context.ts";
 import {
@@ -106,7 +106,7 @@ export class Update<Value> implements WriteCall {
       ...(loan && { actor: loan.actor }),
       // The value keeps its deadline unless the caller gives `expiresMs`.
       deadline: expiryOf(shown).expiresAt,
-      laterThan: Math.max(0, ...spared.map(({ at }) => at)),
+      laterThan: Math.max(0, ...spared.map((one) => (isCommon(one) ? 0 : one.at))),
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
       ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),

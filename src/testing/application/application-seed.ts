@@ -37,7 +37,7 @@ const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
 /** The ring continues without a member that it misses for this long. */
 const DORMANT_MS = 25_000;
 const FILE_READ_MS = 250;
-const TIMELINE_LINES = 120;
+const TIMELINE_LINES = 2_000;
 
 // Node warns of a page with more than ten documents, because each listens for the store to close.
 setMaxListeners(0);

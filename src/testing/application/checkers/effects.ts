@@ -51,9 +51,8 @@ function isCarried(history: History, write: Write, remover: Write): boolean {
   if (remover.verb === "exclude") return false;
   return history.writesOf(write.subject).some((other) => {
     // A tab can see another tab's update before that update runs again on a newer value.
-    // So can the tab of a guess, which runs again after its call has ended.
-    const hasNewBase =
-      other.bases[0] === undefined && other.bases.at(-1)?.some((token) => !remover.replaces.has(token));
+    // So can its own tab, if it runs again after its call has ended.
+    const hasNewBase = other.bases.at(-1)?.some((token) => !remover.replaces.has(token));
     const hasRunAgain = other.bases.length > 1 && (other.visit !== remover.visit || hasNewBase === true);
     const isUnseen = !remover.replaces.has(other.token) || hasRunAgain;
     // A put of a record keeps the fields that its page has not seen.

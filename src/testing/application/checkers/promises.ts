@@ -52,8 +52,8 @@ function removes(history: History, later: Write, write: Write): boolean {
   // competes with that one, which stays as a conflict.
   if (write.subject.kind === "record" && write.visit.browser === "server 1" && later.verb === "update")
     return isDeleted && storableBases(later).includes(undefined);
-  if (later.verb === "create" || write.subject.merges) return false;
-  // An update ends a visible conflict in favour of the value that it received. A value from which the write was itself
+  if (later.verb === "create" || write.subject.merges || !later.visit.isOldBuild) return false;
+  // An update of 0.4.0 ends a conflict in favour of the value that it received. A value from which the write was itself
   // derived is not in conflict with it, and neither is a guess that the key is empty.
   return storableBases(later).some((base) => {
     if (base === undefined) return isDeleted;
