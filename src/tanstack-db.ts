@@ -76,7 +76,10 @@ export type TabringCollectionUtils<Row, Key extends string | number = string> = 
   readonly refusedWrites: Live<readonly RefusedRow<Row>[]>;
   /** The entry behind a row. In a bucket of records, pass its `value` to `conflictsOf` or `resolving`. */
   readonly entry: (key: Key) => Entry<Row> | undefined;
-  /** The bucket, for example to `get` a row's siblings. Throws a `NotReadyError` until the collection has a store. */
+  /**
+   * The bucket, for example to `get` a row's siblings and end their conflict with a `put`. Throws a `NotReadyError`
+   * until the collection has a store.
+   */
   readonly bucket: () => Bucket<Row>;
   /** Replaces a closed store, calls `prefix` again, and reads the prefixes that are not live. */
   readonly refresh: () => Promise<void>;
@@ -129,11 +132,13 @@ const KINDS: Kinds<Given> = {
  * object that contains its key. Throws an `InvalidArgumentError` if an option is invalid.
  *
  * The collection is ready once its lists have loaded, or from the cache if the store is offline. A transaction settles
- * when the bucket's call does, so offline it completes once the write is in the outbox. TanStack DB holds back the
- * changes of others until then. A sign-out removes all rows, and rolls back uncommitted transactions.
+ * when the bucket's call does, so offline it completes once the write is in the outbox. The changes of others keep
+ * arriving meanwhile, unless a mutation has `optimistic: false`. A sign-out removes all rows, and rolls back
+ * uncommitted transactions.
  *
  * An insert never replaces a value. An update writes its changed fields over the latest value, and restores a row that
- * was deleted meanwhile. A `schema` gives the types, and must accept its own output and leave it unchanged.
+ * was deleted meanwhile. If somebody else has changed one of those fields, both values are kept, and `$conflict` is
+ * true. A `schema` gives the types, and must accept its own output and leave it unchanged.
  *
  * ```ts
  * import { createCollection } from "@tanstack/db";

@@ -8,7 +8,9 @@ import { type Kind, TEXTS, parseArgument } from "../../driver/arguments.ts";
 import { asError, callAside } from "../../driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "../../store/extension-host.ts";
 import { isSignedOut, warnAside } from "../../values/live.ts";
+import { commitAtOnce, mutationsInFlight, rollBackUncommitted } from "./open-transactions.ts";
 import { type ListLimits, type PrefixList, PrefixLists, isDenied } from "./prefix-lists.ts";
+import { RowEdits } from "./row-edits.ts";
 import { type Fields, type Row, type RowKey, rowOf } from "./rows.ts";
 
 /** Whether a collection has all its rows. */
@@ -48,8 +50,7 @@ export class CollectionSync {
   readonly bucket: Bucket<Fields>;
   readonly lists: PrefixLists;
   readonly settings: Settings;
-  /** The entry that each row was made from, which says what an editor of the row had seen. */
-  readonly origins = new WeakMap<object, Entry<Fields>>();
+  readonly edits = new RowEdits();
   readonly #params: SyncParams;
   readonly #report: (status: TabringCollectionStatus) => void;
   readonly #isExact: boolean;
@@ -139,7 +140,7 @@ export class CollectionSync {
     const state = this.#stateOf(lists);
     const isFirstLoad = !this.#hasLoaded && state !== "loading";
     this.#hasLoaded ||= isFirstLoad;
-    // TanStack DB holds changes back while any write is in flight, except after `truncate`. Rows that the user may no
+    // TanStack DB can hold changes back while a write is in flight, except after `truncate`. Rows that the user may no
     // longer see must go at once. So must rows from a server's rendering or an earlier store that the lists lack.
     const isLost = ([list, { rows }]: [PrefixList, Shown]) =>
       rows.size > 0 && (!this.#shown.has(list) || isDenied(list.error));
@@ -160,9 +161,7 @@ export class CollectionSync {
 
   /** The open transactions of one user must be neither shown to the next user nor committed by them. */
   rollBackUncommitted(): void {
-    // TanStack DB has no public list of a collection's transactions.
-    for (const transaction of [...this.#params.collection._state.transactions.values()])
-      if (transaction.state === "pending") callAside(() => void transaction.rollback());
+    rollBackUncommitted(this.#params.collection);
   }
 
   #publishSoon(): void {
@@ -183,20 +182,29 @@ export class CollectionSync {
 
   #write(before: ReadonlyMap<PrefixList, Shown>, isReset: boolean): void {
     const changes: Parameters<SyncParams["write"]>[0][] = [];
+    const { collection, begin, truncate, write, commit } = this.#params;
+    const inFlight = mutationsInFlight(collection);
+    // The lists show this page's writes at once, which a mutation with `optimistic: false` has asked not to see.
+    const isAtOnce = inFlight.every(({ optimistic }) => optimistic);
+    const byKey = new Map<unknown, typeof inFlight>(inFlight.map(({ key }) => [key, []]));
+    for (const mutation of inFlight) byKey.get(mutation.key)!.push(mutation);
     for (const [list, shown] of this.#shown) {
       const old = before.get(list);
       if (old === shown) continue;
       for (const key of old?.rows.keys() ?? []) if (!shown.rows.has(key)) changes.push({ type: "delete", key });
       // An update of a missing row inserts it, whereas an insert of an existing one throws.
-      for (const [key, row] of shown.rows)
-        if (row !== old?.rows.get(key)) changes.push({ type: "update", value: row.fields });
+      for (const [key, row] of shown.rows) {
+        if (row === old?.rows.get(key)) continue;
+        changes.push({ type: "update", value: row.fields });
+        if (isAtOnce) this.edits.rebase(byKey.get(key) ?? [], row);
+      }
     }
     if (changes.length === 0 && !isReset) return;
-    const { begin, truncate, write, commit } = this.#params;
     begin();
     if (isReset) truncate({ markReady: false });
     for (const change of changes) write(change);
-    void commit();
+    if (isAtOnce) commitAtOnce(collection, commit);
+    else void commit();
   }
 
   #read({ entries }: PrefixList, before: Shown | undefined): Shown {
@@ -226,7 +234,7 @@ export class CollectionSync {
     if (row !== undefined) return row;
     try {
       row = rowOf(name, entry, getKey, this.#isExact);
-      this.origins.set(row.fields, entry);
+      this.edits.origins.set(row.fields, entry);
     } catch (error) {
       warnAside(`${name}/${entry.key}`, error);
       row = { key: entry.key, error: asError(error) };

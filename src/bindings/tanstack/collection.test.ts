@@ -260,8 +260,8 @@ describe("conflicts", () => {
     return here;
   }
 
-  test("records merge edits of different fields", async () => {
-    const expenses = await editApart({ options: record<Expense>() }, { title: "milk" });
+  test.each(KINDS)("%s merge edits of different fields", async (_, config) => {
+    const expenses = await editApart(config, { title: "milk" });
     expect(expenses.get("a/1")).toMatchObject({ amount: 2, title: "milk", $conflict: false });
     expect(expenses.get("a/1")).not.toHaveProperty("note");
   });
@@ -287,12 +287,6 @@ describe("conflicts", () => {
     await cluster.pass(1_000);
     await form.commit();
     expect(here.get("a/1")).toMatchObject({ amount: 2, title: "milk", $conflict: true });
-  });
-
-  test("plain values conflict as a whole", async () => {
-    const expenses = await editApart({}, { title: "milk" });
-    expect(expenses.get("a/1")?.$conflict).toBe(true);
-    expect((await expenses.utils.bucket().get("a/1")).values).toHaveLength(2);
   });
 });
 

@@ -7,12 +7,11 @@ import { BulkWriteError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { asError } from "../../driver/request-errors.ts";
 import { PUT_CHANGES, type PutChanges } from "../../store/buckets/bulk-calls.ts";
-import { historyOf, withHistory } from "../records/record-values.ts";
-import { WRAP_BUCKET, edited } from "../records/record.ts";
 import type { CollectionSync } from "./collection-sync.ts";
+import { RowConflict, type RowEdit } from "./row-edits.ts";
 import { type Fields, areAlike, storedFields } from "./rows.ts";
 
-export interface RowWrite {
+export interface RowWrite extends Omit<RowEdit, "change"> {
   readonly key: string;
   /** The row as the user saw it after the mutation. Undefined for a delete, and so is `change`. */
   readonly row: Fields | undefined;
@@ -20,29 +19,20 @@ export interface RowWrite {
 }
 
 export function writeOf(sync: CollectionSync, mutation: PendingMutation<Fields>): RowWrite {
-  const { type, original, modified } = mutation;
+  const { type, modified } = mutation;
   const key = String(mutation.key);
   if (type === "delete") return { key, row: undefined, change: undefined };
   const row = storedFields(modified);
   if (type === "insert") return { key, row, change: (stored) => inserted(key, row, stored) };
-  const changes = storedFields(mutation.changes);
-  if (!(WRAP_BUCKET in sync.settings.options))
-    return { key, row, change: (stored) => ({ ...(stored ?? row), ...changes }) };
-  // The edit replaces only what the row's entry had seen, so a change that the user was not shown becomes a conflict.
-  const origin = sync.origins.get(original);
-  if (origin !== undefined) sync.origins.set(modified, origin);
-  const [shown, history] = [storedFields(original), historyOf(origin?.value)];
-  if (history !== undefined) withHistory(shown, history, () => shown);
-  let edit: RowWrite["change"];
   try {
-    edit = edited(shown, { ...shown, ...changes });
+    return { key, row, ...sync.edits.add(mutation, sync.settings.options) };
   } catch (error) {
     // The row is not JSON. It fails with its transaction, like any other invalid row.
-    edit = () => {
+    const change = () => {
       throw error;
     };
+    return { key, row, change };
   }
-  return { key, row, change: edit };
 }
 
 /** TanStack DB rejects only the keys that it has rows for. The key may not have loaded yet, or may be unreadable. */
@@ -72,24 +62,38 @@ export class RowWriter {
     const send = () => this.#send(sync, steps);
     const sending = earlier.length === 0 ? send() : Promise.allSettled(earlier).then(send);
     if (steps.length > 1 || earlier.length > 0) for (const { key } of writes) this.#delayed.set(key, sending);
+    let isSaved = false;
     try {
       await sending;
+      isSaved = true;
     } finally {
       for (const { key } of writes) if (this.#delayed.get(key) === sending) this.#delayed.delete(key);
       await sync.lists.update(writes.flatMap(({ key }) => sync.lists.listOf(key) ?? []));
       sync.publish();
+      for (const { onSettled } of writes) onSettled?.(isSaved);
     }
   }
 
   async #send(sync: CollectionSync, steps: readonly (readonly RowWrite[])[]): Promise<void> {
     const writes = steps.flat();
     let written: string[] = [];
+    const send = async (step: readonly RowWrite[]): Promise<void> => {
+      try {
+        await sendStep(sync, step);
+      } catch (error) {
+        if (!(error instanceof RowConflict)) throw error;
+        if (step.length > 1) {
+          // The bulk call has found the conflict before it sent anything.
+          for (const write of step) await send([write]);
+          return;
+        }
+        await putSibling(sync, step[0]!.key, error);
+      }
+      written = written.concat(step.map(({ key }) => key));
+    };
     try {
       for (const { key } of writes) check(sync, key);
-      for (const step of steps) {
-        await sendStep(sync, step);
-        written = written.concat(step.map(({ key }) => key));
-      }
+      for (const step of steps) await send(step);
     } catch (error) {
       const bulk = error instanceof BulkWriteError ? error : undefined;
       const cause = bulk ? bulk.cause : error;
@@ -118,10 +122,17 @@ function check(sync: CollectionSync, key: string): void {
 }
 
 /** The writes are all deletes, or none. Bulk calls keep within a guest's rate limits. */
-function sendStep({ bucket }: CollectionSync, writes: readonly RowWrite[]): Promise<unknown> {
-  const { key, change } = writes[0]!;
+function sendStep(sync: CollectionSync, writes: readonly RowWrite[]): Promise<unknown> {
+  const [{ bucket, settings }, { key, row, change, conflictWith }] = [sync, writes[0]!];
+  // An update would fail only after a read, and until then the edit would not be on the device.
+  const conflict = writes.length === 1 && conflictWith?.(sync.entry(settings.getKey(row!))?.value);
+  if (conflict) return putSibling(sync, key, conflict);
   if (writes.length === 1) return change ? bucket.update(key, change) : bucket.delete(key);
   if (change === undefined) return bucket.deleteMany(writes.map((write) => write.key));
   const changes = writes.map((write) => ({ key: write.key, change: write.change! }));
   return (bucket as typeof bucket & PutChanges<Fields>)[PUT_CHANGES](changes, undefined);
+}
+
+function putSibling({ store, settings }: CollectionSync, key: string, { sibling }: RowConflict): Promise<unknown> {
+  return store.bucket<Fields>(settings.name, { ...settings.options, overwrites: "nothing" }).put(key, sibling);
 }
