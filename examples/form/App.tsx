@@ -1,7 +1,28 @@
 import { useEffect, useState } from "react";
 import { parseInvite } from "tabring";
-import { TabringProvider, useLive, useStore, useValue } from "tabring/react";
+import { TabringProvider, useBucket, useList, useLive, useStore, useValue } from "tabring/react";
 import { showFooter } from "../page.ts";
+
+/** Offers the texts that two devices wrote without seeing each other. Saving any text ends the conflict. */
+function Conflict({ id, onChoose }: { id: string; onChoose: (text: string) => void }) {
+  const inspections = useBucket<string>("inspections");
+  const entry = useList<string>("inspections", { prefix: id }).find(({ key }) => key === id);
+  const [texts, setTexts] = useState<readonly string[]>([]);
+  useEffect(() => {
+    if (entry?.conflict) void inspections.get(id).then(({ values }) => setTexts(values));
+  }, [inspections, id, entry]);
+  if (!entry?.conflict) return null;
+  return (
+    <div className="column">
+      <small>Changed on two devices. Choose a text, or type one that replaces them all.</small>
+      {texts.map((text, at) => (
+        <button key={at} type="button" onClick={() => onChoose(text)}>
+          {text || "(empty)"}
+        </button>
+      ))}
+    </div>
+  );
+}
 
 /** Each field has its own key, so that two people can fill in different fields at once. */
 function Field({ id, label, rows }: { id: string; label: string; rows: number }) {
@@ -22,6 +43,7 @@ function Field({ id, label, rows }: { id: string; label: string; rows: number })
     <div>
       <label htmlFor={id}>{label}</label> <small>{saving > 0 ? "Saving …" : outcome}</small>
       <textarea id={id} rows={rows} disabled={isLoading} value={text} onChange={(event) => save(event.target.value)} />
+      <Conflict id={id} onChoose={save} />
     </div>
   );
 }

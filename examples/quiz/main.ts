@@ -54,7 +54,10 @@ quiz.live("question").subscribe((question = 0) => {
 });
 applause.live("today").subscribe((claps) => (find("output").textContent = String(claps?.total ?? 0)));
 find("#clap").onclick = () => applause.update("today", add(1));
-find("#next").onclick = () => quiz.update("question", (question = 0) => question + 1);
+find("#next").onclick = async () => {
+  const { context } = await quiz.get("question"); // With this context, the update also ends a conflict.
+  await quiz.update("question", (question = 0) => question + 1, { context });
+};
 find("#teach").setAttribute("href", `?teacher${location.hash}`);
 if (isTeacher) for (const part of ["ul", "#next", "#choices", "#teach"]) find(part).toggleAttribute("hidden");
 

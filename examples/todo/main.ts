@@ -16,16 +16,20 @@ document.querySelector("form")!.onsubmit = () => {
 todos.live().subscribe((entries) => {
   const keys = new Set(entries.map(({ key }) => key));
   for (const row of list.querySelectorAll("li")) if (!keys.has(row.id)) row.remove();
-  entries.forEach(({ key, value }, at) => {
+  entries.forEach(({ key, value, conflict }, at) => {
     const row =
       document.getElementById(key) ?? list.insertBefore(document.importNode(blank, true), list.children.item(at));
     const box = row.querySelector("input")!;
+    // The function can run again later, so it gets `done` as a value and does not read the checkbox.
     const tick = (done: boolean) => todos.update(key, (todo = value) => ({ ...todo, done }));
     row.id = key;
     box.checked = value.done;
     box.onchange = () => tick(box.checked);
     row.querySelector("span")!.textContent = value.text;
-    row.querySelector("button")!.onclick = () => todos.delete(key);
+    const [keep, remove] = row.querySelectorAll("button");
+    keep!.hidden = !conflict;
+    keep!.onclick = () => todos.put(key, value); // Unlike an update, a put replaces all sides of a conflict.
+    remove!.onclick = () => todos.delete(key);
   });
 });
 
