@@ -234,8 +234,8 @@ export function useLive<Value>(live: Live<Value>): Value {
  *
  * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
  *
- * Of the values that are set during a write, only the last is sent; each function is sent separately. The value is the
- * page's own copy, so you may mutate it and pass it to the setter.
+ * The edits that are made during a write share the next one. A function can run again on what others have written, so
+ * it should read only its argument. The value is the page's own copy, so you may mutate it and pass it to the setter.
  *
  * ```ts
  * import { createElement } from "react";

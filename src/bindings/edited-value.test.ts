@@ -51,6 +51,37 @@ test("typing on a slow link sends few writes, and every edit resolves", async ()
   expect(sent).toBeLessThan(15);
 });
 
+test("without an outbox, functions share writes, keep others' fields, and fail one by one", async () => {
+  const { member, cluster, grant } = await guestRoom();
+  type Form = { mine: string; theirs?: string };
+  const forms = member.bucket<Form>("notes");
+  await forms.put("a", { mine: "" });
+  const store = await cluster.add({ grant, cache: false, throttle: { latencyMs: 100 } });
+  const { shown, edit } = new EditedValue<Form>(store, "notes", "a", new Set());
+  subscribed(shown);
+  await cluster.pass(2_000);
+  const type = () => edit((form) => ({ ...form, mine: `${form!.mine}x` }));
+  const saves: Promise<unknown>[] = [];
+  while (saves.length < 40) {
+    saves.push(type());
+    if (saves.length === 10) await forms.update("a", (form) => ({ ...form!, theirs: "tea" }));
+    await cluster.pass(20);
+    expect(shown.current!.mine).toHaveLength(saves.length);
+    if (saves.length > 25) expect(shown.current!.theirs).toBe("tea");
+  }
+  await cluster.pass(500);
+  expect((await forms.get("a")).values).toEqual([{ mine: "x".repeat(40), theirs: "tea" }]);
+
+  await forms.put("a", { mine: "" });
+  const outcomes = await Promise.allSettled([
+    type(),
+    edit((form) => ({ ...form!, theirs: form!.theirs!.trim() })),
+    type(),
+  ]);
+  expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "fulfilled"]);
+  expect(shown.current).toEqual({ mine: "xx" });
+});
+
 type List = { items: string[] };
 
 async function shownList() {

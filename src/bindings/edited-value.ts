@@ -1,24 +1,18 @@
 /**
- * A key that is edited in a form. Each edit is shown and handed to the bucket immediately, so that it is on the device
- * even while an earlier write waits for the network. A complete new value cancels the writes that still wait for their
- * turn, so typing sends about one write per round trip.
+ * A key that is edited in a form. Each edit is shown and handed to the bucket immediately. The outbox combines rapid
+ * edits, and the bucket's live value shows a function's result on top of what others have written.
  */
 
 import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { repeatedChange } from "../store/buckets/repeated-change.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
 import { LiveSource } from "../values/live.ts";
+import { type Change, EditQueue, type Write } from "./edit-queue.ts";
 
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
-
-interface Call {
-  readonly cancel: AbortController;
-  /** Whether the call writes a complete value, rather than changing the stored one. */
-  readonly isWhole: boolean;
-  readonly saved: Promise<BucketPutResult>;
-  replacedBy?: Call;
-}
 
 export class EditedValue<Value> {
   readonly shown: LiveSource<Value | undefined>;
@@ -28,11 +22,17 @@ export class EditedValue<Value> {
   readonly #writes: Set<Promise<void>>;
   /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
   #text: string | undefined;
-  /** The number of edits whose writes have not settled. */
-  #edits = 0;
-  #unsaved: { readonly value: Value | undefined } | undefined;
-  /** The bucket's calls that have not settled, oldest first. The first one is in flight. */
-  readonly #calls: Call[] = [];
+  /** The result of the last edit. It is shown in place of the live value while `#pins` is above 0. */
+  #edited: Value | undefined;
+  #pins = 0;
+  readonly #lacksOutbox: () => boolean;
+  readonly #queue = new EditQueue<Value>(
+    (write) => this.#write(write),
+    (value) => {
+      this.#edited = value;
+      this.#show();
+    },
+  );
 
   /** Each write stays in `writes` until it has settled. */
   constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>) {
@@ -42,48 +42,42 @@ export class EditedValue<Value> {
     const stored = (this.#stored = this.#bucket.live(key));
     this.#text = JSON.stringify(stored.current);
     this.shown = new LiveSource(this.#copyOfShown(), stored.state, () => stored.subscribe(() => this.#show()));
-    this.shown.emptyOnSignOut(extensionHost(store, "useValue").over, undefined);
+    const host = extensionHost(store, "useValue");
+    this.shown.emptyOnSignOut(host.over, undefined);
+    this.#lacksOutbox = () => {
+      const { device } = host.files();
+      return !device.isOpen || (device.isUsable && !device.serves(`${bucket}/${key}` as Key, {}));
+    };
   }
 
   readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
-    const change = typeof edit === "function" ? (edit as (value: Value | undefined) => Value) : undefined;
+    const isQueued = this.#lacksOutbox();
+    const given = typeof edit === "function" ? (edit as Change<Value>) : undefined;
+    const change = given && isQueued ? repeatable(given) : given;
     // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
     const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
-    const value = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value));
-    this.#edits++;
-    this.#unsaved = { value };
-    this.#show();
-    try {
-      return await this.#save(value, change);
-    } finally {
-      if (--this.#edits === 0) this.#unsaved = undefined;
+    const value = (this.#edited = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value)));
+    const { current } = this.#stored;
+    const saved = isQueued ? this.#queue.add({ change, value }) : this.#write({ change, value });
+    // A complete value stays until it is saved, because a concurrent put could outrank it in the middle of a word.
+    // So does a function's result that the live value does not show, for example because it is still loading.
+    const isMissing = this.#stored.current === current && JSON.stringify(current) !== JSON.stringify(value);
+    const isPinned = isQueued || change === undefined || isMissing;
+    if (isPinned) this.#pins++;
+    const end = (): void => {
+      this.#writes.delete(ended);
+      if (isPinned) this.#pins--;
       this.#show();
-    }
+    };
+    const ended = saved.then(end, end);
+    this.#writes.add(ended);
+    this.#show();
+    return saved;
   };
 
-  #save(value: Value | undefined, change: ((value: Value | undefined) => Value) | undefined): Promise<BucketPutResult> {
-    const waiting = this.#calls.slice(1);
-    const isWhole = change === undefined || waiting.at(-1)?.isWhole === true;
-    const cancel = new AbortController();
-    const [bucket, key, options] = [this.#bucket, this.#key, { signal: cancel.signal }];
-    const writing = !isWhole
-      ? bucket.update(key, change, options).then(({ result }) => result)
-      : value === undefined
-        ? bucket.delete(key, options)
-        : bucket.put(key, value, options);
-    const saved = writing
-      .finally(() => this.#calls.splice(this.#calls.indexOf(call), 1))
-      .catch((error: unknown) => call.replacedBy?.saved ?? Promise.reject(error as Error));
-    const call: Call = { cancel, isWhole, saved };
-    this.#calls.push(call);
-    for (const replaced of isWhole ? waiting : []) {
-      replaced.replacedBy = call;
-      replaced.cancel.abort();
-    }
-    const forget = (): void => void this.#writes.delete(ended);
-    const ended = saved.then(forget, forget);
-    this.#writes.add(ended);
-    return saved;
+  async #write({ change, value }: Write<Value>): Promise<BucketPutResult> {
+    if (change !== undefined) return (await this.#bucket.update(this.#key, change)).result;
+    return value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, value);
   }
 
   #copyOfShown(): Value | undefined {
@@ -91,13 +85,19 @@ export class EditedValue<Value> {
   }
 
   #show(): void {
-    const value = this.#unsaved === undefined ? this.#stored.current : this.#unsaved.value;
+    const value = this.#pins > 0 ? this.#edited : this.#stored.current;
     const [{ current }, text] = [this.shown, JSON.stringify(value)];
     // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
     const isSame = text === this.#text && isUnchanged(current, text);
     this.#text = text;
     this.shown.set(isSame ? current : this.#copyOfShown(), this.#stored.state);
   }
+}
+
+/** A queued function runs again later, when the form that it reads may have changed. */
+function repeatable<Value>(change: Change<Value>): Change<Value> {
+  const repeated = repeatedChange<Value>(() => true);
+  return (value) => repeated(() => (value === undefined ? undefined : copyOf(value)), change);
 }
 
 function isUnchanged(shown: unknown, text: string | undefined): boolean {

@@ -81,13 +81,14 @@ test("typing on a slow link renders immediately in all hooks, never regresses, a
     text: useValue<string>("notes", "today")[0] ?? "",
   }));
   store.faults.addLatency(200);
-  const saves: Promise<unknown>[] = [];
+  const saves: Promise<{ report: unknown }>[] = [];
   for (let length = 1; length <= 30; length++) {
     flushSync(() => saves.push(last().set(`${last().text}x`)));
     expect(last().text).toHaveLength(length);
     await cluster.pass(20);
   }
-  expect(new Set(await Promise.all(saves)).size).toBeLessThan(10);
+  // The edits that shared a request have the same report.
+  expect(new Set((await Promise.all(saves)).map(({ report }) => report)).size).toBeLessThan(10);
   await cluster.pass(2_000);
   const texts = rendered.map(({ text }) => text);
   expect(texts).toEqual(texts.toSorted());
