@@ -251,7 +251,9 @@ export class Device {
     const { outbox } = this;
     const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
     const hides = update?.spared !== undefined && update.guess === undefined && isStale(update, stored);
-    return outbox.over(key, hides ? withoutRivals(stored, update) : stored, rows);
+    // Another tab's update in flight lacks this tab's latest ones, and is going to run again instead of conflicting.
+    const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !outbox.holds.isInCall(row));
+    return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
   }
 
   #hasCached(key: Key): boolean {
@@ -275,7 +277,6 @@ export class Device {
    */
   baseOf(key: Key, stored: DvvSet, { before = Infinity, earlier, replacesShown }: BaseTerms = {}): Base {
     const { outbox, stamps } = this;
-    this.redate(key);
     const rows = outbox.rowsOf(key).filter((row) => {
       if (row.write === undefined || row.order >= before) return false;
       if (outbox.holds.isInCall(row)) {

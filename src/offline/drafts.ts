@@ -118,7 +118,7 @@ export class Drafts {
       ...(!wasSent && { since: UNSENT }),
     };
     try {
-      await outbox.queue(queued, wasSent, this.#host.guest()?.outbox.isChecked(key));
+      await outbox.queue(queued, wasSent);
     } catch (error) {
       if (draft.row?.state === "queued" && this.#device.isOpen) outbox.withdraw(draft.row);
       throw error;
@@ -181,6 +181,8 @@ export class Drafts {
 
   #learn(key: Key, chain: Chain, read?: Read): void {
     const { cache, contact } = this.#device;
+    // This must precede the plans, during which a second result covers later entries without including them.
+    this.#device.redate(key);
     const followed = read === undefined ? this.#host.followed(key) : undefined;
     const stored = read?.stored ?? followed?.set ?? cache.get(key);
     if (stored !== EMPTY || read?.reached === true || followed?.isLive === true) chain.stored = stored;

@@ -334,3 +334,16 @@ test("a guess runs again together with the next one, which is being saved when t
   await cluster.pass(20_000);
   expect((await cluster.during(lists(server).get("a"))).values).toEqual([[...LIST, "jam", "honey"]]);
 });
+
+test("the guesses of a page that has never had a link all run again", async () => {
+  const { cluster, during, server, phone, reconnect } = await lightPhone((tab) => cards(tab).put("a", CARD));
+  await cluster.reload(phone);
+  const live = cards(phone).live();
+  live.subscribe(() => undefined);
+  const rename = cards(phone).update("a", (card = CARD) => ({ ...card, title: "Stove" }));
+  await during(Promise.all([rename, cards(phone).put("a", { ...CARD, title: "Tarp" })]));
+  await during(cards(phone).put("a", { ...CARD, title: "Lamp" }));
+  expect(conflictsOf(live.current[0]!.value)).toEqual({});
+  await reconnect();
+  expect((await during(cards(server).get("a"))).value?.title).toBe("Lamp");
+});

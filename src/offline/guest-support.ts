@@ -50,8 +50,6 @@ export interface GuestDelivery {
   readonly origin: Origin;
   /** True if entries can be refused without asking a member. */
   readonly hasEnded: boolean;
-  /** Whether a server's check may apply to the key. */
-  isChecked(key: Key): boolean;
   /** Why this tab's rights, or those of the writer, do not allow the entry. */
   refusalOf(row: Row): Error | undefined;
   /** How much longer this tab leaves the entry to tabs with another grant; 0 if this tab handles it. */

@@ -12,7 +12,7 @@ import { pause } from "./kept-requests.ts";
 import type { Answers, Batches } from "./batches.ts";
 import type { Device } from "./device.ts";
 import type { DraftsHost } from "./drafts.ts";
-import { type Row, UNSENT, isStored } from "./outbox-row.ts";
+import { type Row, UNSENT, includes, isConditional, isStored } from "./outbox-row.ts";
 import type { RowRequests } from "./row-requests.ts";
 import { SendWindow } from "./send-window.ts";
 import { unseenBy } from "../values/version-order.ts";
@@ -42,6 +42,8 @@ export interface Lane extends Answers {
   resumesAt: Millis;
   /** The update that was acknowledged last; see `onAnswer`. */
   won?: { readonly row: Row; readonly at: Millis; readonly yieldMs: Millis } | undefined;
+  /** Another page has written during the last yield. */
+  hasRival?: boolean;
   cancelTimer?: (() => void) | undefined;
 }
 
@@ -103,9 +105,13 @@ export class Lanes {
     return lane;
   }
 
-  /** Cancels a request whose entry is gone. */
+  /** Cancels a request whose entry is gone, or has been replaced by a queued put. */
   onAbort({ sending, request }: Lane): void {
-    if (sending !== undefined && !this.#parts.device.outbox.has(sending)) request.abort();
+    if (sending === undefined) return;
+    const { outbox } = this.#parts.device;
+    const replaces = (row: Row) =>
+      row.order > sending.order && row.state === "queued" && !isConditional(row) && includes(row, sending);
+    if (!outbox.has(sending) || outbox.rowsOf(sending.key).some(replaces)) request.abort();
   }
 
   /**
@@ -114,7 +120,9 @@ export class Lanes {
    */
   onAnswer(lane: Lane, row: Row, tookMs: Millis): void {
     const yields = row.spared !== undefined && tookMs >= YIELD_MS.min && row.order > (lane.stepsUntil ?? 0);
-    lane.won = yields ? { row, at: this.#host.now(), yieldMs: Math.min(1.1 * tookMs, YIELD_MS.max) } : undefined;
+    // A rival first has to wait for the rejection of its request in flight, which takes up to one more round trip.
+    const yieldMs = Math.min((lane.losses > 0 || lane.hasRival ? 2.1 : 1.1) * tookMs, YIELD_MS.max);
+    lane.won = yields ? { row, at: this.#host.now(), yieldMs } : undefined;
     Object.assign(lane, { isStalled: false, losses: 0, rejected: undefined });
   }
 
@@ -206,6 +214,7 @@ export class Lanes {
       const next = device.outbox.rowsOf(key).findLast((row) => !isStored(row));
       const leftMs = won.at + won.yieldMs - host.now();
       if (leftMs > 0 && others.length <= won.row.spared!.length && (next ?? won.row).spared) return leftMs;
+      lane.hasRival = others.length > won.row.spared!.length;
       lane.won = undefined;
     }
     return Math.max(lane.resumesAt - host.now(), hasCalls ? 0 : (batches.next(key, lane)?.waitMs ?? Infinity));

@@ -160,12 +160,14 @@ export class Outbox {
 
   /**
    * Adds a write that no node is known to have, or turns its draft into one. Resolves once the write would survive
-   * closing this tab. `keepsSteps` means that a server's check may need the key's writes one by one.
+   * closing this tab.
    */
-  async queue(row: Row, wasSent: boolean, keepsSteps = false): Promise<void> {
+  async queue(row: Row, wasSent: boolean): Promise<void> {
     const { key } = row;
     if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
       throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
+    // A guest is not told which buckets have a check, which may need the writes one by one.
+    const keepsSteps = row.origin !== undefined && row.file === undefined;
     const isStep = (old: Row) => old.state === "queued" && old.file === undefined && (keepsSteps || isConditional(row));
     const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));
     const replacedBy = (own: Row) =>

@@ -47,7 +47,9 @@ describe.each(["guest", "member"] as const)("a %s's drag", (role) => {
 
 describe("under a check that allows one step at a time", () => {
   const checks = {
-    lists: check<string[]>({ allow: ({ value, previous }) => value!.length === previous!.length + 1 && !value!.includes("bad") }),
+    lists: check<string[]>({
+      allow: ({ value, previous }) => value!.length === previous!.length + 1 && !value!.includes("bad"),
+    }),
     votes: check({ ...counter(), allow: ({ value, previous }) => value!.total - (previous?.total ?? 0) === 1 }),
   };
   const votes = (store: Store) => store.bucket("votes", counter());
@@ -73,33 +75,42 @@ describe("under a check that allows one step at a time", () => {
     const outcomes = await Promise.allSettled(["1", "bad", "2"].map((item) => append(ada, item)));
     await heal();
     expect((await stored()).values).toEqual([["bread", "1", "2"]]);
-    expect([outcomes[1]!.status, ada.refusedWrites.current.length]).toEqual(when === "online" ? ["rejected", 0] : ["fulfilled", 1]);
+    expect([outcomes[1]!.status, ada.refusedWrites.current.length]).toEqual(
+      when === "online" ? ["rejected", 0] : ["fulfilled", 1],
+    );
   });
 });
 
-test.each([false, true])("an edit in doubt that is too old takes no later edit with it (reload: %s)", async (reloads) => {
-  const { cluster, tab, during, age, shown } = await world();
-  // A followed key is written without a read.
-  for (const bucket of Object.values(bucketsOf(tab))) bucket.live("a").subscribe(() => undefined);
-  await cluster.pass(1_000);
-  await cluster.setOffline(tab, true, 0);
-  await during(change(tab, "in doubt"));
-  for (const name of ["x", "y", "z"]) await during(change(tab, name)).then(() => cluster.pass(10_000));
-  if (reloads) await cluster.reload(tab);
-  await age();
-  await cluster.setOffline(tab, false, 40_000);
-  expect([await shown(), backlog(tab)]).toEqual([aged(3, "x", "y", "z"), [0, 3]]);
-  for (const write of tab.store.refusedWrites.current) await during(write.retry());
-  await cluster.pass(5_000);
-  expect(await shown()).toEqual(aged(4, "in doubt", "x", "y", "z"));
-});
+test.each([false, true])(
+  "an edit in doubt that is too old takes no later edit with it (reload: %s)",
+  async (reloads) => {
+    const { cluster, tab, during, age, shown } = await world();
+    // A followed key is written without a read.
+    for (const bucket of Object.values(bucketsOf(tab))) bucket.live("a").subscribe(() => undefined);
+    await cluster.pass(1_000);
+    await cluster.setOffline(tab, true, 0);
+    await during(change(tab, "in doubt"));
+    for (const name of ["x", "y", "z"]) await during(change(tab, name)).then(() => cluster.pass(10_000));
+    if (reloads) await cluster.reload(tab);
+    await age();
+    await cluster.setOffline(tab, false, 40_000);
+    expect([await shown(), backlog(tab)]).toEqual([aged(3, "x", "y", "z"), [0, 3]]);
+    for (const write of tab.store.refusedWrites.current) await during(write.retry());
+    await cluster.pass(5_000);
+    expect(await shown()).toEqual(aged(4, "in doubt", "x", "y", "z"));
+  },
+);
 
 test("a burst beyond a guest's rate succeeds, and a later edit does not wait for it", async () => {
   const { cluster, server, ada } = await sharedList();
   await server.setRole("user", { write: ["lists/"], limits: { requestsPerSecond: 5 } });
   await cluster.pass(1_000);
   let ended = 0;
-  const puts = Array.from({ length: 600 }, (_, n) => lists(ada).put(`${n}`, []).finally(() => ended++));
+  const puts = Array.from({ length: 600 }, (_, n) =>
+    lists(ada)
+      .put(`${n}`, [])
+      .finally(() => ended++),
+  );
   await cluster.pass(1_000);
   await append(ada, "ada");
   expect(ended).toBeLessThan(600);

@@ -313,7 +313,11 @@ export class Sender {
 
   /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */
   #inTurnOfTabs(key: Key, work: () => Promise<void>): Promise<void> {
-    const hasUpdate = this.calls.of(key).some(({ terms, caller }) => terms.kind === "update" && !caller!.isBulk);
+    // On a live key, the condition of an update does the same without a wait.
+    const isLive = () => !this.#device.contact.isCutOff && this.#host.followed(key)?.isLive === true;
+    const needsTurn = ({ terms, caller, row }: Draft) =>
+      terms.kind === "update" && !caller!.isBulk && !(row?.spared && isLive());
+    const hasUpdate = this.calls.of(key).some(needsTurn);
     return hasUpdate ? this.#host.inTurnOfTabs(`update/${key}`, work) : work();
   }
 }

@@ -123,7 +123,8 @@ describe("an update that a reload has made final", () => {
     await heal();
     expect(reloaded.refusedWrites.current).toMatchObject([{ value: ["bread", "tea"], error: { reason: "limit" } }]);
     await append(bob, "bob");
-    expect(await stored()).toMatchObject({ value: [expect.any(String), "bob"], values: { length: CONFLICTS_MAX } });
+    const { value, values } = await stored();
+    expect([value![1], values.flat()]).toEqual(["bob", expect.arrayContaining(["bread", "1", "14"])]);
   });
 });
 
@@ -131,7 +132,11 @@ test("a guest's update outranks the sibling of a member whose clock is ahead", a
   const { cluster, ada, stored } = await sharedList();
   const fast = await cluster.add({ light: true });
   fast.faults.skewClock(3_600_000);
-  for (const item of ["old", "new"]) await fast.bucket("lists", { overwrites: "nothing" }).put("a", [item]).then(() => cluster.pass(10));
+  for (const item of ["old", "new"])
+    await fast
+      .bucket("lists", { overwrites: "nothing" })
+      .put("a", [item])
+      .then(() => cluster.pass(10));
   await append(ada, "ada");
   expect((await stored()).value).toEqual(["new", "ada"]);
 });

@@ -31,6 +31,7 @@ interface Started {
   readonly before: Last | undefined;
   /** The view to go back to, which includes neither this write nor earlier ones that have failed. */
   ifFailed: Last | undefined;
+  isFollowed?: boolean;
   /** The record before and after the latest run of the change. Undefined once the write has failed. */
   run?: readonly [from: FieldRecord, to: FieldRecord] | undefined;
 }
@@ -44,6 +45,8 @@ export interface ViewCall {
   viewBefore(record: FieldRecord): View | undefined;
   /** True once the call has ended. Its change can still run again if it was built on a guess. */
   readonly isOver: () => boolean;
+  /** Whether another write of the record was called while this one was in flight. */
+  readonly isFollowed: () => boolean;
   /** Sets the view that the next put starts from. */
   wrote(record: FieldRecord, view: View): void;
   end(hasFailed: boolean): void;
@@ -78,10 +81,12 @@ export class LastViews {
     const callsOf = () => this.#calls.get(name) ?? [];
     return {
       isOver: () => own !== undefined && !callsOf().includes(own),
+      isFollowed: () => own?.isFollowed === true,
       viewBefore: (record) => {
         from = record;
         if (own === undefined) {
           earlier = callsOf().flatMap(({ before }) => before?.view ?? []);
+          for (const call of callsOf()) call.isFollowed = true;
           const last = this.#byAddress.get(name);
           this.#calls.set(name, [...callsOf(), (own = { before: last && withMissedWrites(last), ifFailed: last })]);
         }

@@ -283,7 +283,8 @@ export function recordBucket(
       const { value, result } = await ending([call], writer.update(key, apply, options));
       const record = historyOf(value)!;
       // A put that was called later already knows more than this result.
-      return { value: views.hasCalls(address) ? toShow(address, record) : remember(address, record), result };
+      const isOutdated = call.isFollowed() || views.hasCalls(address);
+      return { value: isOutdated ? toShow(address, record) : remember(address, record), result };
     },
     async put(key, value, options) {
       const { change, call } = putOf(key, value, options?.context);

@@ -17,7 +17,10 @@ export async function sharedList({ role = "guest", follows = true, checks }: Set
   const cluster = await testCluster(role === "member" ? 3 : 1, { servers: 1, checks });
   onTestFinished(() => cluster.close());
   const server = cluster.stores[0]!;
-  await server.setRole("user", { write: ["lists/", "votes/", "cards/"], ...(checks && { checked: Object.keys(checks) }) });
+  await server.setRole("user", {
+    write: ["lists/", "votes/", "cards/"],
+    ...(checks && { checked: Object.keys(checks) }),
+  });
   const grants = [];
   while (cluster.stores.length < 4) {
     grants.push(await server.grant({ role: "user", user: `user ${grants.length}`, expiresMs: 86_400_000 }));
@@ -26,7 +29,10 @@ export async function sharedList({ role = "guest", follows = true, checks }: Set
   await lists(server).put("a", ["bread"]);
   const [ada, bob, eve] = cluster.stores.slice(1) as [Store, Store, Store];
   for (const store of [ada, bob, eve])
-    if (follows) lists(store).live().subscribe(() => undefined);
+    if (follows)
+      lists(store)
+        .live()
+        .subscribe(() => undefined);
     else await lists(store).get("a");
   await cluster.pass(1_000);
   return {

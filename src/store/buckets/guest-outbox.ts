@@ -9,8 +9,7 @@
 
 import { AccessError, OverloadedError } from "../../base/errors.ts";
 import { Rights } from "../../core/access/rights.ts";
-import { bucketIn, requiresCheck } from "../../core/access/value-checks.ts";
-import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/protocol/identifiers.ts";
 import { type Dot, counterOf } from "../../core/replica/dvvset.ts";
 import { loanIn } from "../../driver/request-errors.ts";
 import { termsText } from "../access/keyring.ts";
@@ -60,11 +59,6 @@ export class GuestOutbox implements GuestDelivery {
 
   get hasEnded(): boolean {
     return this.#store.guest()!.ended !== undefined;
-  }
-
-  isChecked(key: Key): boolean {
-    const role = this.#store.guest()!.rights?.terms.definition;
-    return role === undefined || requiresCheck(role, bucketIn(key));
   }
 
   deferralOf(row: Row): Millis {

@@ -15,7 +15,11 @@ function rerun<Value>(base: Value, theirs: Value, change: (value: Value, page: P
   let ids = 0;
   const page: Page = { text: "tea", now: 1_000, id: () => `id${++ids}` };
   const repeated = repeatedChange<Value>(() => isWaiting);
-  const on = (value: Value) => repeated(() => structuredClone(value), (copy) => change(copy!, page));
+  const on = (value: Value) =>
+    repeated(
+      () => structuredClone(value),
+      (copy) => change(copy!, page),
+    );
   on(base);
   Object.assign(page, { text: "", now: 2_000 });
   return on(theirs);
@@ -35,7 +39,10 @@ test.each<[string, (items: string[], page: Page) => string[], string[]]>([
 });
 
 test("a new item keeps its first id, text and time, and gets its new position", () => {
-  const added = rerun<object[]>([], [{}], (items, { id, text, now }) => [...items, { id: id(), text, now, at: items.length }]);
+  const added = rerun<object[]>([], [{}], (items, { id, text, now }) => [
+    ...items,
+    { id: id(), text, now, at: items.length },
+  ]);
   expect(added).toEqual([{}, { id: "id1", text: "tea", now: 1_000, at: 1 }]);
 });
 
@@ -46,7 +53,12 @@ test("while the call waits, the id is that of the last run, which the caller may
 });
 
 test("a count goes on beside a timestamp, and a random name is used once", () => {
-  const change = (old: Record<string, number>, { now, id }: Page) => ({ ...old, count: old["count"]! + 1, now, [id()]: 1 });
+  const change = (old: Record<string, number>, { now, id }: Page) => ({
+    ...old,
+    count: old["count"]! + 1,
+    now,
+    [id()]: 1,
+  });
   expect(rerun({ count: 1, now: 1 }, { count: 5, now: 7 }, change)).toEqual({ count: 6, now: 1_000, id1: 1 });
 });
 
