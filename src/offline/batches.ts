@@ -93,7 +93,7 @@ export class Batches {
   #lengthOf(rows: readonly Row[], drafts: ReadonlyMap<Row | undefined, Draft>, answers: Answers): number {
     const isSendable = (row: Row) => !isUnsentFile(row) && this.#device.outbox.holds.heldElsewhereMs(row) === 0;
     const isInDoubt = (row: Row) =>
-      drafts.get(row)?.state === "sent" || (row.state === "queued" && row.since !== UNSENT);
+      drafts.get(row)?.state === "sent" || (!this.#device.outbox.holds.isInCall(row) && row.since !== UNSENT);
     const isEnd = (row: Row, next: Row): boolean => {
       if (row.order <= (answers.stepsUntil ?? -Infinity) || drafts.get(row)?.terms.isAlone === true) return true;
       // If the first is too old by now, it must not take the second with it.

@@ -471,3 +471,15 @@ test.each(["put", "putMany", "edited"])(
     expect([value, conflictsOf(value)]).toEqual([wanted, {}]);
   },
 );
+
+test("an update that runs again does not drop the put of a crashed page that it was built on", async () => {
+  const { cluster, during, server, phone } = await setUp("light client");
+  await cluster.setOffline(phone, true, 0);
+  void Promise.allSettled([notes(phone.store).put("a", 10)]);
+  await cluster.pass(200);
+  await cluster.crash(phone);
+  await cluster.pass(10_000);
+  await during(notes(phone.store).update("a", plus(1)));
+  await cluster.setOffline(phone, false);
+  expect((await during(notes(server.store).get("a"))).values).toEqual([11]);
+});

@@ -227,7 +227,8 @@ export class Drafts {
     const skipped =
       draft.state === "paused" ? [] : drafts.filter((each) => each.state === "paused" && each.order < order);
     const row = previous?.terms.kind === "put" || skipped.length > 0 || terms.replacesShown ? undefined : previous?.row;
-    const isBetween = (other: Row) => other.state !== "draft" && other.order > row!.order && other.order < order;
+    const isBetween = (other: Row) =>
+      other.order > row!.order && other.order < order && !this.#device.outbox.holds.isInCall(other);
     const isChained = row !== undefined && (isCurrent || isConditional(row)) && !covers(stored.clock, dotOf(row));
     if (isChained && !previous!.isTaken && !this.#device.outbox.rowsOf(key).some(isBetween))
       return { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" };

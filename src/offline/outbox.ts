@@ -168,13 +168,10 @@ export class Outbox {
       throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
     // A guest is not told which buckets have a check, which may need the writes one by one.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
-    const isStep = (old: Row) => old.state === "queued" && old.file === undefined && (keepsSteps || isConditional(row));
+    const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
     const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));
-    const replacedBy = (own: Row) =>
-      this.#replacedBy(own).filter(
-        (old) => old.operation !== own.operation && !isNeeded(old) && !(isStored(old) && isConditional(own)),
-      );
-    inherit(row, replacedBy(row));
+    const replacedBy = () => this.#replacedBy(row).filter((old) => old.operation !== row.operation && !isNeeded(old));
+    inherit(row, replacedBy());
     const draft = this.find(key, row.operation);
     const isDraft = draft?.state === "draft";
     const [count, bytes] = this.has(row) ? [0, 0] : [1, bytesOf(row)];
@@ -197,7 +194,7 @@ export class Outbox {
     }
     this.together(() => {
       if (!isDraft) this.#move(row, [row]);
-      if (this.find(key, row.operation) === row) this.#replace(key, replacedBy(row));
+      if (this.find(key, row.operation) === row) this.#replace(key, replacedBy());
       if (this.rowsOf(key).length > STEPS_MAX || this.#excess(0, 0) !== undefined) this.#mergeSteps(key);
     });
   }
