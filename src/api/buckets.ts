@@ -62,17 +62,17 @@ export interface BucketOptions<Value> {
    * How a read chooses `value` when there are siblings and no reconciler or policy merges them.
    * - "throw": reject with an `UnknownMergeError`.
    * - "newest": use the last write according to the writers' clocks, or undefined if that write was a delete. The other
-   *   siblings are still returned in `values`, and stay stored until a writer that has seen them replaces them.
+   *   siblings are still returned in `values`, and stay stored until a put that has seen them replaces them.
    */
   readonly conflicts?: "throw" | "newest";
   /**
    * Which versions a put without a `context` replaces.
    * - "nothing": none. The new value becomes a sibling of any existing values.
-   * - "seen": the versions of the key that this store has read, shown or written. If there are none, the put reads the
-   *   key first. Versions that this store has not seen are never replaced.
+   * - "seen": the versions of the key that this store had read, shown or written when the put was called. If there are
+   *   none, the put reads the key, and replaces the versions from before its call.
    *
-   * A delete without a `context` reads the key and removes every version it finds, unless you explicitly pass
-   * "nothing".
+   * A delete without a `context` reads the key and removes every version from before its call, unless you explicitly
+   * pass "nothing".
    */
   readonly overwrites?: "nothing" | "seen";
   /**
@@ -90,6 +90,8 @@ export interface BucketOptions<Value> {
    * or longer while a slow link makes progress. A newly opened store waits up to 2 seconds for its first link. A read
    * of an uncached key waits up to 5 seconds for links to come back, and until its time limit for nodes that are linked
    * but unresponsive.
+   *
+   * A `timeoutMs` ends only the wait: the call resolves with `local`, and the write is sent later.
    *
    * A call that fails withdraws its write, which can take 250 ms beyond its `timeoutMs`. The write stays in the outbox
    * only after a `TimedOutError` with `mayTakeEffect`, or if the store closes during the call. Another tab, or the next
@@ -270,7 +272,7 @@ export interface Bucket<Value, Input = Value> {
    */
   put(key: string, value: Input, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Deletes a key. Without a `context`, removes all values that a read finds now. With a `context`, removes only the
+   * Deletes a key. Without a `context`, removes all values from before the call. With a `context`, removes only the
    * values seen by the read that returned the context. Rejects like `get` and `put`.
    *
    * ```ts
@@ -293,18 +295,20 @@ export interface Bucket<Value, Input = Value> {
    * read. The value keeps its expiry time unless you pass `expiresMs`.
    *
    * In a bucket that works offline, `change` first runs at the call, on the value that the device knows, so that the
-   * result is shown and saved at once. It runs again if the nodes have another value. If the device did not know the
-   * key at all, that can happen after the call has resolved with `local`.
+   * result is shown and saved at once. In a plain bucket, it runs again whenever the nodes have another value, for as
+   * long as the page is open, even after the call has resolved with `local`. Where values are merged, it runs that late
+   * only if the device did not know the key.
    *
-   * Updates of one key are serialized across all tabs of a browser. If another device writes in between and `conflicts`
-   * is "newest", `change` runs again on that device's value. To count on many devices concurrently, use a counter from
-   * `tabring/crdt`.
+   * `change` should depend only on its argument, and have no side effects. Before it runs again, it is given its first
+   * value once more. If it then returns something else, as when it reads a field that has been cleared, the parts that
+   * differ are taken from its first result.
    *
-   * Rejects like `get` and `put`, and with any error that `change` throws.
+   * The result becomes a sibling below the key's value if it cannot be computed again: after a reload, if those parts
+   * cannot be placed, or if `change` throws after the call has resolved. So does an offline update of an unknown key
+   * that ignores the real value. An update leaves such siblings in place, unless its `context` covers them.
    *
-   * If `change` throws on the device's value, there is no result to save, so the call waits for the nodes. An offline
-   * update of an unknown key becomes a conflict if `change` later throws on the real value, or returns the same result
-   * as before.
+   * Rejects like `get` and `put`, and with any error that `change` throws. If it throws on the device's value, there is
+   * no result to save, so the call waits for the nodes.
    *
    * ```ts
    * await store.bucket<number>("visits").update("today", (visits = 0) => visits + 1);

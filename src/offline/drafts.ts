@@ -104,7 +104,7 @@ export class Drafts {
     });
   }
 
-  /** Leaves the write in the outbox. Resolves when the disk has it. The tab goes on holding what it may compute again. */
+  /** Leaves the write in the outbox, and resolves when the disk has it. The tab holds what it may compute again. */
   async queue(draft: Draft): Promise<void> {
     const { outbox, stamps } = this.#device;
     const [{ key }, row] = [draft, draft.row!];

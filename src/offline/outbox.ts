@@ -177,7 +177,7 @@ export class Outbox {
     const [count, bytes] = this.has(row) ? [0, 0] : [1, bytesOf(row)];
     this.#saving += count;
     this.#bytes += bytes;
-    // The sender may be working on a draft, so that changes at once. Any other entry must not be sent before it is saved.
+    // A draft changes at once, because the sender may have it. Any other entry must not be sent before it is saved.
     if (isDraft) this.amend(draft, row);
     else this.#save(row);
     try {

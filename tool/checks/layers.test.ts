@@ -29,7 +29,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["bench/", 6],
 ];
 
-/** The order within layer 5, lowest first. Apart from tests, a file imports nothing from a later folder, not even types. */
+/** The order within layer 5. Apart from tests, a file imports nothing from a later folder, not even types. */
 const CLIENT_ORDER = ["src/values/", "src/offline/", "src/store/", "src/files/", "src/bindings/", "src/open/"];
 
 const TABLES = "src/core/tables/";
@@ -180,7 +180,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/bindings/checks/",
       "src/store/backup/archive.ts",
       "src/store/buckets/value-cipher.ts",
-      "src/store/buckets/versions.ts",
+      "src/values/version-order.ts",
       "src/bindings/access-relay.ts",
       "src/bindings/hint-news.ts",
     ],

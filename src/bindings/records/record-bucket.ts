@@ -211,7 +211,7 @@ export function recordBucket(
     const call = views.call(address);
     const repeated = repeatedChange<Fields>(() => !call.isOver());
     let first: (Required<FieldEdit> & { readonly texts: Texts }) | undefined;
-    /** Returns the fields of the change's result, and which of them it writes if that is not for a comparison to say. */
+    /** Returns the change's result, and the fields that it writes if it names them. */
     const run = (shown: () => Fields | undefined, record: FieldRecord): [Texts, FieldEdit | undefined] => {
       try {
         const result = FIELD_EDIT in change ? change(shown()) : repeated(shown, change);

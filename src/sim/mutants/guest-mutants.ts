@@ -206,7 +206,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "The timestamp is not capped.",
       caughtBy: ["guest-claims"],
       guestSeed: 1,
-      find: "Math.min(write.at, Math.max(wall, request.newestAt + 1))",
+      find: "Math.min(write.at, Math.max(wall, request.newestAt + 1, ...spared))",
       replace: "write.at",
     },
     "guest-counts-its-hops": {

@@ -129,7 +129,7 @@ export class Put<Value> implements WriteCall {
     const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
     const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
     const isLive = wantsAll && host.followed.recordOf(address)?.isLive === true;
-    // A page that shows the key live has seen its versions. By the turn of a waiting call, a read would find later ones.
+    // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
     return { clock, replacesUnseen: wantsAll && !isShown, isLive, isBehind };
   }

@@ -62,7 +62,7 @@ export class Update<Value> implements WriteCall {
         : repeatedChange(() => !this.isOver, this.#runs.steps !== undefined);
   }
 
-  /** The value that the call has written. `isDecoded` returns it as a read would, since a schema may have changed it. */
+  /** The value that the call has written. `isDecoded` returns it as a read would, after the schema. */
   valueWritten(isDecoded: boolean): Value {
     if (this.#earlier === undefined && !isDecoded) return this.#last!.value;
     const { address, bytes } = this.#earlier ?? this.#last!;
