@@ -29,6 +29,8 @@ export interface Base {
   readonly standing: "known" | "unknown" | "guessed";
   /** Set if the key has just been read. */
   readonly read?: Read | undefined;
+  /** See `Draft.isLate`. */
+  readonly isLate?: boolean | undefined;
 }
 
 export interface PlanOptions extends PutOptions {
@@ -116,12 +118,15 @@ export class Draft {
   failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
   /** True once nodes have shown the key's record since the call. */
   isRead = false;
+  /** True once a request for the key has met silence, so that a reply may show writes from long after the call. */
+  isLate = false;
   /** True if an earlier plan was withdrawn, which the disk may still have. */
   wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */
   displaced: Row | undefined;
   readonly #outbox: Outbox;
   #state: DraftState = "paused";
+  #row: Row | undefined;
 
   constructor(outbox: Outbox, key: Key, planner: Planner, terms: Terms, at: Millis) {
     this.#outbox = outbox;
@@ -138,7 +143,10 @@ export class Draft {
 
   /** The entry of the planned write, as long as the outbox has it. */
   get row(): Row | undefined {
-    return this.plan && this.#outbox.find(this.key, this.plan.operation);
+    const [outbox, operation] = [this.#outbox, this.plan?.operation];
+    // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
+    if (this.#row?.operation === operation && outbox.holds.isOwn(this.#row!)) return this.#row;
+    return (this.#row = operation && outbox.find(this.key, operation));
   }
 
   /** Whether another tab has sent, replaced or taken over the entry, or the store has closed. */

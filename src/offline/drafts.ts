@@ -144,7 +144,7 @@ export class Drafts {
   /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */
   rebase(key: Key, read?: Read): void {
     const [{ outbox }, chain] = [this.#device, this.#chains.get(key)];
-    if (chain === undefined) return;
+    if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
     this.#learn(key, chain, read);
     outbox.together(() => {
       const open = this.#openDrafts(key, chain);
@@ -155,7 +155,7 @@ export class Drafts {
       let previous: Draft | undefined;
       for (const draft of chain.drafts) {
         if (open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
-          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read };
+          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read, isLate: draft.isLate };
           if (!this.#plan(draft, base)) this.#giveUp(draft, guesses);
         }
         if (draft.row !== undefined && draft.planner !== undefined) previous = draft;

@@ -142,14 +142,17 @@ async function kept<Result>(
   for (;;) {
     const leftMs = wholeMs(deadline.leftMs);
     const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : quorumMs);
+    const endsAt = deadline.orSilence(attemptMs);
     try {
-      return { ...(await attempt(deadline.orSilence(attemptMs), missed)), reached: missed === undefined };
+      return { ...(await attempt(endsAt, missed)), reached: missed === undefined };
     } catch (error) {
       // A slow link has used up the caller's time. Another attempt would only queue a second copy behind the first.
       if (error instanceof QuorumError && deadline.limitMs < 1 && attemptMs > PROGRESS_EVERY_MS) throw error;
       // The attempt has waited for another write of the key, and was not sent. It had only a part of the call's time.
       if (error instanceof TimedOutError && deadline.leftMs >= 1 && !host.closed.aborted) continue;
       if (error instanceof TimedOutError) throw missed ?? error;
+      if (error instanceof QuorumError && error.answered.length === 0 && endsAt.leftMs < attemptMs / 2)
+        options.onSilence?.();
       if (error instanceof QuorumError && missed === undefined) missed = error;
       else if (error instanceof NotReadyError && !host.closed.aborted && NOT_READY_PAUSE_MS < readyBy.leftMs)
         await pause(host, NOT_READY_PAUSE_MS);

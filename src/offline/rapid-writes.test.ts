@@ -20,6 +20,16 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a waiting 
   });
 });
 
+test("a put of an unread key on a silent link keeps a later value, although its clock is ahead", async () => {
+  const { cluster, ada, bob, heal } = await sharedList({ follows: false });
+  ada.faults.skewClock(60_000);
+  cluster.cut([1]);
+  const writing = lists(ada).put("b", ["ada"]);
+  await Promise.all([lists(bob).put("b", ["bob"]), cluster.pass(2_500)]);
+  await Promise.all([heal(), writing]);
+  expect((await lists(bob).get("b")).values.toSorted()).toEqual([["ada"], ["bob"]]);
+});
+
 test("a put behind a read and an update that has lost a race keeps the winner", async () => {
   const { ada, bob, stored } = await sharedList({ follows: false });
   await append(bob, "bob");

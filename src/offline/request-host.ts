@@ -25,6 +25,8 @@ export interface Timed {
   readonly endsAt?: Deadline | undefined;
   /** How long to wait after an overload, for a call whose many retries would crowd out the page's other requests. */
   readonly retryMs?: (() => Millis) | undefined;
+  /** Called if a request is repeated because no node has answered it. */
+  readonly onSilence?: (() => void) | undefined;
 }
 
 /** A place in a key's queue of calls; see `BucketHost.reserveTurn`. */

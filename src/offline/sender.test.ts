@@ -87,3 +87,14 @@ test("a member counts more writes than its outbox has room for, until they have 
   for (let i = 0; i < count; i++) await cluster.during(notes(phone).put(`${i}`, "x".repeat(2 ** 20 - 100)));
   expect(phone.store.unspread.current).toBe(count);
 });
+
+test("a light client with one link gets the quorum for a stored write once a second member returns", async () => {
+  const cluster = await OfflineCluster.of(2);
+  const [second, phone] = [cluster.tabs[1]!, await cluster.light()];
+  await cluster.setOffline(second, true, 10_000);
+  expect(await cluster.during(notes(phone).put("a", "tea"))).toMatchObject({ reached: false });
+  await cluster.setOffline(second, false, 0);
+  cluster.memory.hub.cut(nodeId(phone.node), nodeId(2));
+  await cluster.pass(40_000);
+  expect([phone.store.status.reachable, phone.store.unspread.current]).toEqual([1, 0]);
+});

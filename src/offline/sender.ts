@@ -30,6 +30,7 @@ import type { Drafts } from "./drafts.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
 import { CLEARS_NOTHING, type Row, UNSENT, dotOf, includes, isConditional, isStored, needsRead } from "./outbox-row.ts";
+import type { Timed } from "./request-host.ts";
 import { RowRequests } from "./row-requests.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
 
@@ -172,12 +173,7 @@ export class Sender {
   async #read(key: Key, isPatient: boolean): Promise<Read> {
     const [device, drafts] = [this.#device, this.#drafts];
     const [since, waiting] = [device.cache.tick, drafts.of(key)];
-    const { set, reached, report } = await keptGet(
-      this.#host,
-      key,
-      { retryMs: waiting[0]?.caller?.retryMs },
-      !isPatient,
-    );
+    const { set, reached, report } = await keptGet(this.#host, key, this.#retriesOf(key), !isPatient);
     const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
     drafts.onRead(key, read, waiting);
     this.calls.endTaken(key);
@@ -203,7 +199,7 @@ export class Sender {
     for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
     const sentAt = host.now();
     const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
-    const answer = await requests.send(batch, { ...attempt, retryMs: draft?.caller?.retryMs });
+    const answer = await requests.send(batch, { ...attempt, ...this.#retriesOf(key) });
     // After a crash, `unspread` must still count a write that only this member's own node has.
     if (answer.report.answered.length < device.contact.writersOf(key, last.w))
       await requests.briefly(device.draftsSaved());
@@ -213,9 +209,14 @@ export class Sender {
         this.calls.succeed(each, each === draft ? result : { ...result, clock: clocks[at]! });
     });
     // The entry remains if it was stored before, and still lacks its quorum.
-    this.#batches.backOff(last);
+    if (isStored(last)) this.#batches.backOff(last);
     this.lanes.onAnswer(lane, last, host.now() - sentAt);
     if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#skipReads(key);
+  }
+
+  #retriesOf(key: Key): Timed {
+    const onSilence = () => this.#drafts.of(key).forEach((draft) => (draft.isLate = true));
+    return { retryMs: this.#drafts.of(key)[0]?.caller?.retryMs, onSilence };
   }
 
   /** An answer has shown the waiting updates as much as a read would. */
@@ -313,10 +314,9 @@ export class Sender {
 
   /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */
   #inTurnOfTabs(key: Key, work: () => Promise<void>): Promise<void> {
-    // On a live key, the condition of an update does the same without a wait.
-    const isLive = () => !this.#device.contact.isCutOff && this.#host.followed(key)?.isLive === true;
+    // While the tab has a link, the condition of an update does the same without a wait.
     const needsTurn = ({ terms, caller, row }: Draft) =>
-      terms.kind === "update" && !caller!.isBulk && !(row?.spared && isLive());
+      terms.kind === "update" && !caller!.isBulk && !(row?.spared && this.#device.contact.isLinked);
     const hasUpdate = this.calls.of(key).some(needsTurn);
     return hasUpdate ? this.#host.inTurnOfTabs(`update/${key}`, work) : work();
   }

@@ -74,24 +74,6 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "undefined;",
     },
   },
-  "store/buckets/update.ts": {
-    "unknown-key-counts-as-empty": {
-      trap: "A phone that never read a list hides its items.",
-      bug: "An update of a key that the device does not know is an ordinary write.",
-      ...by(8, "no-guess"),
-      find: 'found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true)',
-      replace: "false",
-    },
-  },
-  "offline/guesses.ts": {
-    "late-delete-trusts-its-clock": {
-      trap: "A phone whose clock is ahead deletes a record that was written later.",
-      bug: "A delete of an unknown key removes the versions that are dated before it, however late it arrives.",
-      ...by(2, "no-lost-write"),
-      find: "(!isResumed || one.at > row.clearsUntil!)",
-      replace: "one.at > row.at",
-    },
-  },
   "bindings/records/record-schema.ts": {
     "siblings-merge-before-their-upgrade": {
       trap: "An old tab's 12 euros are read as 12 cents.",
@@ -108,15 +90,6 @@ export const applicationMutants = mutantsIn<Mutant>({
       ...by(1, "drained"),
       find: "Math.min(view.parameters.w, this.presentHolders)",
       replace: "view.parameters.w",
-    },
-  },
-  "offline/outbox-delivery.ts": {
-    "client-waits-for-its-own-links": {
-      trap: "An outbox never drains behind a firewall.",
-      bug: "A light client counts its own links, although its server can reach the quorum.",
-      ...by(5, "drained"),
-      find: "Math.max(reachable, contact.presentHolders)",
-      replace: "reachable",
     },
   },
   "offline/file-sending.ts": {

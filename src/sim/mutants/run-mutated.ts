@@ -19,6 +19,7 @@ import { dormancyMutants } from "./dormancy-mutants.ts";
 import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
 import { guardMutants } from "./guard-mutants.ts";
+import { writeMutants } from "./write-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { logReplicaMutants } from "./log-replica-mutants.ts";
@@ -80,6 +81,7 @@ export const mutants = [
   ...archiveMutants,
   ...applicationMutants,
   ...guardMutants,
+  ...writeMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

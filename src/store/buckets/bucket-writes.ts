@@ -135,10 +135,10 @@ export class BucketWrite<Value> {
     if (former?.key === address && former.state === "paused" && (isServed || !host.device.isOpen)) return former;
     if (former !== undefined) host.drafts.end(former);
     if (!isServed) return (this.draft = undefined);
-    const planner: Planner = ({ set, standing, read }) => {
+    const planner: Planner = ({ set, standing, read, isLate }) => {
       const wall = host.wall();
       const siblings = set.siblings.map((sibling) => readableAt(wall, sibling));
-      const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing });
+      const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing, isLate });
       return plan && { value: plan.value, options: { ...quorums, ...plan.options } };
     };
     const saw = overwrites === "seen" ? host.seen.wrote.bind(host.seen, address) : undefined;

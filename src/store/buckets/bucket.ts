@@ -191,8 +191,7 @@ export function makeBucket<Value>(
       },
       begin(all, what, asked) {
         const forms = writable(all);
-        const call =
-          typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked, true);
+        const call = typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked);
         return new BucketWrite(steps, forms, call, asked);
       },
       usesDevice: offline === "keep",

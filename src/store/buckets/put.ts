@@ -9,9 +9,8 @@ import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
 import { type BucketSteps, type Found, type Plan, type WriteCall, contextOf } from "./write-call.ts";
 
-/** A bulk call reads the key of a larger value first, because a rejected write has to be sent again. */
+/** The key of a larger value is read first, because a rejected write has to be sent again. */
 const PRESUMED_BYTES_MAX = 4_096;
-const PROMPT_MS: Millis = 1_000;
 
 /** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
 const overwriting = new WeakSet<object>();
@@ -32,20 +31,11 @@ export class Put<Value> implements WriteCall {
   readonly #steps: BucketSteps<Value>;
   readonly #plain: Uint8Array | null;
   readonly #asked: Plan["options"];
-  readonly #isBulk: boolean;
   readonly #calledAt: Millis;
   readonly #known: ReadonlyMap<Key, Known>;
-  /** When the sender took the write up, by the clock that counts only silence. */
-  #askedAt: Millis | undefined;
 
   /** `plain` is null for a delete. */
-  constructor(
-    steps: BucketSteps<Value>,
-    forms: KeyForms,
-    plain: Uint8Array | null,
-    given: WriteOptions,
-    isBulk = false,
-  ) {
+  constructor(steps: BucketSteps<Value>, forms: KeyForms, plain: Uint8Array | null, given: WriteOptions) {
     const { host } = steps;
     const operation = given.operation ?? host.newOperation();
     this.#steps = steps;
@@ -55,7 +45,6 @@ export class Put<Value> implements WriteCall {
       operation: host.guest() ? host.ids().own(parseOperation(operation)) : operation,
       isCallersId: given.operation !== undefined,
     };
-    this.#isBulk = isBulk;
     this.#calledAt = host.wall();
     this.#known = new Map(forms.all.map((form) => [form, this.#knownOf(form, host.hasTurns(forms.fresh))]));
   }
@@ -142,8 +131,7 @@ export class Put<Value> implements WriteCall {
     const { host, offline, versions } = this.#steps;
     if (offline !== "keep") return found.clock;
     // Clocks can be wrong, so after a silence the write replaces no more than it would offline.
-    this.#askedAt ??= host.silence.now();
-    if (versions.showsNewest && host.silence.now() - this.#askedAt > PROMPT_MS) return clock;
+    if (versions.showsNewest && found.isLate === true) return clock;
     const latest = isLive ? Infinity : host.wall();
     return clockWithout(
       found.clock,
@@ -160,7 +148,6 @@ export class Put<Value> implements WriteCall {
     if ((!replacesUnseen || isRead) && !versions.seal) return "never";
     if (asked.isCallersId === true || isLastWriteWins(address, asked)) return "always";
     const isProbablyNew =
-      this.#isBulk &&
       (this.#plain?.length ?? Infinity) <= PRESUMED_BYTES_MAX &&
       !host.device.knows(address) &&
       host.device.contact.isEveryCopyComplete(address, undefined) &&

@@ -1,0 +1,103 @@
+/** Bugs in the write path of a page. With `--mutant`, the workload "edits" shows what its judge makes of them. */
+
+import { type Mutant, mutantsIn } from "./mutants.ts";
+
+const by = (name: string, title: string) =>
+  ({ caughtBy: ["test"], test: { file: `offline/${name}.test.ts`, title } }) as const;
+
+export const writeMutants = mutantsIn<Mutant>({
+  "offline/kept-requests.ts": {
+    "retry-drops-its-condition": {
+      trap: "A pause of the server loses the appends of connected users.",
+      bug: "A write that is sent again with a lower quorum is no longer conditional.",
+      ...by("updates", "appends count at a round trip of"),
+      find: "dw: Math.min(1, write.dw ?? 0) }",
+      replace: "dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined }",
+    },
+  },
+  "store/buckets/update.ts": {
+    "update-erases-siblings": {
+      trap: "The next append erases an edit that a reload has left as a conflict.",
+      bug: "An update replaces all versions, although its function was given one.",
+      ...by("updates", "hides no edit, and outlasts later updates"),
+      find: "clockWithout(found.clock, hidden)",
+      replace: "found.clock",
+    },
+    "unknown-key-counts-as-empty": {
+      trap: "A phone that never read a record hides its fields.",
+      bug: "An update of a key that the device does not know is an ordinary write.",
+      ...by("guesses", "gets only the changed field if the page is still open"),
+      find: 'found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true)',
+      replace: "false",
+    },
+  },
+  "store/buckets/repeated-change.ts": {
+    "function-reads-a-cleared-field": {
+      trap: "An empty item is stored in place of what the user typed.",
+      bug: "Every function is taken to be pure.",
+      ...by("updates", "stores what the user had typed"),
+      find: "if (again === mine.text) return",
+      replace: "return",
+    },
+  },
+  "store/buckets/put.ts": {
+    "put-takes-its-context-late": {
+      trap: "A waiting put erases a newer write of another user.",
+      bug: "A put replaces what the page has shown by the time that it is sent.",
+      ...by("rapid-writes", "keeps a value that was written after its call"),
+      find: "|| known.clock;",
+      replace: "|| joinClocks(known.clock, host.seen.of(address)?.clock ?? []);",
+      also: [{ file: "store/buckets/put.ts", find: 'isFinal: reads === "never"', replace: "isFinal: false" }],
+    },
+    "late-put-trusts-its-clock": {
+      trap: "A phone whose clock is ahead erases a write that was made while its link was silent.",
+      bug: "A put of an unread key replaces the versions that are dated before it, however late it finds them.",
+      ...by("rapid-writes", "although its clock is ahead"),
+      find: "found.isLate === true",
+      replace: "false",
+    },
+  },
+  "offline/stale-rows.ts": {
+    "stale-result-is-shown": {
+      trap: "A reloaded page hides the edits that others have made meanwhile.",
+      bug: "A conflict ranks by its date, like any other write.",
+      ...by("updates", "hides no edit, and outlasts later updates"),
+      find: "isCommon(row) ? row.operation",
+      replace: "true ? row.operation",
+    },
+    "late-delete-trusts-its-clock": {
+      trap: "A phone whose clock is ahead deletes a record that was written later.",
+      bug: "A delete of an unknown key removes the versions that are dated before it, however late it arrives.",
+      ...by("guesses", "survives, with a report"),
+      find: "(!isResumed || one.at > row.clearsUntil!)",
+      replace: "one.at > row.at",
+    },
+  },
+  "offline/batches.ts": {
+    "refused-steps-stay-merged": {
+      trap: "Two votes that a check accepts one by one are both refused.",
+      bug: "A batch is never split.",
+      ...by("rapid-writes", "steps made offline all pass"),
+      find: "row.order <= (answers.stepsUntil ?? -Infinity)",
+      replace: "false",
+    },
+  },
+  "offline/dated-rows.ts": {
+    "later-edits-share-a-doubt": {
+      trap: "Edits that were never sent are refused as too old.",
+      bug: "An entry replaces an earlier one that may have been sent.",
+      ...by("rapid-writes", "takes no later edit with it"),
+      find: "return old.since !== UNSENT && row.since === UNSENT",
+      replace: "return false && row.since === UNSENT",
+    },
+  },
+  "offline/cluster-contact.ts": {
+    "client-waits-for-its-own-links": {
+      trap: "An outbox never drains behind a firewall.",
+      bug: "A light client counts its own links, although its server can reach the quorum.",
+      ...by("sender", "gets the quorum for a stored write"),
+      find: "Math.max(this.#reachable, this.presentHolders)",
+      replace: "this.#reachable",
+    },
+  },
+});
