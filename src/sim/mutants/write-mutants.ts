@@ -77,7 +77,7 @@ export const writeMutants = mutantsIn<Mutant>({
     "refused-steps-stay-merged": {
       trap: "Two votes that a check accepts one by one are both refused.",
       bug: "A batch is never split.",
-      ...by("rapid-writes", "steps made offline all pass"),
+      ...by("rapid-writes", "all pass"),
       find: "row.order <= (answers.stepsUntil ?? -Infinity)",
       replace: "false",
     },
