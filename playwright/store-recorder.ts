@@ -46,7 +46,10 @@ export function recordStore(
     const outbox = (Reflect.get(store, Symbol.for("tabring.internals")) as StoreInternals | undefined)?.[1].outbox;
     if (outbox === undefined) return [];
     const refused = [...outbox.refused].map(({ key, refusal }) => ({ key, refusal: refusal?.message }));
-    const unsent = [...outbox.keys()].filter((key) => outbox.rowsOf(key).some(({ isStored }) => !isStored));
+    // The entries of 0.4.0 have a flag instead of a state.
+    const isUnsent = (row: { state?: string; isStored?: boolean }) =>
+      row.isStored === false || row.state === "draft" || row.state === "queued";
+    const unsent = [...outbox.keys()].filter((key) => outbox.rowsOf(key).some(isUnsent));
     return [...refused, ...unsent.map((key) => ({ key }))].slice(0, OUTBOX_KEYS_MAX);
   };
 

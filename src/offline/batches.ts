@@ -12,6 +12,7 @@ import type { Drafts } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored, isUnsentFile, needsRead } from "./outbox-row.ts";
 import { CONFLICTS_MAX } from "./stale-rows.ts";
 
+const SETTLING_MS: Millis = 5_000;
 const RETRY_MS: Millis = 1_000;
 const RETRY_MS_MAX: Millis = 30_000;
 
@@ -113,11 +114,15 @@ export class Batches {
   }
 
   #waitOf(row: Row): Millis {
-    const { outbox, stamps } = this.#device;
+    const { contact, outbox, stamps } = this.#device;
     const guest = this.#host.guest()?.outbox;
     const heldMs = outbox.holds.heldElsewhereMs(row);
     if (heldMs > 0) return heldMs;
     if (isUnsentFile(row) || (guest?.hasEnded !== true && !this.#hasNodesFor(row))) return Infinity;
+    // Links go and return one by one, so for a moment an isolated member seems to lack only the server.
+    const lacksServer = row.spared !== undefined && contact.isWithoutServer && contact.servers.length > 0;
+    const settlingMs = lacksServer ? contact.changedAt + SETTLING_MS - this.#host.now() : 0;
+    if (settlingMs > 0 && !(row.state === "draft" && contact.missesServer)) return settlingMs;
     if (outbox.holds.isInCall(row)) return 0;
     // A draft that includes this entry's changes under their old actors could later give them other new ones.
     const isAwaited = (draft: Row) => outbox.holds.isInCall(draft) && hasOldActors(draft, stamps.era);

@@ -41,6 +41,7 @@ import { WriteStamps } from "./write-stamps.ts";
 const FIRST_LINK_MS: Millis = 2_000;
 /** How long after opening, or after its links change, a node waits for data that the device does not have. */
 const UNKNOWN_MS: Millis = 5_000;
+const RUN_LENGTH = 16;
 /** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
 
@@ -406,7 +407,10 @@ export class Device {
    */
   async refresh(key: Key): Promise<void> {
     if (this.contact.playsDevice) return;
-    const reads = [cachedName(key), rowsPrefix(key), fileRowsPrefix(key)].map(
+    // During a long run of one tab's writes, reading all of them again for each would take quadratic time.
+    const last = this.outbox.rowsOf(key).slice(-RUN_LENGTH);
+    const isRun = last.length === RUN_LENGTH && last.every(({ write }) => write?.actor === last[0]!.write?.actor);
+    const reads = [cachedName(key), ...(isRun ? [] : [rowsPrefix(key)]), fileRowsPrefix(key)].map(
       async (name) => (await this.#disk?.read(name)) ?? [],
     );
     this.#load((await Promise.all(reads).catch(() => [])).flat(), false);

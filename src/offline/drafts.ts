@@ -142,7 +142,7 @@ export class Drafts {
   }
 
   /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */
-  rebase(key: Key, read?: Read): void {
+  rebase(key: Key, read?: Read, isOffline = false): void {
     const [{ outbox }, chain] = [this.#device, this.#chains.get(key)];
     if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
     this.#learn(key, chain, read);
@@ -152,11 +152,14 @@ export class Drafts {
       const guesses = [...open].flatMap(({ row }) =>
         row?.state === "queued" && row.guess === "change" && !row.spared ? row : [],
       );
+      const conflicts = new Map<Row, Row>();
       let previous: Draft | undefined;
       for (const draft of chain.drafts) {
-        if (open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
+        // Queued writes are planned again before they are sent.
+        const canWait = isOffline && draft.base?.stored === chain.stored && draft.row?.state === "queued";
+        if (!canWait && open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
           const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read, isLate: draft.isLate };
-          if (!this.#plan(draft, base)) this.#giveUp(draft, guesses);
+          if (!this.#plan(draft, base)) this.#giveUp(draft, guesses, conflicts);
         }
         if (draft.row !== undefined && draft.planner !== undefined) previous = draft;
       }
@@ -278,6 +281,8 @@ export class Drafts {
     }
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
+    // A result that has already expired would delete what others have written since the call.
+    if (former?.state === "queued" && expiresMs !== undefined && deadline! <= at) throw new Unrepeatable();
     const twin = outbox.named(key, operation);
     if (twin !== undefined || base.set.siblings.some((one) => one.operation === operation)) {
       // The call is a retry, or reuses an id. It finds out which after the key's earlier calls.
@@ -331,12 +336,16 @@ export class Drafts {
       if (later.order > draft.order && later.row !== undefined && includes(later.row, row)) this.#widen(later, others);
   }
 
-  /** Turns a result that cannot be computed again into a conflict. */
-  #giveUp(draft: Draft, guesses: readonly Row[]): void {
+  /** Turns a result that cannot be computed again into a conflict. `conflicts` has the earlier ones, by result. */
+  #giveUp(draft: Draft, guesses: readonly Row[], conflicts: Map<Row, Row>): void {
     const { outbox } = this.#device;
     const { stored, drafts } = this.#chains.get(draft.key)!;
     if (!guesses.includes(draft.row!)) {
-      draft.plan = { operation: this.stale.toConflict(draft.row!, stored).operation, context: [], policy: "siblings" };
+      const row = draft.row!;
+      for (const [result, conflict] of conflicts)
+        if (includes(row, result) && conflicts.delete(result)) outbox.remove(conflict);
+      conflicts.set(row, this.stale.toConflict(row, stored));
+      draft.plan = { operation: conflicts.get(row)!.operation, context: [], policy: "siblings" };
       draft.planner = undefined;
       return;
     }

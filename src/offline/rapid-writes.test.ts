@@ -55,6 +55,19 @@ describe.each(["guest", "member"] as const)("a %s's drag", (role) => {
   });
 });
 
+test("a drag with a read after each put builds no backlog", async () => {
+  const { cluster, ada, stored } = await sharedList();
+  cluster.throttle(1, { latencyMs: 100 });
+  const calls = [];
+  for (let x = 1; x <= 60; x++) {
+    calls.push(lists(ada).put("a", [`${x}`]), lists(ada).get("a"));
+    await cluster.pass(16);
+  }
+  await cluster.pass(500);
+  expect((await stored()).values).toEqual([["60"]]);
+  await Promise.all(calls);
+});
+
 describe("under a check that allows one step at a time", () => {
   const checks = {
     lists: check<string[]>({
@@ -113,16 +126,16 @@ test.each([false, true])(
 
 test("a burst beyond a guest's rate succeeds, and a later edit does not wait for it", async () => {
   const { cluster, server, ada } = await sharedList();
-  await server.setRole("user", { write: ["lists/"], limits: { requestsPerSecond: 5 } });
+  await server.setRole("user", { write: ["lists/"], limits: { requestsPerSecond: 2 } });
   await cluster.pass(1_000);
   let ended = 0;
-  const puts = Array.from({ length: 600 }, (_, n) =>
+  const puts = Array.from({ length: 150 }, (_, n) =>
     lists(ada)
       .put(`${n}`, [])
       .finally(() => ended++),
   );
   await cluster.pass(1_000);
   await append(ada, "ada");
-  expect(ended).toBeLessThan(600);
+  expect(ended).toBeLessThan(150);
   expect((await Promise.all(puts)).filter(({ reached }) => !reached)).toEqual([]);
 });

@@ -294,7 +294,7 @@ export class Sender {
     const waiting = this.calls.of(key);
     if (waiting.length === 0) return;
     if (waiting.some(({ terms }) => terms.reads !== "never")) await this.requests.briefly(this.#device.refresh(key));
-    this.#drafts.rebase(key);
+    this.#drafts.rebase(key, undefined, true);
     await this.calls.release(key);
   }
 

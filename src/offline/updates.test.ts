@@ -140,3 +140,28 @@ test("a guest's update outranks the sibling of a member whose clock is ahead", a
   await append(ada, "ada");
   expect((await stored()).value).toEqual(["new", "ada"]);
 });
+
+test("many steps that cannot run again leave one conflict, with their last result", async () => {
+  const { ada, bob, enterTunnel, heal } = await sharedList();
+  await ada.bucket("votes").put("a", 0);
+  await enterTunnel();
+  let step = 1;
+  for (let n = 0; n < 30; n++) await ada.bucket<number>("votes").update("a", (count) => count! + step);
+  step = 0;
+  await bob.bucket("votes").put("a", 500);
+  await heal();
+  const { value, values } = await bob.bucket("votes").get("a");
+  expect([value, new Set(values), ada.refusedWrites.current]).toEqual([500, new Set([30, 500]), []]);
+});
+
+test("a late update neither deletes a newer value by its expiry, nor revives an expired one", async () => {
+  const { cluster, ada, bob, stored, enterTunnel, heal } = await sharedList();
+  await lists(ada).put("b", [], { expiresMs: 30_000 });
+  await enterTunnel();
+  await lists(ada).update("a", (items) => [...items!, "tea"], { expiresMs: 10_000 });
+  await lists(ada).update("b", (items = []) => [...items, "tea"]);
+  await cluster.pass(20_000);
+  await append(bob, "bob");
+  await heal();
+  expect([(await stored()).value, (await lists(bob).get("b")).value]).toEqual([["bread", "bob"], undefined]);
+});

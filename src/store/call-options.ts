@@ -71,7 +71,7 @@ const WITHOUT_EFFECT = {
   put: undefined,
   delete: "expiresMs",
   create: "context",
-  update: "context",
+  update: undefined,
 } as const;
 export type RequestCall = keyof typeof WITHOUT_EFFECT;
 

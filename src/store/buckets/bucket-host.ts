@@ -59,6 +59,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   inTurn<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Resolves when the calls that the sender has for the key have ended. Undefined if there are none. */
   callsEnded(forms: KeyForms, endsAt: Deadline | undefined): Promise<unknown> | undefined;
+  /** Resolves when a read may start: after the key's earlier writes, and usually before its later ones. */
+  afterWrites(forms: KeyForms, endsAt: Deadline | undefined): Promise<void>;
   /** Takes the next place in the key's queue, for work that starts later. */
   reserveTurn(key: Key): Turn;
   /** Whether `inTurn` has running or queued work for the key. */
@@ -159,6 +161,11 @@ export function bucketHost(
     turns.set(key, turn);
     return result;
   };
+  const callsEnded: BucketHost["callsEnded"] = ({ all }, endsAt) => {
+    const outcomes = all.flatMap((key) => sender.calls.ended(key) ?? []);
+    return outcomes.length === 0 ? undefined : within(requests, endsAt, Promise.all(outcomes), EARLIER_CALL);
+  };
+  const waitingReads = new Set<Key>();
   return {
     ...requests,
     refusedWrites,
@@ -194,9 +201,18 @@ export function bucketHost(
     newOperation,
     below,
     inTurn,
-    callsEnded({ all }, endsAt) {
-      const outcomes = all.flatMap((key) => sender.calls.ended(key) ?? []);
-      return outcomes.length === 0 ? undefined : within(requests, endsAt, Promise.all(outcomes), EARLIER_CALL);
+    callsEnded,
+    async afterWrites(forms, endsAt) {
+      const key = forms.fresh;
+      // Only one read holds later writes back. With a read after each write, no two could otherwise share a request.
+      if (waitingReads.has(key))
+        return void (await inTurn(key, endsAt, async () => [callsEnded(forms, endsAt)]).then(([ended]) => ended));
+      waitingReads.add(key);
+      try {
+        await inTurn(key, endsAt, async () => callsEnded(forms, endsAt));
+      } finally {
+        waitingReads.delete(key);
+      }
     },
     reserveTurn(key) {
       let release!: () => void;

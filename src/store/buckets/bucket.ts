@@ -164,9 +164,7 @@ export function makeBucket<Value>(
 
   const startGet = (all: KeyForms, asked: Read) =>
     start("read", all, asked, async (forms) => {
-      // A read waits for the writes to this key that this store started earlier.
-      if (overwrites === "seen")
-        await host.inTurn(forms.fresh, asked.endsAt, async () => host.callsEnded(forms, asked.endsAt));
+      if (overwrites === "seen") await host.afterWrites(forms, asked.endsAt);
       return get(forms, asked);
     });
 

@@ -13,7 +13,7 @@ interface Page {
 /** Runs the change on `base`, and on `theirs` after the page has cleared its field and time has passed. */
 function rerun<Value>(base: Value, theirs: Value, change: (value: Value, page: Page) => Value, isWaiting = false) {
   let ids = 0;
-  const page: Page = { text: "tea", now: 1_000, id: () => `id${++ids}` };
+  const page: Page = { text: "tea", now: 1e12, id: () => `id${++ids}` };
   const repeated = repeatedChange<Value>(() => isWaiting);
   const on = (value: Value) =>
     repeated(
@@ -21,7 +21,7 @@ function rerun<Value>(base: Value, theirs: Value, change: (value: Value, page: P
       (copy) => change(copy!, page),
     );
   on(base);
-  Object.assign(page, { text: "", now: 2_000 });
+  Object.assign(page, { text: "", now: 2e12 });
   return on(theirs);
 }
 
@@ -43,7 +43,7 @@ test("a new item keeps its first id, text and time, and gets its new position", 
     ...items,
     { id: id(), text, now, at: items.length },
   ]);
-  expect(added).toEqual([{}, { id: "id1", text: "tea", now: 1_000, at: 1 }]);
+  expect(added).toEqual([{}, { id: "id1", text: "tea", now: 1e12, at: 1 }]);
 });
 
 test("while the call waits, the id is that of the last run, which the caller may have noted", () => {
@@ -59,7 +59,7 @@ test("a count goes on beside a timestamp, and a random name is used once", () =>
     now,
     [id()]: 1,
   });
-  expect(rerun({ count: 1, now: 1 }, { count: 5, now: 7 }, change)).toEqual({ count: 6, now: 1_000, id1: 1 });
+  expect(rerun({ count: 1, now: 1 }, { count: 5, now: 7 }, change)).toEqual({ count: 6, now: 1e12, id1: 1 });
 });
 
 test("typed text is appended to the new text", () => {
@@ -69,7 +69,19 @@ test("typed text is appended to the new text", () => {
 test.each<[string, (count: number, page: Page) => number]>([
   ["adds", (count, { text }) => count + text.length],
   ["multiplies by", (count, { text }) => count * text.length],
+  ["takes the maximum with", (count, { text }) => Math.max(count, text ? 2 : 9)],
   ["throws without", (count, { text }) => count + /tea/.exec(text)!.length],
 ])("a function that %s a cleared field is not guessed at", (_, change) => {
   expect(() => rerun(1, 5, change)).toThrow(Unrepeatable);
+});
+
+test("a function that now picks what somebody else has written leaves that alone", () => {
+  const upsert = (items: string[], { text }: Page) => [
+    ...items.filter((item) => item[0] !== (text[0] ?? "j")),
+    text || "jam",
+  ];
+  expect(() => rerun([], ["juice"], upsert)).toThrow(Unrepeatable);
+  expect(() => rerun("", "bob", (seat, { text }) => seat || text)).toThrow(Unrepeatable);
+  const remove = (old: Record<string, number>, { text }: Page) => (delete old[text || "jam"], old);
+  expect(rerun<Record<string, number>>({ tea: 1 }, { tea: 1, jam: 2 }, remove)).toEqual({ jam: 2 });
 });

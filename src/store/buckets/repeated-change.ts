@@ -10,6 +10,7 @@ import { isJson } from "../json.ts";
 
 /** The clock can tick between two runs, which makes a timestamp look as if it depended on the value. */
 const COMPARISONS_MAX = 3;
+const TIMESTAMP_MIN = 1e9;
 
 /** One place in the inputs and results of a function. */
 interface Runs<Part = unknown> {
@@ -120,10 +121,13 @@ function combined(runs: Runs, isWaiting: boolean): unknown {
     const text = mapped(runs, (part) => (part ?? "") as string);
     const suffixOf = (result: string) => result.slice(text.base.length);
     const appends = [text.mine, text.again].every((result) => result.startsWith(text.base));
-    if (appends && text.fresh === text.theirs + suffixOf(text.again)) return text.theirs + suffixOf(text.mine);
+    // With nothing before and nothing added now, the function may just as well fill an empty part.
+    if (appends && text.again !== "" && text.fresh === text.theirs + suffixOf(text.again))
+      return text.theirs + suffixOf(text.mine);
   }
   // The function overwrites this part, as with a timestamp. An empty result may just be a product with a cleared field.
-  if (again === fresh && Boolean(again)) return mine;
+  // Any other number may be a maximum, or a sum that has reached its limit.
+  if (again === fresh && (typeof again === "number" ? again >= TIMESTAMP_MIN : Boolean(again))) return mine;
   throw new Unrepeatable();
 }
 
@@ -143,10 +147,12 @@ function combinedFields(runs: Runs<ReadonlyMap<string, unknown>>, isWaiting: boo
     (name) =>
       [
         name,
-        combined(
-          mapped(runs, (part) => part.get(name)),
-          isWaiting,
-        ),
+        inventsNames && !mine.has(name) && !runs.base.has(name)
+          ? theirs.get(name)
+          : combined(
+              mapped(runs, (part) => part.get(name)),
+              isWaiting,
+            ),
       ] as const,
   );
   return Object.fromEntries(fields.filter(([, part]) => part !== undefined));
@@ -155,11 +161,16 @@ function combinedFields(runs: Runs<ReadonlyMap<string, unknown>>, isWaiting: boo
 function combinedItems(runs: Runs<readonly unknown[]>, isWaiting: boolean): unknown[] | undefined {
   const { base, mine, again, theirs, fresh } = runs;
   const [made, dropped] = [placesBeyond(mine, base), placesBeyond(base, mine)];
+  const news = placesBeyond(theirs, base);
+  // The function might not have added an item that somebody else has added since.
+  if (made.some((at) => news.some((to) => isSame(mine[at], theirs[to])))) return undefined;
   const isSameEdit = isSame([made, dropped], [placesBeyond(again, base), placesBeyond(base, again)]);
   if (isSameEdit && made.length > 0) {
     // The function still adds or changes the same items, so it shows where they belong in the new array.
     const [places, gone] = [placesBeyond(fresh, theirs), placesBeyond(theirs, fresh)];
     if (places.length !== made.length) return undefined;
+    // It now picks an item of somebody else, which it may not have picked at its call.
+    if (gone.filter((at) => news.includes(at)).length > dropped.length) return undefined;
     return fresh.map((item, to) => {
       const from = made[places.indexOf(to)];
       if (from === undefined) return item;

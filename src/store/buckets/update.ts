@@ -2,7 +2,7 @@
 
 import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import type { Dot } from "../../core/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { type Terms, Unrepeatable } from "../../offline/draft.ts";
@@ -46,6 +46,7 @@ export class Update<Value> implements WriteCall {
   readonly #runs: Runs;
   readonly #repeated: Repeated<Value>;
   #named: NamedUpdate<Value> | undefined;
+  #deadline: Millis | undefined;
   #last: Attempt<Value> | undefined;
   /** What an earlier attempt with the caller's operation id has written. */
   #earlier: { readonly address: Key; readonly bytes: Uint8Array | null } | undefined;
@@ -88,6 +89,8 @@ export class Update<Value> implements WriteCall {
     if (made !== undefined) return undefined;
     const { bytes, operation, isGuess } = this.#attemptOn(address, found, loan);
     const shown = versions.shown(found.siblings);
+    // A late run must not make a value permanent that has expired since the call.
+    if (shown.length > 0 || !this.isOver) this.#deadline = expiryOf(shown).expiresAt;
     // The older sides of a conflict stay, unless the caller's context says that it has dealt with them.
     const isHidden = ({ value }: Found["siblings"][number]) =>
       value !== null && !(shown[0] && bytesEqual(shown[0].value!, value));
@@ -105,7 +108,7 @@ export class Update<Value> implements WriteCall {
         encodeContext({ key: address, clock, first: host.self() }),
       ...(loan && { actor: loan.actor }),
       // The value keeps its deadline unless the caller gives `expiresMs`.
-      deadline: expiryOf(shown).expiresAt,
+      deadline: this.#deadline,
       laterThan: Math.max(0, ...spared.map((one) => (isCommon(one) ? 0 : one.at))),
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
