@@ -303,13 +303,13 @@ export class Sender {
     if (device.contact.isCutOff) {
       const isGuess = ({ row }: Draft) => row === undefined || needsRead(row);
       const patienceMs = device.patienceMs(!this.calls.of(key).some(isGuess));
-      return pauseWhile(host, () => device.contact.isCutOff, patienceMs, host.closed);
+      return pauseWhile(host, () => device.isOpen && device.contact.isCutOff, patienceMs);
     }
     // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
     const isReplaced = (old: Row) =>
       !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));
     if (host.guest())
-      await pauseWhile(host, () => device.callsElsewhere(key).some(isReplaced), HELD_MS_MAX, host.closed);
+      await pauseWhile(host, () => device.isOpen && device.callsElsewhere(key).some(isReplaced), HELD_MS_MAX);
   }
 
   /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */

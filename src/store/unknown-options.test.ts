@@ -86,7 +86,7 @@ test.each<[string, string, () => Promise<unknown>]>([
   ["live", "signal", () => call(notes(), "live", { signal: new AbortController().signal })],
   ["get", "expiresMs", () => call(notes(), "get", "a", { expiresMs: 1 })],
   ["delete", "expiresMs", () => call(notes(), "delete", "a", { expiresMs: 1 })],
-  ["update", "context", async () => notes().update("a", one, { context: (await notes().get("a")).context })],
+  ["create", "context", async () => notes().create("a", 1, { context: (await notes().get("a")).context })],
 ])("%s works as before with `%s`, and warns once", async (name, option, act) => {
   await act();
   await act();

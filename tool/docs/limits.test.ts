@@ -47,6 +47,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
 
   cache: from("offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
   outbox: from("offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
+  "unsent steps of one key": from("offline/outbox", "STEPS_MAX"),
   "files on the device": from("offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
   file: from("files/formats", "FILE_BYTES_MAX"),
   "file name": from("files/file-calls", "NAME_BYTES_MAX"),

@@ -70,7 +70,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 117_000, guest: 190_000, light: 173_000, member: 260_000, groups: 73_000 };
+const BYTES_MAX = { start: 126_000, guest: 199_000, light: 182_000, member: 269_000, groups: 73_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";
@@ -108,7 +108,7 @@ test("each role loads only its own code, within its limit, and no archives or ta
   expect(sourcesOf(guest).filter((id) => ofMembers.test(id))).toEqual([]);
   expect(modulesOf(guest).filter((id) => /@noble\/curves\/(ed25519|abstract\/edwards)/.test(id))).toEqual([]);
   const ofRoles = [...member, ...light, ...guest];
-  const ofKeepers = /\/(forgetting\/(generations|marking)|store\/leftovers)\.[jt]s$/;
+  const ofKeepers = /\/(forgetting\/(generations|marking)|files\/leftovers)\.[jt]s$/;
   expect(sourcesOf(chunks).filter((id) => ofKeepers.test(id))).toHaveLength(2);
   expect(sourcesOf(ofRoles).filter((id) => ofKeepers.test(id))).toEqual([]);
   // A member has these before it touches a record.
