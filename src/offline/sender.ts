@@ -134,6 +134,10 @@ export class Sender {
     if (batch === undefined || batch.waitMs > 0) return this.#release(key);
     const { last, draft } = batch;
     if (isStored(last)) return this.calls.of(key).length > 0 ? this.#release(key) : batch;
+    const replaces = (row: Row) => !isConditional(row) && includes(row, last);
+    const isRejected = last.operation === lane.rejected?.operation && isConditional(last);
+    const put = isRejected ? device.outbox.rowsOf(key).find(replaces) : undefined;
+    if (put !== undefined) return this.#giveWay(batch, put);
     const isChecked = read === undefined ? isLive || draft?.state === "sent" : drafts.isAnswer(read);
     // Only a queued entry gets new actors and a check of its context; see `dated-bases.ts`.
     const hasOldBase = () =>
@@ -141,14 +145,18 @@ export class Sender {
       !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
       hasBirthBelow(last.write, stamps.floor);
     const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
-    // An update cannot run again once a put has replaced it, and that put may be waiting for the update's call to end.
-    const isReplaced =
-      last.operation === lane.rejected?.operation &&
-      isConditional(last) &&
-      device.outbox.rowsOf(key).some((row) => !isConditional(row) && includes(row, last));
-    if (!isOld && !isReplaced && (isChecked || !needsRead(last))) return batch;
+    if (!isOld && (isChecked || !needsRead(last))) return batch;
     this.#batches.backOff(last);
     return this.#release(key);
+  }
+
+  /** Updates that a put has replaced cannot run again. They are dropped once that put can no longer be withdrawn. */
+  #giveWay({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
+    const { outbox } = this.#device;
+    if (!outbox.holds.isInCall(put)) return void outbox.together(() => rows.forEach((row) => outbox.remove(row)));
+    // The put may itself be waiting for their calls to end.
+    this.#batches.backOff(last);
+    return this.#release(last.key);
   }
 
   #needsRead(lane: Lane, isLive: boolean): boolean {

@@ -43,6 +43,20 @@ test("the offline updates of two tabs run again in the order of their calls", as
   expect((await stored()).values).toEqual([["bread", "bob", "1", "2", "3", "4"]]);
 });
 
+test("a rejected update gives way to the put that replaced it, also with another write between them", async () => {
+  const { ada, bob, stored, enterTunnel, heal } = await sharedList({ follows: false });
+  await enterTunnel();
+  await append(ada, "tea");
+  await ada.bucket("lists", { overwrites: "nothing" }).put("a", ["aside"]);
+  await lists(ada).put("a", ["fresh"]);
+  await append(bob, "bob");
+  await heal();
+  expect([(await stored()).values.toSorted(), ada.unspread.current]).toEqual([
+    [["aside"], ["bread", "bob"], ["fresh"]],
+    0,
+  ]);
+});
+
 test("a function that reads a field stores what the user had typed", async () => {
   const { ada, bob, stored, enterTunnel, heal } = await sharedList();
   await enterTunnel();
