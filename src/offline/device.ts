@@ -14,7 +14,7 @@ import { type DvvSet, EMPTY, descends, equal, isDeleted, sync } from "../core/re
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 import { within } from "../driver/time-limit.ts";
-import { isCommon } from "../values/version-order.ts";
+import { isCommon, newestOf } from "../values/version-order.ts";
 import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
@@ -27,6 +27,7 @@ import {
   type Row,
   UNSENT,
   fileRowsPrefix,
+  includes,
   isStale,
   isStored,
   needsRead,
@@ -289,9 +290,14 @@ export class Device {
       return !isStale(row, stored);
     });
     const isKnown = stored.siblings.length > 0 || rows.some(({ guess }) => guess === undefined);
+    // Updates that lie beside the shown value are going to run again, so a context must cover none of their steps.
+    const all = outbox.over(key, stored, rows);
+    const hasRivals = all.siblings.length > 1 && rows.some(({ spared }) => spared);
+    const shown = hasRivals ? outbox.find(key, newestOf(all.siblings).operation) : undefined;
+    const isBelow = (row: Row) => row.spared === undefined || (shown !== undefined && includes(shown, row));
     return {
       stored,
-      set: outbox.over(key, stored, rows),
+      set: hasRivals ? outbox.over(key, stored, rows.filter(isBelow)) : all,
       standing: isKnown ? "known" : rows.length > 0 ? "guessed" : "unknown",
     };
   }

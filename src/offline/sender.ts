@@ -134,7 +134,7 @@ export class Sender {
     if (batch === undefined || batch.waitMs > 0) return this.#release(key);
     const { last, draft } = batch;
     if (isStored(last)) return this.calls.of(key).length > 0 ? this.#release(key) : batch;
-    const replaces = (row: Row) => !isConditional(row) && includes(row, last);
+    const replaces = (row: Row) => !isConditional(row) && includes(row, batch.rows[0]!);
     const isRejected = last.operation === lane.rejected?.operation && isConditional(last);
     const put = isRejected ? device.outbox.rowsOf(key).find(replaces) : undefined;
     if (put !== undefined) return this.#giveWay(batch, put);
@@ -153,7 +153,8 @@ export class Sender {
   /** Updates that a put has replaced cannot run again. They are dropped once that put can no longer be withdrawn. */
   #giveWay({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
     const { outbox } = this.#device;
-    if (!outbox.holds.isInCall(put)) return void outbox.together(() => rows.forEach((row) => outbox.remove(row)));
+    const replaced = rows.filter((row) => includes(put, row));
+    if (!outbox.holds.isInCall(put)) return void outbox.together(() => replaced.forEach((row) => outbox.remove(row)));
     // The put may itself be waiting for their calls to end.
     this.#batches.backOff(last);
     return this.#release(last.key);

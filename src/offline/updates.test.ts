@@ -43,6 +43,19 @@ test("the offline updates of two tabs run again in the order of their calls", as
   expect((await stored()).values).toEqual([["bread", "bob", "1", "2", "3", "4"]]);
 });
 
+test("a tab's put does not replace a part of the updates of another tab that it has not shown", async () => {
+  const { cluster, ada, bob, grants, stored, heal } = await sharedList({ follows: false });
+  const second = await cluster.add({ grant: grants[0]!, sameBrowserAs: 1 });
+  cluster.cut([1, 4]);
+  await cluster.pass(20_000);
+  for (const item of ["tea", "jam"]) await append(second, item);
+  await cluster.pass(100);
+  await Promise.all([lists(ada).put("a", ["first"]), append(ada, "more"), lists(ada).put("a", ["last"])]);
+  await append(bob, "bob");
+  await heal();
+  expect((await stored()).values.toSorted()).toEqual([["bread", "bob", "tea", "jam"], ["last"]]);
+});
+
 test("a rejected update gives way to the put that replaced it, also with another write between them", async () => {
   const { ada, bob, stored, enterTunnel, heal } = await sharedList({ follows: false });
   await enterTunnel();
