@@ -483,3 +483,17 @@ test("an update that runs again does not drop the put of a crashed page that it 
   await cluster.setOffline(phone, false);
   expect((await during(notes(server.store).get("a"))).values).toEqual([11]);
 });
+
+test("a draft counts once if another tab has missed its lease and built on it", async () => {
+  const { cluster, during, phone } = await setUp("light client");
+  await during(notes(phone.store).put("a", 0));
+  const second = await cluster.light(phone.device);
+  await cluster.setOffline(second, true);
+  vi.spyOn(phone.store[INTERNALS][0].parts().device!, "announce").mockReturnValue();
+  await cluster.setOffline(phone, true, 0);
+  const first = notes(phone.store).update("a", plus(1));
+  await cluster.pass(10);
+  expect((await during(notes(second.store).update("a", plus(10)))).value).toBe(11);
+  await during(first);
+  expect((await during(notes(phone.store).get("a"))).values).toEqual([11]);
+});

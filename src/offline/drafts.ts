@@ -216,6 +216,10 @@ export class Drafts {
     const waiting = this.of(key).filter(({ row }) => (row?.state ?? "draft") === "draft");
     if (last === undefined || waiting.length === 0 || last.order < waiting[0]!.order) return;
     if (!waiting.every((draft) => open.has(draft) && !draft.isTaken && draft.terms.kind !== "put")) return;
+    // Another tab may have missed this tab's lease, and built on a draft, whose change would then be applied twice.
+    const isBuiltOn = ({ row }: Draft) =>
+      row && outbox.rowsOf(key).some((other) => other.state !== "draft" && covers(other.clock, dotOf(row)));
+    if (waiting.some(isBuiltOn)) return;
     for (const draft of waiting) {
       draft.order = outbox.nextOrder();
       if (draft.row !== undefined) outbox.hold({ ...draft.row, order: draft.order }, draft.row);

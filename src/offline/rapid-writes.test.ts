@@ -30,6 +30,13 @@ test("a put of an unread key on a silent link keeps a later value, although its 
   expect((await lists(bob).get("b")).values.toSorted()).toEqual([["ada"], ["bob"]]);
 });
 
+test("a delete keeps a value that was put in the same millisecond", async () => {
+  const { cluster, ada, bob, stored } = await sharedList();
+  cluster.throttle(1, { latencyMs: 300 });
+  await Promise.all([lists(ada).delete("a"), lists(bob).put("a", ["bob"])]);
+  expect((await stored()).values).toEqual([["bob"]]);
+});
+
 test("a put behind a read and an update that has lost a race keeps the winner", async () => {
   const { ada, bob, stored } = await sharedList({ follows: false });
   await append(bob, "bob");

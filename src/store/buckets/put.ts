@@ -1,7 +1,7 @@
 /** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
 
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import { type Clock, joinClocks } from "../../core/replica/dvvset.ts";
+import { type Clock, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
 import { parseOperation } from "../../driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { clockWithout, unseenBy } from "../../values/version-order.ts";
@@ -133,9 +133,12 @@ export class Put<Value> implements WriteCall {
     // Clocks can be wrong, so after a silence the write replaces no more than it would offline.
     if (versions.showsNewest && found.isLate === true) return clock;
     const latest = isLive ? Infinity : host.wall();
+    // Another page's write from the very millisecond of the call cannot have been acknowledged before it.
+    const isOwn = ({ dots }: Sibling) => dots.some(({ actor }) => actor.startsWith(host.self()));
+    const isLater = (one: Sibling) => one.at > this.#calledAt || (one.at === this.#calledAt && !isOwn(one));
     return clockWithout(
       found.clock,
-      unseenBy(clock, found.siblings).filter(({ at }) => at > this.#calledAt && at <= latest),
+      unseenBy(clock, found.siblings).filter((one) => isLater(one) && one.at <= latest),
     );
   }
 
