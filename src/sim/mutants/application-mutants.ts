@@ -69,7 +69,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "redated-actor-listed-twice": {
       trap: "A record that two tabs edited before their first link can no longer be read.",
       bug: "An actor gets its new name although the value already has an entry of that name.",
-      ...by(3_981_169_917, "schemas"),
+      caughtBy: ["test"],
+      test: { file: "reconcile/actor-ages.test.ts", title: "under its old and its new name counts it once" },
       find: "stored[1].find(([other]) => other === next);",
       replace: "undefined;",
     },
@@ -78,7 +79,8 @@ export const applicationMutants = mutantsIn<Mutant>({
     "siblings-merge-before-their-upgrade": {
       trap: "An old tab's 12 euros are read as 12 cents.",
       bug: "A sibling of an older version is merged field by field as it is.",
-      ...by(3, "schemas"),
+      caughtBy: ["test"],
+      test: { file: "bindings/records/record-versions.test.ts", title: "between old tabs are all converted" },
       find: "upgrade === undefined ? stored : upgradedRecord(stored, upgrade)",
       replace: "stored",
     },
