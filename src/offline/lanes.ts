@@ -224,6 +224,7 @@ export class Lanes {
     lane.state = "sending";
     if (lane.request.signal.aborted) lane.request = new AbortController();
     this.#running.add(lane);
+    // Another tab may have sent the entries while this key waited in a window.
     if (this.#waitOf(lane) <= 0) await this.#parts.turn(lane);
     this.#running.delete(lane);
     lane.state = "idle";

@@ -163,16 +163,13 @@ export class Sender {
   #needsRead(lane: Lane, isLive: boolean): boolean {
     const [{ outbox }, { key, rejected }] = [this.#device, lane];
     const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
+    // A call that would write nothing, or has thrown, may only have an outdated value.
+    if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
     // An unanswered request is repeated as it is.
     if (drafts.some(({ state }) => state === "sent")) return false;
     if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
-    if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
-    if (
-      outbox
-        .rowsOf(key)
-        .some((row) => needsRead(row) && (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row)))
-    )
-      return true;
+    const isUnsure = (row: Row) => (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row));
+    if (outbox.rowsOf(key).some((row) => needsRead(row) && isUnsure(row))) return true;
     return drafts.some(
       ({ isRead, terms: { reads } }) => !isRead && (reads === "always" || (reads === "if-unsure" && !isLive)),
     );
@@ -240,6 +237,7 @@ export class Sender {
     this.calls.endTaken(key);
     const last = (sent ?? this.#batches.next(key, lane))?.last;
     const row = last && outbox.find(key, last.operation);
+    // Without an answer, the drafts stay "sent", and the next turn repeats their request.
     const isSilence = isAbsence(error) || error instanceof TimedOutError;
     if ((isSilence || error instanceof OverloadedError) && this.#device.isUsable) {
       if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
@@ -247,6 +245,7 @@ export class Sender {
       this.lanes.onStall(lane, isSilence);
       return this.#release(key);
     }
+    // A node has said no, so the drafts may change again.
     for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
     if (sent === undefined) {
       for (const draft of this.calls.of(key).reverse()) this.calls.fail(draft, error);
@@ -258,6 +257,7 @@ export class Sender {
       const isWaiting = sent.draft?.caller !== undefined;
       // `Outbox.restamp` has found that the write needs new actors.
       if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT) return this.#release(key);
+      // Only single steps show which call is at fault, and a check may accept each of them.
       if (sent.rows.length > 1 && (isWaiting || isInvalid) && lane.stepsUntil !== sent.last.order)
         return void (lane.stepsUntil = sent.last.order);
       if (isWaiting) return this.calls.fail(sent.draft, error);
