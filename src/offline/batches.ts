@@ -10,7 +10,7 @@ import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored, isUnsentFile, needsRead } from "./outbox-row.ts";
-import { CONFLICTS_MAX } from "./stale-rows.ts";
+import { isCrowded } from "./stale-rows.ts";
 
 const SETTLING_MS: Millis = 5_000;
 const RETRY_MS: Millis = 1_000;
@@ -144,6 +144,6 @@ export class Batches {
     // An update that an isolated member accepts by itself cannot run again, and may add a conflict.
     const { servers } = contact;
     if (servers.length > 0) return servers.includes(this.#host.self());
-    return row.spared.length < CONFLICTS_MAX || contact.reachesRing;
+    return !isCrowded(row) || contact.reachesRing;
   }
 }

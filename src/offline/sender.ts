@@ -32,6 +32,7 @@ import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
 import { CLEARS_NOTHING, type Row, UNSENT, dotOf, includes, isConditional, isStored, needsRead } from "./outbox-row.ts";
 import type { Timed } from "./request-host.ts";
 import { RowRequests } from "./row-requests.ts";
+import { isCrowded } from "./stale-rows.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
 
 /** A write that is rejected this often, although reads show no other version, does not fit into the key. */
@@ -145,7 +146,7 @@ export class Sender {
       !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
       hasBirthBelow(last.write, stamps.floor);
     const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
-    if (!isOld && (isChecked || !needsRead(last))) return batch;
+    if (!isOld && (isChecked || !(needsRead(last) || this.#mayOverfill(last)))) return batch;
     this.#batches.backOff(last);
     return this.#release(key);
   }
@@ -169,10 +170,15 @@ export class Sender {
     if (drafts.some(({ state }) => state === "sent")) return false;
     if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
     const isUnsure = (row: Row) => (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row));
-    if (outbox.rowsOf(key).some((row) => needsRead(row) && isUnsure(row))) return true;
+    if (outbox.rowsOf(key).some((row) => (needsRead(row) && isUnsure(row)) || this.#mayOverfill(row))) return true;
     return drafts.some(
       ({ isRead, terms: { reads } }) => !isRead && (reads === "always" || (reads === "if-unsure" && !isLive)),
     );
+  }
+
+  /** A member on a silent link would accept its own update, so it must first hear from another node. */
+  #mayOverfill(row: Row): boolean {
+    return isCrowded(row) && !this.#device.contact.isLight;
   }
 
   /** Reads the key, and brings its entries up to date. */

@@ -41,6 +41,9 @@ export interface ReportingHost extends RequestHost {
   undeliverable(key: Key, error: Error): void;
 }
 
+/** Whether the entry is an update of a key that should get no further conflict. */
+export const isCrowded = ({ spared = [] }: Row): boolean => spared.length + 1 >= CONFLICTS_MAX;
+
 export class StaleRows {
   readonly #host: ReportingHost;
   readonly #outbox: Outbox;

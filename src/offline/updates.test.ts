@@ -1,7 +1,8 @@
 /** Tests that every update counts, and that a conflict which remains is safe and visible. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { conflictsOf, record } from "../crdt.ts";
+import { testCluster } from "../testing.ts";
 import { CONFLICTS_MAX } from "./stale-rows.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
 
@@ -191,4 +192,19 @@ test("a late update neither deletes a newer value by its expiry, nor revives an 
   await append(bob, "bob");
   await heal();
   expect([(await stored()).value, (await lists(bob).get("b")).value]).toEqual([["bread", "bob"], undefined]);
+});
+
+test("repeated partitions lose no update, and stop adding conflicts at the limit", async () => {
+  const cluster = await testCluster(3);
+  onTestFinished(() => cluster.close());
+  const [ada, bob] = [cluster.stores[0]!, cluster.stores[1]!];
+  await lists(ada).put("a", []);
+  for (let n = 0; n < CONFLICTS_MAX + 2; n++) {
+    cluster.cut([0], [1, 2]);
+    await Promise.all([append(ada, `ada ${n}`), append(bob, `bob ${n}`)]);
+    cluster.heal();
+    await cluster.pass(15_000);
+  }
+  const { values } = await lists(bob).get("a");
+  expect([values.length, new Set(values.flat()).size]).toEqual([CONFLICTS_MAX, 2 * (CONFLICTS_MAX + 2)]);
 });

@@ -85,3 +85,15 @@ test("a function that now picks what somebody else has written leaves that alone
   const remove = (old: Record<string, number>, { text }: Page) => (delete old[text || "jam"], old);
   expect(rerun<Record<string, number>>({ tea: 1 }, { tea: 1, jam: 2 }, remove)).toEqual({ jam: 2 });
 });
+
+test("a timestamp is recognized although the clock ticks between all runs", () => {
+  let now = Date.now();
+  const change = ({ count }: { count: number; at: string }, { text }: Page) => ({
+    count: count + 1,
+    at: new Date(text ? 0 : now++).toISOString(),
+  });
+  expect(rerun({ count: 1, at: "a" }, { count: 5, at: "b" }, change)).toEqual({
+    count: 6,
+    at: new Date(0).toISOString(),
+  });
+});

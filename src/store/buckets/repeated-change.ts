@@ -11,6 +11,7 @@ import { isJson } from "../json.ts";
 /** The clock can tick between two runs, which makes a timestamp look as if it depended on the value. */
 const COMPARISONS_MAX = 3;
 const TIMESTAMP_MIN = 1e9;
+const NOW_MS = 5_000;
 
 /** One place in the inputs and results of a function. */
 interface Runs<Part = unknown> {
@@ -116,6 +117,7 @@ function combined(runs: Runs, isWaiting: boolean): unknown {
   if (items) return items;
   if (isSame(theirs, base)) return mine;
   if (isSame(mine, base)) return theirs;
+  if (isNow(again) && isNow(fresh)) return mine;
   if (isRandom) return fresh;
   if (areAll((part) => typeof part === "string")) {
     const text = mapped(runs, (part) => (part ?? "") as string);
@@ -129,6 +131,12 @@ function combined(runs: Runs, isWaiting: boolean): unknown {
   // Any other number may be a maximum, or a sum that has reached its limit.
   if (again === fresh && (typeof again === "number" ? again >= TIMESTAMP_MIN : Boolean(again))) return mine;
   throw new Unrepeatable();
+}
+
+/** Whether this is the current time, in milliseconds or as text. A function sees the page's clock, not the store's. */
+function isNow(part: unknown): boolean {
+  const time = typeof part === "string" ? Date.parse(part) : part;
+  return typeof time === "number" && Math.abs(time - Date.now()) < NOW_MS;
 }
 
 /** Whether the first result differs from a present one only in words that differ from run to run. */
