@@ -56,6 +56,9 @@ interface Chain {
   isUnsaved?: boolean;
 }
 
+/** A result that merges runs again only without an earlier edit that a check has refused. Only guests are checked. */
+const mayRunAgain = (row: Row): boolean => isConditional(row) || row.origin !== undefined;
+
 export class Drafts {
   readonly stale: StaleRows;
   readonly #host: DraftsHost;
@@ -113,10 +116,12 @@ export class Drafts {
     const removes = outbox.rowsOf(key).some((old) => old.clearsUntil !== undefined && includes(row, old));
     const queued = {
       ...released(row),
-      ...(draft.terms.kind === "update" && isConditional(row) && { holder: row.holder }),
+      ...(draft.terms.kind === "update" && mayRunAgain(row) && { holder: row.holder }),
       ...(removes && { clearsUntil: CLEARS_NOTHING }),
       ...(!wasSent && { since: UNSENT }),
     };
+    // A result that merges is right whatever a read would find.
+    draft.isRead ||= !isConditional(row);
     try {
       await outbox.queue(queued, wasSent);
     } catch (error) {
@@ -165,8 +170,7 @@ export class Drafts {
       }
       // A guess that has run on the real value now merges with any other, so any tab may send it.
       for (const { row } of guesses.length > 0 ? open : [])
-        if (row?.state === "queued" && row.holder !== undefined && !isConditional(row))
-          outbox.amend(row, released(row));
+        if (row?.state === "queued" && row.holder !== undefined && !mayRunAgain(row)) outbox.amend(row, released(row));
     });
   }
 
@@ -196,11 +200,13 @@ export class Drafts {
   #openDrafts(key: Key, { drafts, stored }: Chain): Set<Draft> {
     const { outbox } = this.#device;
     const unsent = drafts.slice(drafts.findLastIndex(({ state }) => state === "sent") + 1);
+    const isSettled = (row: Row) => row.state === "queued" && !isConditional(row) && !outbox.builtOnRefused.has(row);
     const updates = new Set(drafts.flatMap((draft) => (draft.terms.kind === "put" || draft.isTaken ? [] : draft.row)));
-    const finals = outbox.rowsOf(key).filter((row) => !updates.has(row) && !isConditional(row));
+    const finals = outbox.rowsOf(key).filter((row) => (updates.has(row) ? isSettled(row) : !isConditional(row)));
     const isOpen = ({ row, planner, terms }: Draft): boolean => {
       if (row === undefined) return true;
-      if (planner === undefined || terms.isFinal === true || covers(stored.clock, dotOf(row))) return false;
+      if (planner === undefined || terms.isFinal === true || isSettled(row)) return false;
+      if (covers(stored.clock, dotOf(row))) return false;
       if (this.#host.guest()?.outbox.refusalOf(row) !== undefined) return false;
       // A second result would escape the put that has replaced the first.
       const binds = (later: Row) => row.spared !== undefined || outbox.holds.heldElsewhereMs(later) === 0;

@@ -55,6 +55,8 @@ const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.len
 export class Outbox {
   readonly count = new LiveSource(0, "live");
   readonly refused = new Set<Row>();
+  /** The entries that include a change which a check has refused. */
+  readonly builtOnRefused = new WeakSet<Row>();
   readonly holds: Holds;
   readonly deferred: DeferredDrafts;
   readonly #host: HoldsHost;
@@ -257,6 +259,8 @@ export class Outbox {
       includes(row, old);
     const steps = [...this.rowsOf(row.key), ...this.refused].filter(isStep);
     inherit(refused, steps);
+    if (reason === "invalid")
+      for (const later of this.rowsOf(row.key)) if (includes(later, row)) this.builtOnRefused.add(later);
     this.#save(refused);
     // If the disk fails, it still has the unmarked entry, which the next visit sends again.
     this.#writer.flush(true).catch(() => undefined);

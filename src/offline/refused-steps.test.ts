@@ -1,0 +1,51 @@
+/** Tests that an edit which a check refuses takes no later edit of a record or counter with it. */
+
+import { describe, expect, test } from "vitest";
+import type { Store } from "../api.ts";
+import { check } from "../bindings/checks/check.ts";
+import { add, counter, record } from "../crdt.ts";
+import { sharedList } from "./testing/shared-list.ts";
+
+const checks = {
+  cards: check({ ...record(), allow: ({ value }) => !("bad" in value!) }),
+  votes: check({ ...counter(), allow: ({ value, previous }) => value!.total - (previous?.total ?? 0) < 100 }),
+};
+const cards = (store: Store) => store.bucket<Record<string, number>>("cards", record());
+const votes = (store: Store) => store.bucket("votes", counter());
+
+describe.each(["online", "on a silent link", "offline", "offline without the key"])("an edit made %s", (when) => {
+  async function setUp() {
+    const world = await sharedList({ checks });
+    const { cluster, server, ada, enterTunnel } = world;
+    await Promise.all([cards(server).put("a", { old: 1 }), votes(server).update("a", add(10))]);
+    if (when !== "offline without the key") await Promise.all([cards(ada).get("a"), votes(ada).get("a")]);
+    if (when === "on a silent link") cluster.cut([1]);
+    else if (when !== "online") await enterTunnel();
+    return world;
+  }
+
+  // Online, the later puts are rejected too, because their callers have passed the refused field.
+  test.each(when === "online" ? ["update"] : ["update", "put"])(
+    "reaches a record after a refused one (%s)",
+    async (call) => {
+      const { server, ada, heal } = await setUp();
+      ada.refusedWrites.subscribe((writes) => writes.forEach((write) => void write.discard()));
+      let form = { old: 1 };
+      const edit = (name: string) =>
+        call === "put"
+          ? cards(ada).put("a", (form = { ...form, [name]: 1 }))
+          : cards(ada).update("a", (card) => ({ ...card, [name]: 1 }));
+      await Promise.allSettled(["first", "bad", "second", "third"].map(edit));
+      await heal();
+      expect((await cards(server).get("a")).value).toEqual({ old: 1, first: 1, second: 1, third: 1 });
+    },
+  );
+
+  test("counts once after a refused one", async () => {
+    const { server, ada, heal } = await setUp();
+    await Promise.allSettled([1, 100, 2, 4].map((amount) => votes(ada).update("a", add(amount))));
+    await heal();
+    expect((await votes(server).get("a")).value?.total).toBe(17);
+    expect(ada.refusedWrites.current).toHaveLength(when === "online" ? 0 : 1);
+  });
+});
