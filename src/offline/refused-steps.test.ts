@@ -1,10 +1,10 @@
-/** Tests that an edit which a check refuses takes no later edit of a record or counter with it. */
+/** Tests what becomes of a key's other waiting edits when one of them is refused or does not fit. */
 
 import { describe, expect, test } from "vitest";
 import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { add, counter, record } from "../crdt.ts";
-import { sharedList } from "./testing/shared-list.ts";
+import { append, lists, sharedList } from "./testing/shared-list.ts";
 
 const checks = {
   cards: check({ ...record(), allow: ({ value }) => !("bad" in value!) }),
@@ -48,4 +48,24 @@ describe.each(["online", "on a silent link", "offline", "offline without the key
     expect((await votes(server).get("a")).value?.total).toBe(17);
     expect(ada.refusedWrites.current).toHaveLength(when === "online" ? 0 : 1);
   });
+});
+
+test("updates of a key that the guest may no longer read become a refused write with all their items", async () => {
+  const { server, ada, enterTunnel, heal } = await sharedList({ follows: false });
+  await enterTunnel();
+  for (const item of ["milk", "eggs"]) await append(ada, item);
+  await server.setRole("user", { write: ["cards/"] });
+  await heal();
+  expect(ada.refusedWrites.current.map(({ value }) => value)).toEqual([["bread", "milk", "eggs"]]);
+  expect(ada.unspread.current).toBe(0);
+});
+
+test("steps that would overfill the outbox are merged instead of refused", async () => {
+  const { cluster, server, ada, stored, enterTunnel, heal } = await sharedList();
+  await server.setRole("user", { write: ["lists/"], limits: { valueBytes: 1_000_000 } });
+  await cluster.pass(1_000);
+  await enterTunnel();
+  for (let step = 1; step <= 40; step++) await lists(ada).put("a", [`${step}`, "x".repeat(900_000)]);
+  await heal();
+  expect((await stored()).values.map(([step]) => step)).toEqual(["40"]);
 });
