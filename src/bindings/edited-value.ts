@@ -1,15 +1,22 @@
 /**
- * A key that is edited in a form. Each edit is shown and handed to the bucket immediately. The outbox combines rapid
+ * A key that is edited in a form. Each edit is shown and handed to the bucket immediately. The store combines rapid
  * edits, and the bucket's live value shows a function's result on top of what others have written.
  */
 
 import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
 import type { Key } from "../core/protocol/identifiers.ts";
 import { repeatedChange } from "../store/buckets/repeated-change.ts";
-import { extensionHost } from "../store/extension-host.ts";
+import { CHANGE_INTENT, extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
 import { LiveSource } from "../values/live.ts";
-import { type Change, EditQueue, type Write } from "./edit-queue.ts";
+
+type Change<Value> = (value: Value | undefined) => Value;
+
+/** A function, or else a complete value, which is undefined for a delete. */
+interface Write<Value> {
+  readonly change: Change<Value> | undefined;
+  readonly value: Value | undefined;
+}
 
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
@@ -26,13 +33,9 @@ export class EditedValue<Value> {
   #edited: Value | undefined;
   #pins = 0;
   readonly #lacksOutbox: () => boolean;
-  readonly #queue = new EditQueue<Value>(
-    (write) => this.#write(write),
-    (value) => {
-      this.#edited = value;
-      this.#show();
-    },
-  );
+  /** The unsettled edits of a store without an outbox, whose live values do not show waiting functions. */
+  readonly #waiting: Write<Value>[] = [];
+  #runs = 0;
 
   /** Each write stays in `writes` until it has settled. */
   constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>) {
@@ -58,7 +61,7 @@ export class EditedValue<Value> {
     const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
     const value = (this.#edited = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value)));
     const { current } = this.#stored;
-    const saved = isQueued ? this.#queue.add({ change, value }) : this.#write({ change, value });
+    const saved = isQueued ? this.#writeQueued({ change, value }) : this.#write({ change, value });
     // A complete value stays until it is saved, because a concurrent put could outrank it in the middle of a word.
     // So does a function's result that the live value does not show, for example because it is still loading.
     const isMissing = this.#stored.current === current && JSON.stringify(current) !== JSON.stringify(value);
@@ -78,6 +81,30 @@ export class EditedValue<Value> {
   async #write({ change, value }: Write<Value>): Promise<BucketPutResult> {
     if (change !== undefined) return (await this.#bucket.update(this.#key, change)).result;
     return value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, value);
+  }
+
+  /** When the store runs the function, shows the later edits on top of its result, which has others' changes. */
+  #writeQueued(write: Write<Value>): Promise<BucketPutResult> {
+    const waiting = this.#waiting;
+    const run = (stored: Value | undefined): Value => {
+      const [result, runs] = [write.change!(stored), ++this.#runs];
+      // The store runs the functions of one request in a row, and only the last result matters.
+      queueMicrotask(() => {
+        if (runs !== this.#runs) return;
+        try {
+          this.#edited = waiting
+            .slice(waiting.indexOf(write) + 1)
+            .reduce<Value | undefined>((before, { change, value }) => (change ? change(before) : value), result);
+          this.#show();
+        } catch {
+          // A later function has thrown, which its own write will report.
+        }
+      });
+      return result;
+    };
+    waiting.push(write);
+    const change = write.change && Object.assign(run, { [CHANGE_INTENT]: [] });
+    return this.#write({ ...write, change }).finally(() => waiting.splice(waiting.indexOf(write), 1));
   }
 
   #copyOfShown(): Value | undefined {

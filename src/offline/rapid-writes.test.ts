@@ -44,14 +44,14 @@ test("a put behind a read and an update that has lost a race keeps the winner", 
   expect((await stored()).values.toSorted()).toEqual([["bread", "bob"], ["fresh"]]);
 });
 
-describe.each(["guest", "member"] as const)("a %s's drag", (role) => {
+describe.each(["guest", "guest without a cache", "member"] as const)("the drag of a %s", (role) => {
   test.each(["put", "update", "record"])("ends at the others within three round trips (%s)", async (call) => {
     const { cluster, ada, bob } = await sharedList({ role });
     const open = (store: Store) => store.bucket<{ x: number }>("cards", call === "record" ? record() : {});
     const [hers, shown, calls] = [open(ada), open(bob).live("a"), [] as Promise<unknown>[]];
     let changes = 0;
     shown.subscribe(() => changes++);
-    for (const index of role === "guest" ? [1, 2] : [1]) cluster.throttle(index, { latencyMs: 100 });
+    for (const index of role === "member" ? [1] : [1, 2]) cluster.throttle(index, { latencyMs: 100 });
     for (let x = 1; x <= 180; x++) {
       await cluster.pass(16);
       calls.push(call === "update" ? hers.update("a", (old) => ({ x: (old?.x ?? 0) + 1 })) : hers.put("a", { x }));

@@ -29,7 +29,7 @@ import type { RequestHost, Turn } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import type { MergeRules } from "./versions.ts";
 
-const EARLIER_CALL = "an earlier call on the same key";
+export const EARLIER_CALL = "an earlier call on the same key";
 
 const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
@@ -65,6 +65,8 @@ export interface BucketHost extends RequestHost, MergeRules {
   reserveTurn(key: Key): Turn;
   /** Whether `inTurn` has running or queued work for the key. */
   hasTurns(key: Key): boolean;
+  /** Identifies the last place in the key's queue. */
+  lastTurn(key: Key): object | undefined;
   /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
   inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Whether the store has a device disk, which it cannot use until it has met its cluster. */
@@ -221,6 +223,7 @@ export function bucketHost(
       return { run: (endsAt, work) => within(requests, endsAt, reached, EARLIER_CALL).then(work), release };
     },
     hasTurns: (key) => turns.has(key),
+    lastTurn: (key) => turns.get(key),
     inTurnOfTabs: (key, endsAt, work) =>
       inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : wholeMs(endsAt.leftMs) / 2),
     policyOf: (bucket) => bucketSpelled(driver().view?.buckets ?? [], bucket)?.properties.policy,

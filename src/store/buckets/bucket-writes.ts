@@ -10,16 +10,12 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { closedError } from "../../offline/waiting-calls.ts";
 import { readableAt } from "../../values/expiry.ts";
-import { UNREAD, changeDirectly, putDirectly, showing } from "./direct-writes.ts";
+import { DirectCall } from "./direct-call.ts";
+import { UNREAD, showing, writeDirectly } from "./direct-writes.ts";
 import { pauseWhile } from "../../offline/kept-requests.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { ReadOptions, Turn, WriteOptions } from "../../offline/request-host.ts";
-import type { BucketSteps, WriteCall } from "./write-call.ts";
-
-/** Wraps a promise, so that the key's next call can go on before it settles. */
-interface Started {
-  readonly outcome: Promise<BucketPutResult> | BucketPutResult;
-}
+import type { BucketSteps, Started, WriteCall } from "./write-call.ts";
 
 /** Returns the Unicode form under which the key is stored. */
 export async function addressOf<Value>(
@@ -69,9 +65,11 @@ export class BucketWrite<Value> {
     const isFree =
       turn === undefined && all.length === 1 && this.#given.operation === undefined && !host.hasTurns(fresh);
     if (this.draft !== undefined && isFree) return host.sender.submit(this.draft, asked);
-    const start = () => this.#start(asked, turn !== undefined);
-    const work = async () =>
-      (await (turn?.run(asked.endsAt, start) ?? host.inTurn(fresh, asked.endsAt, start))).outcome;
+    const direct = (this.draft ?? turn) ? undefined : DirectCall.of(this.#steps, this.#forms, call, asked);
+    const start = () => this.#start(asked, turn !== undefined, direct);
+    const started = () =>
+      direct?.inTurn(start) ?? turn?.run(asked.endsAt, start) ?? host.inTurn(fresh, asked.endsAt, start);
+    const work = async () => (await started()).outcome;
     const shownAt = all.find((form) => host.seen.of(form)?.clock.length) ?? fresh;
     const isUnshown = this.draft === undefined && call.termsOf(shownAt).kind === "put";
     return isUnshown ? showing(host, shownAt, call.plan(shownAt, UNREAD)!, work) : work();
@@ -92,7 +90,7 @@ export class BucketWrite<Value> {
     if (draft.failure !== undefined) throw draft.failure.error;
   }
 
-  async #start(asked: WriteOptions, isBulk: boolean): Promise<Started> {
+  async #start(asked: WriteOptions, isBulk: boolean, direct: DirectCall<Value> | undefined): Promise<Started> {
     const [steps, { host }, call, forms] = [this.#steps, this.#steps, this.#call, this.#forms];
     const { sender } = host;
     // On a first visit, the device can keep writes as soon as the store has met its cluster.
@@ -105,7 +103,13 @@ export class BucketWrite<Value> {
     if (earlierCalls !== undefined) await earlierCalls;
     // A guest may have lost its right while the call waited for its turn.
     host.guest()?.assertAllowed("write", address);
-    if (draft === undefined) return this.#startDirectly(address, limited ?? asked, isBulk);
+    if (draft === undefined) {
+      // Puts that depend on nothing run concurrently.
+      const isConcurrent = call.termsOf(address).reads === "never" && steps.overwrites !== "seen";
+      const [timed, lock] = [limited ?? asked, isBulk ? undefined : forms.fresh];
+      const outcome = direct?.write(address, timed) ?? writeDirectly(steps, call, address, timed, lock);
+      return { outcome: isConcurrent ? outcome : await outcome };
+    }
     const earlier = isNamed ? call.earlier?.(address, await steps.look(address, steps.halved(asked))) : undefined;
     if (earlier !== undefined) {
       await sender.calls.withdraw([draft]);
@@ -115,16 +119,6 @@ export class BucketWrite<Value> {
     }
     const writing = sender.submit(draft, { ...asked, isBulk });
     return { outcome: (earlier === undefined && call.record?.(address, writing)) || writing };
-  }
-
-  async #startDirectly(address: Key, asked: WriteOptions, isBulk: boolean): Promise<Started> {
-    const [steps, call] = [this.#steps, this.#call];
-    const { kind, reads } = call.termsOf(address);
-    const work = () => (kind === "put" ? putDirectly : changeDirectly)(steps, call, address, asked);
-    const outcome =
-      kind === "update" && !isBulk ? steps.host.inTurnOfTabs(this.#forms.fresh, asked.endsAt, work) : work();
-    // Puts that depend on nothing run concurrently.
-    return reads === "never" && steps.overwrites !== "seen" ? { outcome } : { outcome: await outcome };
   }
 
   /** Gives the call a draft under this form of its key, or none if the device may not serve it. */

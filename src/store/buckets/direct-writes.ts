@@ -23,11 +23,36 @@ const CHANGE_AGAIN_MS: Millis = 25;
 
 export const UNREAD: Found = { siblings: [], clock: [] };
 
-export async function putDirectly<Value>(
+/** The later calls that share a call's request; see `direct-call.ts`. */
+interface Sharing {
+  /** Whether any of the calls needs the key's record. */
+  readonly reads: boolean;
+  /** Returns the write of all calls, given that of the first. */
+  combine(first: Plan, got: Found): Plan;
+  /** The first call's function has thrown, which does not concern the others. */
+  onThrown(): void;
+}
+
+/** An update takes turns with those of the browser's other tabs that name the same `lock`. */
+export function writeDirectly<Value>(
   steps: BucketSteps<Value>,
   call: WriteCall,
   address: Key,
   given: WriteOptions,
+  lock: Key | undefined,
+  sharing?: Sharing,
+): Promise<BucketPutResult> {
+  const { kind } = call.termsOf(address);
+  const work = () => (kind === "put" ? putDirectly : changeDirectly)(steps, call, address, given, sharing);
+  return kind === "update" && lock !== undefined ? steps.host.inTurnOfTabs(lock, given.endsAt, work) : work();
+}
+
+async function putDirectly<Value>(
+  steps: BucketSteps<Value>,
+  call: WriteCall,
+  address: Key,
+  given: WriteOptions,
+  sharing: Sharing | undefined,
 ) {
   const asked = steps.timed(given);
   const look = () =>
@@ -36,16 +61,19 @@ export async function putDirectly<Value>(
       // The write quorum decides whether a delete succeeds, and under last-write-wins a delete needs no context.
       return steps.versions.lastWriteWins ? undefined : steps.look(address, { ...steps.halved(asked), r: 1, pr: 0 });
     });
-  const got = call.termsOf(address).reads === "never" ? undefined : await look();
-  return write(steps, address, call.plan(address, got ?? UNREAD)!, asked);
+  const reads = sharing?.reads ?? call.termsOf(address).reads !== "never";
+  const got = (reads ? await look() : undefined) ?? UNREAD;
+  const own = call.plan(address, got)!;
+  return write(steps, address, sharing?.combine(own, got) ?? own, asked);
 }
 
 /** Reads, computes and writes, until no other device has written in between. */
-export async function changeDirectly<Value>(
+async function changeDirectly<Value>(
   steps: BucketSteps<Value>,
   call: WriteCall,
   address: Key,
   given: WriteOptions,
+  sharing: Sharing | undefined,
 ) {
   const { host } = steps;
   for (let tries = 1; ; tries++) {
@@ -54,12 +82,20 @@ export async function changeDirectly<Value>(
     const asked = { ...timed, isChecked: got.reached && !host.device.contact.missesServer };
     const earlier = call.earlier?.(address, got);
     if (earlier !== undefined) return "options" in earlier ? write(steps, address, earlier, asked) : earlier;
-    const own = call.plan(address, got);
+    let own: Plan | undefined;
+    try {
+      own = call.plan(address, got);
+    } catch (error) {
+      sharing?.onThrown();
+      throw error;
+    }
     if (own === undefined) return unwritten(got);
-    const hasCondition = own.options.conditions?.spared !== undefined || call.termsOf(address).kind === "create";
-    const isConditional = hasCondition && tries < CHANGES_MAX;
+    const hasCondition = ({ options }: Plan) =>
+      tries < CHANGES_MAX && (options.conditions?.spared !== undefined || call.termsOf(address).kind === "create");
     // A put that is rejected would waste the lent actor.
-    const plan = (isConditional ? undefined : await call.borrow?.(address, got, asked)) ?? own;
+    const first = (hasCondition(own) ? undefined : await call.borrow?.(address, got, asked)) ?? own;
+    const plan = sharing?.combine(first, got) ?? first;
+    const isConditional = hasCondition(plan);
     const writing = showing(host, address, plan, () => write(steps, address, plan, asked, isConditional));
     try {
       return await (call.record?.(address, writing) ?? writing);

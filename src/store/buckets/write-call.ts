@@ -24,6 +24,11 @@ export interface Plan {
   readonly options: WriteOptions & { readonly operation: string };
 }
 
+/** Wraps a promise, so that the key's next call can go on before it settles. */
+export interface Started {
+  readonly outcome: Promise<BucketPutResult> | BucketPutResult;
+}
+
 /** One call. It decides what to write, and `bucket-writes.ts` has that sent. */
 export interface WriteCall {
   termsOf(address: Key): Terms;
