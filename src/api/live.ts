@@ -42,6 +42,12 @@ export interface LiveValue<Value> extends Live<Value | undefined> {
    * The guest who wrote `current`; see {@link Entry.author}. Listeners are also called when only the author changes.
    */
   readonly author?: Person | undefined;
+  /**
+   * The values of all siblings, as `get` returns them. Concurrent writes have left a conflict if there are several, or
+   * if there is one while `current` is undefined. This store's next put replaces them all. Listeners are also called
+   * when only a conflict changes. `Bucket.live` always sets this property.
+   */
+  readonly values?: readonly Value[];
 }
 
 /** A live list of a bucket's entries. */
@@ -68,8 +74,10 @@ export interface Entry<Value> {
    * siblings of different writers.
    */
   readonly author?: Person;
-  /** True if concurrent writes have left siblings. `get` returns all of them. */
+  /** True if concurrent writes have left siblings. */
   readonly conflict: boolean;
+  /** The values of all siblings, as `get` returns them. Present only with `conflict`, and not enumerable. */
+  readonly values?: readonly Value[];
   /** When the value expires, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
   /** True if the entry comes from this device's cache or outbox and the reachable nodes have not confirmed it. */

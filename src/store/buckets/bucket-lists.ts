@@ -17,6 +17,7 @@ import { rejectOptions } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
 import { expiring } from "../../values/expiry.ts";
 import { LiveSource, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
+import { clockWithout } from "../../values/version-order.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BurstPacer } from "./burst-pacer.ts";
 import type { Shown } from "./followed-keys.ts";
@@ -28,6 +29,7 @@ import { type VersionReader, hasGuestValue } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
 
 const LOAD_AGAIN_MS = 5_000;
+const NO_VALUES = Object.freeze([]);
 
 export class BucketLists<Value> {
   readonly #host: BucketHost;
@@ -37,6 +39,8 @@ export class BucketLists<Value> {
   readonly #live = new WeakValues<Live<unknown>>();
   /** An unchanged entry keeps its object identity, so that frameworks need not re-render it. */
   readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
+  /** The values of keys that have no entry, because a concurrent delete is newer. */
+  readonly #behindDelete = new WeakMap<Shown, readonly Value[]>();
   readonly #failures = new WeakMap<Shown, UnreadableEntry>();
   #lastLogged = "";
 
@@ -118,12 +122,18 @@ export class BucketLists<Value> {
   #liveValue(given: string | number): LiveValue<Value> {
     const forms = formsOf(this.#name, given, this.#options.keys);
     let entry: Entry<Value> | undefined;
+    let values: readonly Value[] = NO_VALUES;
     const source: LiveSource<Value | undefined> = this.#source<Value | undefined>(undefined, () => {
       const show = (): void => {
         const [shown, before] = [key.shown(), entry];
         entry = shown && this.#liveEntry(shown);
         const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
-        const hasChanged = entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
+        const hidden = shown && this.#behindDelete.get(shown);
+        if (hidden) this.#markSeen(shown);
+        const next = entry ? (entry.values ?? [entry.value]) : (hidden ?? NO_VALUES);
+        const isSame = areSame(next, values);
+        if (!isSame) values = next;
+        const hasChanged = !isSame || entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
         source.set(entry?.value, key.state(), hasChanged, error);
         if (this.#host.closed.aborted) source.end();
       };
@@ -131,11 +141,12 @@ export class BucketLists<Value> {
       show();
       return key.stop;
     });
-    // Reading `current` brings `entry` up to date.
+    // Reading `current` or `state` brings `entry` and `values` up to date.
     const field = (name: keyof Entry<Value>) => ({
       get: () => (source.current === undefined ? undefined : entry?.[name]),
     });
-    const fields = { expiresAt: field("expiresAt"), author: field("author") };
+    const get = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : values);
+    const fields = { expiresAt: field("expiresAt"), author: field("author"), values: { get } };
     return Object.defineProperties(source, fields) as typeof source & LiveValue<Value>;
   }
 
@@ -309,13 +320,23 @@ export class BucketLists<Value> {
     return { key: keyWithin(this.#name, address), error: error as Error };
   }
 
+  #markSeen({ address, clock }: Shown, except: Shown["versions"] = []): void {
+    if (this.#options.overwrites !== "seen" || clock.length === 0) return;
+    const unseen = except.flatMap(({ value, dots }) => (value && dots ? { dots } : []));
+    this.#host.seen.add(address, clockWithout(clock, unseen));
+  }
+
   /** Undefined if the key is deleted. */
-  #read({ address, versions, clock, isLocal }: Shown): Entry<Value> | undefined {
+  #read(shown: Shown): Entry<Value> | undefined {
+    const { address, versions, isLocal } = shown;
     const { values, value, expiresAt, author } = this.#versions.read(address, versions);
-    if (this.#options.overwrites === "seen" && clock.length > 0) this.#host.seen.add(address, clock);
+    const isHidden = value === undefined && values.length > 0;
+    if (isHidden) this.#behindDelete.set(shown, values);
+    // A list cannot show the values behind a delete, so the next put must not replace them.
+    this.#markSeen(shown, isHidden && this.#versions.showsNewest ? versions : []);
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
-    return {
+    const entry: Entry<Value> = {
       key: keyWithin(this.#name, address),
       value,
       at,
@@ -324,6 +345,8 @@ export class BucketLists<Value> {
       ...(author !== undefined && { author }),
       ...(isLocal === true && { local: true }),
     };
+    // A program that compares or serializes entries does not expect the siblings.
+    return entry.conflict ? Object.defineProperty(entry, "values", { value: values }) : entry;
   }
 }
 
@@ -353,7 +376,7 @@ function sealFailure(
 }
 
 function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((item, i) => item === b[i]);
+  return a.length === b.length && a.every((item, i) => Object.is(item, b[i]));
 }
 
 function precedes(a: string, b: string, reverse: boolean | undefined): boolean {

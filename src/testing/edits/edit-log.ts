@@ -33,8 +33,6 @@ export interface Shown {
   readonly values: readonly Items[];
   /** True if the nodes have confirmed it, so that even an empty result tells the page what the key holds. */
   readonly isConfirmed: boolean;
-  /** True if the page may hold further siblings. A live view rules that out only with `conflict: false`. */
-  readonly isPartial: boolean;
 }
 
 type OfEdit = { readonly key: string; readonly id: string };

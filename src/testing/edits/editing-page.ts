@@ -44,11 +44,11 @@ export class EditingPage {
     this.#habits.set(key, habit);
     if (habit === "live value") {
       const live = this.#bucket.live(key);
-      live.subscribe((value) => this.#show(key, "live", value ? [value] : [], live.state === "live", true));
+      live.subscribe(() => this.#show(key, "live", live.values!, live.state === "live"));
     } else if (habit === "live list") {
       const live = this.#bucket.live({ prefix: key });
       live.subscribe(([entry]) =>
-        this.#show(key, "live", entry ? [entry.value] : [], live.state === "live", entry?.conflict !== false),
+        this.#show(key, "live", entry ? (entry.values ?? [entry.value]) : [], live.state === "live"),
       );
     }
   }
@@ -122,9 +122,9 @@ export class EditingPage {
     this.#log({ type: "drained", page: this.#options.page });
   }
 
-  #show(key: string, by: Shown["by"], values: readonly Items[], isConfirmed: boolean, isPartial = false): void {
+  #show(key: string, by: Shown["by"], values: readonly Items[], isConfirmed: boolean): void {
     const { page, device } = this.#options;
-    this.#log({ type: "shown", page, device, key, by, values, isConfirmed, isPartial });
+    this.#log({ type: "shown", page, device, key, by, values, isConfirmed });
   }
 
   #log(event: EditEvent): void {

@@ -14,8 +14,8 @@ const rejected = (id: string, code = "quorum", mayTakeEffect = false): EditEvent
   return { type: "rejected", key, id, code, mayTakeEffect };
 };
 const run = (id: string, input: Items, item = id): EditEvent => ({ type: "run", page: id[0]!, key, id, input, item });
-const shows = (page: string, value: Items, isPartial = false): EditEvent => {
-  return { type: "shown", page, device: page, key, by: "live", values: [value], isConfirmed: true, isPartial };
+const shows = (page: string, value: Items): EditEvent => {
+  return { type: "shown", page, device: page, key, by: "live", values: [value], isConfirmed: true };
 };
 const done = (id: string, kind: EditKind = "pure") => [call(id, kind), resolved(id)];
 const offline = (id: string, kind: EditKind = "pure") => [call(id, kind), resolved(id, false)];
@@ -60,10 +60,8 @@ test("a put replaces what its page had at the call, and not what the page learne
   expect(found([shows("a", []), done("a1", "put"), done("a2", "put")], "a2")).toBe("");
 });
 
-test("a live view may hold an earlier edit as a sibling, until it says that it has no conflict", () => {
-  const partial = shows("a", [], true);
-  expect(found([partial, done("b1"), done("a1", "put"), done("b2")], "a1")).toBe("missing b2");
-  expect(found([partial, shows("a", []), done("b1"), done("a1", "put")], "a1")).toBe("missing b1");
+test("a put does not replace a sibling that its page has not shown", () => {
+  expect(found([done("b1", "put"), done("c1", "put"), shows("a", ["c1"]), done("a1", "put")], "a1")).toBe("missing b1");
 });
 
 test.each(["put", "delete"] as const)("a %s of an unread key replaces earlier edits, but no later one", (kind) => {

@@ -35,8 +35,6 @@ interface Knowledge {
   /** For each edit, the position at which the page first made it, showed it, or had it passed to a function. */
   readonly since: Map<string, number>;
   hasRead: boolean;
-  /** Until this position, a live view may have held siblings that it did not show. */
-  partialUntil: number;
 }
 
 interface Edit extends Call {
@@ -87,7 +85,7 @@ function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
   const edits = new Map<string, Edit>();
   const pages = new Map<string, Knowledge>();
   const learn = (page: string, items: Items, position: number): Knowledge => {
-    const known = pages.get(page) ?? { since: new Map<string, number>(), hasRead: false, partialUntil: 0 };
+    const known = pages.get(page) ?? { since: new Map<string, number>(), hasRead: false };
     pages.set(page, known);
     for (const id of items.map(idOf)) if (!known.since.has(id)) known.since.set(id, position);
     return known;
@@ -98,7 +96,7 @@ function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
       case "call": {
         const known = learn(event.page, [event.id], position);
         // A delete, and a put of a key that the page has never read, are documented to replace what exists at the call.
-        const hadBefore = event.kind === "delete" || !known.hasRead ? position : Math.min(position, known.partialUntil);
+        const hadBefore = event.kind === "delete" || !known.hasRead ? position : 0;
         edits.set(event.id, { ...event, position, known, hadBefore, items: new Map() });
         break;
       }
@@ -108,8 +106,6 @@ function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
         // A page that shows only the waiting writes of its own device has not read the key.
         const isFromNodes = (edit?: Edit) => edit !== undefined && (edit.device !== event.device || isReached(edit));
         known.hasRead ||= event.isConfirmed || items.some((item) => isFromNodes(edits.get(idOf(item))));
-        if (event.by === "live")
-          known.partialUntil = event.isPartial ? Infinity : Math.min(position, known.partialUntil);
         break;
       }
       case "run": {
