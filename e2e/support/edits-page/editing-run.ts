@@ -32,7 +32,9 @@ export class EditingRun {
   readonly #keys = new Set<string>();
   readonly #startedAt = Date.now();
   #server: ChildServer | undefined;
-  #ready: { readonly port: string; readonly member: Invite; readonly guest: GuestInvite } | undefined;
+  #ready:
+    | { readonly port: string; readonly node: string; readonly member: Invite; readonly guest: GuestInvite }
+    | undefined;
 
   readonly #faultsOf = (browser: EditingBrowser): Record<string, Fault> => ({
     "silent link": (ms) => this.#cut(browser, SILENT, () => pass(ms)),
@@ -115,7 +117,7 @@ export class EditingRun {
     const events = [...this.#notes, ...this.browsers.flatMap(({ events }) => events)]
       .map((event) => ({ ...event, at: event.at - this.#startedAt }))
       .sort((a, b) => a.at - b.at);
-    return { hasOneServer: this.#role === "guest", disallowed: [], events, finals, refusals: refusals.flat() };
+    return { onlyServer: this.#ready!.node, disallowed: [], events, finals, refusals: refusals.flat() };
   }
 
   async close(): Promise<void> {
@@ -147,7 +149,7 @@ export class EditingRun {
   async #startServer(): Promise<void> {
     this.#server = new ChildServer(["--import", "tsx", SERVER, this.#ready?.port ?? "0", join(this.#folder, "server")]);
     const printed = await this.#server.printed(/Ready: (.*)\n/);
-    this.#ready ??= JSON.parse(printed) as { port: string; member: Invite; guest: GuestInvite };
+    this.#ready ??= JSON.parse(printed) as { port: string; readonly node: string; member: Invite; guest: GuestInvite };
   }
 
   async #cut(browser: EditingBrowser, link: Link, meanwhile: () => Promise<void>): Promise<void> {

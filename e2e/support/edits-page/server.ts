@@ -12,4 +12,5 @@ const { store, invite, address } = await startServer({
 await store.ready();
 await store.setRole("editor", { write: [`${BUCKET}/`] });
 const guest = await store.grant({ role: "editor", expiresMs: 86_400_000 });
-process.stdout.write(`Ready: ${JSON.stringify({ port: new URL(address).port, member: invite, guest })}\n`);
+const ready = { port: new URL(address).port, node: store.status.node, member: invite, guest };
+process.stdout.write(`Ready: ${JSON.stringify(ready)}\n`);

@@ -66,11 +66,8 @@ export class Editors {
     await drain(world, browsers);
     await this.settle(browsers);
     const log = {
-      hasOneServer: plan.servers === 1 && plan.browsers.every(({ type }) => type !== "member"),
-      disallowed: [
-        ...(world.onceDenied.has("plain") ? ["access"] : []),
-        ...(history.mayForget ? ["write-too-old"] : []),
-      ],
+      onlyServer: plan.servers === 1 ? servers[0]!.store.status.node : undefined,
+      disallowed: world.onceDenied.has("plain") ? ["access"] : [],
       events: this.#events,
       finals: await world.wait(Promise.all(keys.map((key) => readFinal(servers[0]!.store, key)))),
       refusals: [...this.#refusals.values()].flat(),
@@ -78,7 +75,7 @@ export class Editors {
     const { totals, findings } = judge(log);
     for (const [fate, count] of Object.entries(totals)) history.sometimes.count(`edits ${fate}`, count);
     for (const { rule } of findings) history.sometimes.count(`finding ${rule}`);
-    if (log.hasOneServer) history.reached("lists are edited through one server");
+    if (plan.servers === 1) history.reached("lists are edited through one server");
     const finding = findings.find(({ rule }) => !ignored.includes(rule));
     if (finding === undefined) return;
     this.story = storyOf(log, finding);

@@ -42,10 +42,13 @@ export type EditEvent =
   | Shown
   /** An update's function was given `input`, and appended `item`. */
   | (OfEdit & { readonly type: "run"; readonly page: string; readonly input: Items; readonly item: string })
-  | (OfEdit & { readonly type: "resolved"; readonly reached: boolean })
+  /** `answered` has the nodes that the result's report names. */
+  | (OfEdit & { readonly type: "resolved"; readonly reached: boolean; readonly answered: readonly string[] })
   | (OfEdit & { readonly type: "rejected"; readonly code: string; readonly mayTakeEffect: boolean })
   /** The page is still open, and its `unspread` is 0. */
   | { readonly type: "drained"; readonly page: string }
+  /** The members with data that the page's `nodes()` now lists as reachable, including its own node. */
+  | { readonly type: "reaches"; readonly page: string; readonly nodes: readonly string[] }
   /** The user signs out with `discardUnsent`. */
   | { readonly type: "discard"; readonly device: string }
   /** A fault or another remark, for the story of a failure. */
@@ -68,9 +71,9 @@ export interface Refusal {
 }
 
 export interface EditLog {
-  /** True if one server is the cluster's only member. */
-  readonly hasOneServer: boolean;
-  /** The error codes of writes that the operator has disallowed, by changing a role or by purging. */
+  /** The node id of the keeping server, unless there are several. */
+  readonly onlyServer: string | undefined;
+  /** The error codes of writes that the operator has disallowed by changing a role. */
   readonly disallowed: readonly string[];
   /** In the order in which they happened. */
   readonly events: readonly Logged[];

@@ -1,6 +1,6 @@
 /** A user who edits shared lists through the public API, and logs it. Runs in the simulator and in real tabs. */
 
-import type { Bucket, Store } from "../../api.ts";
+import type { Bucket, BucketPutResult, Store } from "../../api.ts";
 import type { EditEvent, EditKind, FinalValue, Items, Refusal, Shown } from "./edit-log.ts";
 
 export const BUCKET = "edits";
@@ -27,6 +27,7 @@ export class EditingPage {
   readonly #habits = new Map<string, (typeof HABITS)[number]>();
   #edits = 0;
   #hasUnsent = false;
+  #reachable = "";
   /** The number of writes that have not settled. */
   pending = 0;
 
@@ -35,6 +36,8 @@ export class EditingPage {
     this.#bucket = store.bucket<Items>(BUCKET);
     this.#options = options;
     store.unspread.subscribe(() => this.#logDrained());
+    store.on("membership", () => this.#logReachable());
+    this.#logReachable();
   }
 
   /** Decides how this page reads the key, unless it has done so. */
@@ -76,9 +79,9 @@ export class EditingPage {
     this.#log({ type: "call", page, device, key, id, kind, isLast });
     this.pending++;
     try {
-      const { reached } = await this.#write(key, kind, id);
+      const { reached, report } = await this.#write(key, kind, id);
       this.#hasUnsent ||= !reached;
-      this.#log({ type: "resolved", key, id, reached });
+      this.#log({ type: "resolved", key, id, reached, answered: report.answered });
     } catch (error) {
       const { code = String(error), mayTakeEffect = false } = error as { code?: string; mayTakeEffect?: boolean };
       this.#hasUnsent ||= mayTakeEffect;
@@ -95,7 +98,7 @@ export class EditingPage {
       .map(({ key, value, error: { code } }) => ({ device, key: key.split("/")[1]!, value: value as Items, code }));
   }
 
-  async #write(key: string, kind: EditKind, id: string): Promise<{ readonly reached: boolean }> {
+  async #write(key: string, kind: EditKind, id: string): Promise<BucketPutResult> {
     if (kind === "put") return this.#bucket.put(key, [id]);
     if (kind === "delete") return this.#bucket.delete(key);
     const { page, below } = this.#options;
@@ -120,6 +123,13 @@ export class EditingPage {
     if (!this.#hasUnsent || this.#store.unspread.current > 0) return;
     this.#hasUnsent = false;
     this.#log({ type: "drained", page: this.#options.page });
+  }
+
+  #logReachable(): void {
+    const nodes = this.#store.nodes().flatMap((it) => (it.capacity > 0 && it.reachability === "up" ? it.node : []));
+    if (nodes.join() === this.#reachable) return;
+    this.#reachable = nodes.join();
+    this.#log({ type: "reaches", page: this.#options.page, nodes });
   }
 
   #show(key: string, by: Shown["by"], values: readonly Items[], isConfirmed: boolean): void {

@@ -9,7 +9,10 @@ const key = "k";
 const call = (id: string, kind: EditKind, isLast = false): EditEvent => {
   return { type: "call", page: id[0]!, device: id[0]!, key, id, kind, isLast };
 };
-const resolved = (id: string, reached = true): EditEvent => ({ type: "resolved", key, id, reached });
+const resolved = (id: string, reached = true, answered = reached ? ["server"] : []): EditEvent => {
+  return { type: "resolved", key, id, reached, answered };
+};
+const reaches = (...nodes: string[]): EditEvent => ({ type: "reaches", page: "a", nodes });
 const rejected = (id: string, code = "quorum", mayTakeEffect = false): EditEvent => {
   return { type: "rejected", key, id, code, mayTakeEffect };
 };
@@ -29,7 +32,7 @@ function logOf(events: Events, final: string, rest: Partial<EditLog> = {}): Edit
   const values = final === "" ? [] : final.split("|").map((value) => value.split(" "));
   const timed = events.flat().map((event, i) => ({ ...event, at: 100 * i }));
   const finals = [{ key, value: values[0], values }];
-  return { hasOneServer: true, disallowed: [], refusals: [], events: timed, finals, ...rest };
+  return { onlyServer: "server", disallowed: [], refusals: [], events: timed, finals, ...rest };
 }
 
 const found = (...given: Parameters<typeof logOf>): string =>
@@ -61,7 +64,7 @@ test("a put replaces what its page had at the call, and not what the page learne
 });
 
 test("a put does not replace a sibling that its page has not shown", () => {
-  expect(found([done("b1", "put"), done("c1", "put"), shows("a", ["c1"]), done("a1", "put")], "a1")).toBe("missing b1");
+  expect(found([done("b1"), done("c1"), shows("a", ["c1"]), done("a1", "put")], "a1")).toBe("missing b1");
 });
 
 test.each(["put", "delete"] as const)("a %s of an unread key replaces earlier edits, but no later one", (kind) => {
@@ -76,7 +79,7 @@ test("a failed delete replaces nothing, unless its error says that it may take e
 
 test("with one server, a pure update from a page that stays open must not become a conflict", () => {
   expect(found([offline("a1"), done("b1"), drained], "b1|a1")).toBe("no-effect a1");
-  expect(found([offline("a1"), done("b1"), drained], "b1|a1", { hasOneServer: false })).toBe("");
+  expect(found([offline("a1"), done("b1"), drained], "b1|a1", { onlyServer: undefined })).toBe("");
   expect(found([offline("a1"), done("b1")], "b1|a1")).toBe("");
   expect(found([offline("a1", "input"), done("b1"), drained], "b1|a1")).toBe("");
   expect(found([offline("a1"), done("b1", "put"), drained], "b1|a1")).toBe("");
@@ -85,9 +88,28 @@ test("with one server, a pure update from a page that stays open must not become
 test("with one server, a pure update may fail or be refused only if the operator has disallowed it", () => {
   const [failed, disallowed] = [[call("a1", "pure"), rejected("a1", "access")], ["access"]];
   expect(found(failed, "")).toBe("no-effect a1");
+  expect(found([call("a1", "pure"), rejected("a1", "write-too-old")], "", { disallowed })).toBe("too-old a1");
   expect(found(failed, "", { disallowed })).toBe("");
   expect(found([offline("a1"), drained], "", refused("a"))).toBe("no-effect a1");
   expect(found([offline("a1"), drained], "", { ...refused("a"), disallowed })).toBe("");
+});
+
+test("an update that member tabs accepted without the server explains its own conflict, and no other", () => {
+  const on = (...nodes: string[]) => [call("a1", "pure"), resolved("a1", true, nodes), done("b1")];
+  expect(found(on("a", "c"), "b1|a1")).toBe("");
+  expect(found(on("a", "c"), "a1|b1")).toBe("");
+  expect(found(on("a", "c"), "b1")).toBe("missing a1");
+  expect(found(on("a", "server"), "b1|a1")).toBe("displaced a1");
+  expect(found(on("a"), "b1|a1")).toBe("displaced a1");
+  expect(found([...on("a", "c"), done("c1")], "a1 b1|a1 c1")).toBe("displaced c1");
+});
+
+test("a waiting update may become a conflict only if its page reached other tabs without the server meanwhile", () => {
+  const after = (...events: Events) => found([done("b1"), ...events, drained], "b1|a1");
+  expect(after(reaches("a", "c"), offline("a1"))).toBe("");
+  expect(after(offline("a1"), reaches("a", "c"))).toBe("");
+  expect(after(reaches("a", "c"), reaches("a"), offline("a1"), reaches("a", "c", "server"))).toBe("no-effect a1");
+  expect(after(offline("a1"), drained, reaches("a", "c"))).toBe("no-effect a1");
 });
 
 test("a stale result must not displace an acknowledged edit", () => {
@@ -103,7 +125,7 @@ test("a function may run after its call, but a different item from that run must
 });
 
 test("the last update must take effect, with any number of servers", () => {
-  expect(found([call("a1", "pure", true), rejected("a1")], "", { hasOneServer: false })).toBe("unwritable a1");
+  expect(found([call("a1", "pure", true), rejected("a1")], "", { onlyServer: undefined })).toBe("unwritable a1");
 });
 
 test("the totals count each edit that succeeded once, and the story marks the missing one", () => {

@@ -5,7 +5,8 @@
  *    can get it back from a sibling or from `refusedWrites` on the writer's device.
  * 2. A put or delete replaces only what its page had when it was called. An update replaces only what its function was
  *    given. These functions keep all of that, so an update never accounts for a missing edit.
- * 3. With one server, every allowed update with a pure function, from a page that stays open, takes effect.
+ * 3. With one server, every allowed update with a pure function, from a page that stays open, takes effect. Only a
+ *    partition can make it a conflict: member tabs without the server have accepted it, or the update that rivals it.
  *
  * Also, no stale result hides an acknowledged edit, no value has an item that its user never wrote, and every key stays
  * writable. A delete adds no item, so it is judged only by what it removes.
@@ -13,7 +14,7 @@
 
 import type { Call, EditEvent, EditLog, FinalValue, Items } from "./edit-log.ts";
 
-export type Rule = "missing" | "twice" | "no-effect" | "displaced" | "never-written" | "unwritable";
+export type Rule = "missing" | "twice" | "no-effect" | "too-old" | "displaced" | "never-written" | "unwritable";
 
 export interface Finding {
   readonly rule: Rule;
@@ -48,11 +49,17 @@ interface Edit extends Call {
   /** True if its page stayed open until it had nothing left to send. */
   isDrained?: boolean;
   isDiscarded?: boolean;
+  /**
+   * True if member tabs may have accepted it together, without the server: the call's report names only tabs, or the
+   * page reached only tabs at some time before a node had answered or the page had nothing left to send.
+   */
+  isPartitioned?: boolean;
 }
 
 const idOf = (item: string): string => item.split("~")[0]!;
 const countIn = (items: Items | undefined, id: string): number => items?.filter((it) => idOf(it) === id).length ?? 0;
 const isReached = ({ outcome }: Edit): boolean => outcome?.type === "resolved" && outcome.reached;
+const isAnswered = ({ outcome }: Edit): boolean => outcome?.type === "resolved" && outcome.answered.length > 0;
 
 export function judge(log: EditLog): Verdict {
   const findings: Finding[] = [];
@@ -73,7 +80,7 @@ export function judge(log: EditLog): Verdict {
       const { id, kind, page } = edit;
       const fate = fateOf(log, edit, final, overwrites);
       if (edit.outcome?.type === "resolved") totals[fate]++;
-      const [rule, what] = brokenRule(log, edit, final, fate, overwrites.length > 0) ?? [];
+      const [rule, what] = brokenRule(log, edit, final, fate, edits) ?? [];
       if (rule !== undefined) findings.push({ rule, key, id, message: `${id} (${kind}, ${key}, by ${page}) ${what}` });
     }
     findings.push(...neverWritten(log, final, edits));
@@ -81,9 +88,11 @@ export function judge(log: EditLog): Verdict {
   return { totals, findings };
 }
 
-function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
+function editsOf({ events, onlyServer }: EditLog, key: string): Map<string, Edit> {
   const edits = new Map<string, Edit>();
   const pages = new Map<string, Knowledge>();
+  const reachable = new Map<string, readonly string[]>();
+  const areTabsOnly = (nodes: readonly string[] = []) => nodes.length > 1 && nodes.every((it) => it !== onlyServer);
   const learn = (page: string, items: Items, position: number): Knowledge => {
     const known = pages.get(page) ?? { since: new Map<string, number>(), hasRead: false };
     pages.set(page, known);
@@ -97,7 +106,14 @@ function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
         const known = learn(event.page, [event.id], position);
         // A delete, and a put of a key that the page has never read, are documented to replace what exists at the call.
         const hadBefore = event.kind === "delete" || !known.hasRead ? position : 0;
-        edits.set(event.id, { ...event, position, known, hadBefore, items: new Map() });
+        edits.set(event.id, {
+          ...event,
+          position,
+          known,
+          hadBefore,
+          items: new Map(),
+          isPartitioned: areTabsOnly(reachable.get(event.page)),
+        });
         break;
       }
       case "shown": {
@@ -119,8 +135,17 @@ function editsOf({ events }: EditLog, key: string): Map<string, Edit> {
         const edit = edits.get(event.id)!;
         edit.outcome = event;
         edit.known.hasRead ||= isReached(edit);
+        if (event.type === "rejected") break;
+        edit.isPartitioned ||= areTabsOnly(event.answered);
+        if (event.answered.length === 1 && event.answered[0] === onlyServer) edit.isPartitioned = false;
         break;
       }
+      case "reaches":
+        reachable.set(event.page, event.nodes);
+        for (const edit of edits.values())
+          if (edit.page === event.page && !edit.isDrained && !isAnswered(edit))
+            edit.isPartitioned ||= areTabsOnly(event.nodes);
+        break;
       case "drained":
         for (const edit of edits.values()) edit.isDrained ||= edit.page === event.page && edit.outcome !== undefined;
         break;
@@ -158,7 +183,7 @@ function brokenRule(
   edit: Edit,
   final: FinalValue,
   fate: Fate,
-  isKeyOverwritten: boolean,
+  edits: ReadonlyMap<string, Edit>,
 ): [Rule, string] | undefined {
   const { id, outcome } = edit;
   if (final.values.some((items) => countIn(items, id) > 1)) return ["twice", "is in one value more than once"];
@@ -166,22 +191,36 @@ function brokenRule(
     return ["unwritable", "did not take effect, although all faults had ended"];
   if (outcome?.type === "resolved" && fate === "silently missing")
     return ["missing", "succeeded, but is in no value and no refused write, and no put or delete had it"];
-  if (!log.hasOneServer || outcome === undefined || fate === "in the value") return undefined;
+  if (log.onlyServer === undefined || outcome === undefined || fate === "in the value") return undefined;
 
+  const isKeyOverwritten = [...edits.values()].some(mayOverwrite);
   if (outcome.type === "rejected") {
     const mayBeReplaced = outcome.mayTakeEffect && fate !== "silently missing" && isKeyOverwritten;
     const isPending = outcome.mayTakeEffect && edit.isDrained !== true;
     if (edit.kind !== "pure" || log.disallowed.includes(outcome.code) || mayBeReplaced || isPending) return undefined;
-    return ["no-effect", `was allowed, but failed with ${outcome.code}`];
+    return [ruleOf([outcome.code]), `was allowed, but failed with ${outcome.code}`];
   }
   if (fate !== "reported as conflicts") return undefined;
   // An edit that has taken effect becomes a sibling if a concurrent put or delete is newer.
   if (isKeyOverwritten && countIn(final.values.flat(), id) > 0) return undefined;
-  if (outcome.reached) return ["displaced", "was acknowledged by the only server, but is not in the final value"];
-  const isAllowed = !refusalsOf(log, edit).some(({ code }) => log.disallowed.includes(code));
+  if (rivalsOf(id, final).some((item) => edits.get(idOf(item))?.isPartitioned)) return undefined;
+  if (outcome.reached) return ["displaced", "was acknowledged, but is not in the final value"];
+  const codes = refusalsOf(log, edit).map(({ code }) => code);
+  const isAllowed = !codes.some((code) => log.disallowed.includes(code));
   if (edit.kind === "pure" && edit.isDrained === true && isAllowed)
-    return ["no-effect", "became a conflict, although its page stayed open"];
+    return [ruleOf(codes), "became a conflict, although its page stayed open"];
   return undefined;
+}
+
+/** Both break rule 3. The name tells them apart in a summary. */
+const ruleOf = (codes: readonly string[]): Rule => (codes.includes("write-too-old") ? "too-old" : "no-effect");
+
+/** For each sibling with the edit, the two items at which it and the final value diverge. */
+function rivalsOf(id: string, { value = [], values }: FinalValue): Items {
+  return values.flatMap((items) => {
+    const at = items.findIndex((item, i) => item !== value[i]);
+    return countIn(items, id) > 0 ? [items[at], value[at]].filter((item) => item !== undefined) : [];
+  });
 }
 
 /** Finds the items that no edit has, or that a function produced only after its caller had got another result. */

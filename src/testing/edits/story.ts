@@ -37,7 +37,7 @@ export function describeEvent(event: EditEvent, list = (items: Items) => `[${ite
     case "run":
       return `  ${event.item} runs on ${list(event.input)}`;
     case "resolved":
-      return `  ${event.id} resolves, ${event.reached ? "reached" : "not reached"}`;
+      return `  ${event.id} resolves, ${event.reached ? "reached" : "not reached"}, on [${event.answered.join(" ")}]`;
     case "rejected":
       return `  ${event.id} rejects with ${event.code}${event.mayTakeEffect ? ", and may take effect" : ""}`;
     case "shown": {
@@ -46,6 +46,8 @@ export function describeEvent(event: EditEvent, list = (items: Items) => `[${ite
     }
     case "drained":
       return `  ${event.page} has nothing left to send`;
+    case "reaches":
+      return `  ${event.page} reaches ${event.nodes.join(" ") || "no member"}`;
     case "discard":
       return `${event.device} discards its unsent writes`;
     case "note":
