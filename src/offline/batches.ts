@@ -5,6 +5,7 @@
 
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { RequestHost } from "./request-host.ts";
+import { SETTLING_MS } from "./cluster-contact.ts";
 import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
@@ -12,7 +13,6 @@ import type { Drafts } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored, isUnsentFile, needsRead } from "./outbox-row.ts";
 import { isCrowded } from "./stale-rows.ts";
 
-const SETTLING_MS: Millis = 5_000;
 const RETRY_MS: Millis = 1_000;
 const RETRY_MS_MAX: Millis = 30_000;
 
@@ -119,7 +119,6 @@ export class Batches {
     const heldMs = outbox.holds.heldElsewhereMs(row);
     if (heldMs > 0) return heldMs;
     if (isUnsentFile(row) || (guest?.hasEnded !== true && !this.#hasNodesFor(row))) return Infinity;
-    // Links go and return one by one, so for a moment an isolated member seems to lack only the server.
     const lacksServer = row.spared !== undefined && contact.isWithoutServer && contact.servers.length > 0;
     const settlingMs = lacksServer ? contact.changedAt + SETTLING_MS - this.#host.now() : 0;
     if (settlingMs > 0 && !(row.state === "draft" && contact.missesServer)) return settlingMs;

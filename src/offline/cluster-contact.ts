@@ -13,6 +13,9 @@ import { OperationDots } from "../core/replica/operation-dots.ts";
 import { ringOf } from "../core/ring/ring.ts";
 import type { NodeHost } from "./node-host.ts";
 
+/** Links go and return one by one, so for a moment an isolated member seems to lack only the server. */
+export const SETTLING_MS: Millis = 5_000;
+
 export class ClusterContact {
   /** When the node opened, or when the number of reachable nodes last changed. */
   changedAt: Millis = 0;
@@ -157,6 +160,23 @@ export class ClusterContact {
     const { servers } = this;
     const server = servers.length === 1 ? owners.find(({ node }) => node === servers[0]) : undefined;
     return { node: (server ?? owners[0] ?? this.#host.parts()).node, isPinned: server !== undefined };
+  }
+
+  /**
+   * The same for an update that can wait in the outbox. Links can break after the sender has chosen the update, so it
+   * stays pinned to a server that has just become unreachable. Its request then fails, and the sender decides again.
+   */
+  arbiterOfUpdate(key: Key): ReturnType<ClusterContact["arbiterOf"]> {
+    const arbiter = this.arbiterOf(key);
+    if (arbiter.isPinned || this.isLight || this.servers.length !== 1) return arbiter;
+    const hasPeers = this.count() > 1;
+    const isSettled = this.missesServer || this.#host.parts().clock.now() >= this.changedAt + SETTLING_MS;
+    return this.#reachesServer || (hasPeers && isSettled) ? arbiter : { node: this.servers[0]!, isPinned: true };
+  }
+
+  /** Whether a light client would send the key's updates to a tab, for lack of a link to the cluster's only server. */
+  bypassesServer(key: Key): boolean {
+    return this.isLight && this.servers.length === 1 && !this.arbiterOf(key).isPinned;
   }
 
   /** Whether a request can reach a node beyond this one, or no such node is expected. */
