@@ -216,6 +216,8 @@ export function useLive<Value>(live: Live<Value>): Value {
   const [state, current] = [() => live.state, () => live.current];
   const [error, author] = [() => live.error, () => (live as Partial<LiveValue<Value>>).author];
   const expiresAt = () => (live as Partial<LiveValue<Value>>).expiresAt;
+  const values = () => (live as Partial<LiveValue<Value>>).values;
+  useSyncExternalStore(live.subscribe, values, values);
   useSyncExternalStore(live.subscribe, expiresAt, expiresAt);
   useSyncExternalStore(live.subscribe, state, state);
   useSyncExternalStore(live.subscribe, error, error);

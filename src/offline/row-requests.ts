@@ -86,7 +86,8 @@ export class RowRequests {
     const { key, operation, at, pw, dw, spared } = last;
     const { isConditional, isPatient, ...rest } = attempt;
     const plan = draft?.caller && draft.plan;
-    const arbiter = spared !== undefined || draft?.terms.kind === "create" ? contact.arbiterOf(key) : undefined;
+    const isCreation = draft?.terms.kind === "create";
+    const arbiter = spared ? contact.arbiterOfUpdate(key) : isCreation ? contact.arbiterOf(key) : undefined;
     const write: ClientWrite = {
       ...last.write!,
       ...{ operation, at, w: contact.writersOf(key, last.w), pw, dw, since: stampOf(last) },

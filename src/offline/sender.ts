@@ -146,7 +146,9 @@ export class Sender {
       !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
       hasBirthBelow(last.write, stamps.floor);
     const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
-    if (!isOld && (isChecked || !(needsRead(last) || this.#mayOverfill(last)))) return batch;
+    const hasPeers = read !== undefined && (read.report.answered.length > 1 || (read.reached && !contact.missesServer));
+    const mustWait = isOld || (!hasPeers && this.#mayMeetLoneTab(last));
+    if (!mustWait && (isChecked || !(needsRead(last) || this.#mayOverfill(last)))) return batch;
     this.#batches.backOff(last);
     return this.#release(key);
   }
@@ -166,6 +168,8 @@ export class Sender {
     const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
     // A call that would write nothing, or has thrown, may only have an outdated value.
     if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
+    const update = outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
+    if (update !== undefined && this.#mayMeetLoneTab(update)) return true;
     // An unanswered request is repeated as it is.
     if (drafts.some(({ state }) => state === "sent")) return false;
     if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
@@ -179,6 +183,11 @@ export class Sender {
   /** A member on a silent link would accept its own update, so it must first hear from another node. */
   #mayOverfill(row: Row): boolean {
     return isCrowded(row) && !this.#device.contact.isLight;
+  }
+
+  /** An update that an isolated tab accepts cannot run again, so a read must first show that the tab has peers. */
+  #mayMeetLoneTab({ key, spared }: Row): boolean {
+    return spared !== undefined && this.#device.contact.bypassesServer(key);
   }
 
   /** Reads the key, and brings its entries up to date. */
