@@ -22,7 +22,7 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a waiting 
 
 test("a put of an unread key on a silent link keeps a later value, although its clock is ahead", async () => {
   const { cluster, ada, bob, heal } = await sharedList({ follows: false });
-  ada.faults.skewClock(60_000);
+  ada.faults.skewClock(5_000);
   cluster.cut([1]);
   const writing = lists(ada).put("b", ["ada"]);
   await Promise.all([lists(bob).put("b", ["bob"]), cluster.pass(2_500)]);

@@ -24,6 +24,7 @@ import type {
   RequestFailure,
   RequestReport,
   NoRoom,
+  WriteAge,
 } from "../core/protocol/message.ts";
 import { DENIALS, ISSUES_BYTES_MAX, NO_ROOM } from "../core/protocol/message.ts";
 import {
@@ -294,7 +295,7 @@ const servers = list(
   struct<{ node: NodeId; why: NoRoom }>({ node: nodeId, why: lackOfRoom }),
 );
 
-const report = struct<RequestReport>({
+const report = struct<Omit<RequestReport, "ages">>({
   coordinator: nodeId,
   needed: nodeCount("the replies needed"),
   counted: nodeCount("the nodes that count"),
@@ -314,6 +315,21 @@ const report = struct<RequestReport>({
   hintedFor: nodeIds("nodes hinted for"),
   elapsedMs: millis("the time elapsed"),
 });
+
+const age = struct<WriteAge>({ operation: operationId, ageMs: uint("the age of a write") });
+const recentAges = fromForm(6, list("ages of writes", SIBLINGS_DECODED_MAX, OPERATION_BYTES + 1, age), []);
+
+/** Layout: `report`. From form 6 on, `ages*` follows. */
+const reportOfGet: Field<RequestReport> = {
+  write(encoder, value, form, whole) {
+    report.write(encoder, value, form, whole);
+    recentAges.write(encoder, value.ages ?? [], form, whole);
+  },
+  read(decoder, form, whole) {
+    const [plain, ages] = [report.read(decoder, form, whole), recentAges.read(decoder, form, whole)];
+    return ages.length > 0 ? { ...plain, ages } : plain;
+  },
+};
 
 const finality = optional("whether a rejection is final", choice("a final rejection", [true] as const));
 const isFinal = fromForm(5, finality, undefined);
@@ -372,7 +388,7 @@ export const coordinateReply = message<CoordinateReply>("coordinate-reply", {
   request,
   ring,
   result: variant<ClientResult, "outcome">("outcome", "the outcome of a request", {
-    got: { set: dvvSet, first: nodeId, report },
+    got: { set: dvvSet, first: nodeId, report: reportOfGet },
     put: { clock, siblings, report },
     failed: { failure, report: optional("whether there is a report", report) },
   }),

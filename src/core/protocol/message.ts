@@ -841,6 +841,14 @@ export interface RequestReport {
   readonly hintedFor: readonly NodeId[];
   /** From the start of coordination to the answer. */
   readonly elapsedMs: Millis;
+  /** Since protocol 6: the versions of a get that the coordinator has received recently. Absent if there are none. */
+  readonly ages?: readonly WriteAge[] | undefined;
+}
+
+/** How long ago a write reached a node, by that node's monotonic clock. */
+export interface WriteAge {
+  readonly operation: OperationId;
+  readonly ageMs: Millis;
 }
 
 export type ClientResult =

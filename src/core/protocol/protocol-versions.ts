@@ -31,7 +31,8 @@
  *       coordinators and gates lend actors; clocks may exceed 65,536 entries
  *       log replicas of tables
  *       dated grants; stored scopes in a guest's standing, which may be abridged
- *   6   a conditional put names the siblings that it leaves in place
+ *   6   a conditional put names the siblings that it leaves in place; the reply to a get has the ages of recent
+ *       versions
  *
  * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
  * change to what nodes send each other, including the JSON inside table and access messages, belongs to version 6, with
@@ -76,7 +77,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "replica-get-reply": [1, 3, 5],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3, 5, 6],
-  "coordinate-reply": [1, 2, 3, 4, 5],
+  "coordinate-reply": [1, 2, 3, 4, 5, 6],
   "still-working": [5],
   "transfer-request": [1],
   "transfer-page": [1],

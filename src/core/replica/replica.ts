@@ -34,6 +34,7 @@ import type { ClientWrite, PutPurpose, NoRoom } from "../protocol/message.ts";
 import { actorToContinue, earlierMint, isBloated, mint, reusesOperation, skipsDots } from "./mint.ts";
 import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
+import { WriteAges } from "./write-ages.ts";
 import { BUFFER_MS, WriteBuffer } from "./write-buffer.ts";
 import { CLOCKS_DIFFER_MS } from "./write-clock.ts";
 import { WriteLog } from "../repair/write-log.ts";
@@ -116,6 +117,7 @@ export class Replica {
   readonly #heldReads = new HeldReads<Extract<Completion, { kind: "read" }>>();
   /** Writes that were acknowledged from memory, failed to reach the disk once, and are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
+  readonly ages = new WriteAges();
   readonly sharedFlush: SharedFlush;
   /** The latest store that was relaxed or failed. */
   #softTo: Ticket = 0;
@@ -589,6 +591,7 @@ export class Replica {
     const changed = before === undefined || !equal(merged, before.set);
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });
+    if (purpose === "write") this.ages.onWrite(state.key, known(state), merged, this.#env.now);
     // An incoming record that is already superseded here was still current at its sender, which may now drop it. Keep
     // it in the history.
     const came = before === undefined || equal(merged, set) ? undefined : { was: set, now: merged };
@@ -635,6 +638,7 @@ export class Replica {
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;
     if (entries >= CLOCK_ENTRIES_WARN) this.#env.note({ what: "long-clock", key: state.key, entries });
+    this.ages.onWrite(state.key, all, set, this.#env.now);
     const fresh = existing === undefined;
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });

@@ -97,7 +97,7 @@ interface Get {
 export class GetCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
-  readonly #replica: Pick<Replica, "merge" | "peek">;
+  readonly #replica: Pick<Replica, "merge" | "peek" | "ages">;
   readonly #server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">;
   readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
@@ -108,7 +108,7 @@ export class GetCoordinator {
   constructor(
     env: Environment,
     hedging: Hedging,
-    replica: Pick<Replica, "merge" | "peek">,
+    replica: Pick<Replica, "merge" | "peek" | "ages">,
     server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">,
     clients: Pick<ClientRequests, "onAnswer" | "onProgress">,
     served: (key: Key) => void,
@@ -539,7 +539,9 @@ export class GetCoordinator {
         assert(get.replies.size >= get.tally.needed, "a get succeeded with fewer replies than its quorum");
         get.answered = true;
         const { request, merged: set, first = this.#env.self } = get;
-        this.#clients.onAnswer(request, { outcome: "got", set, first, report: this.#report(get) });
+        const ages = this.#replica.ages.of(get.key, set, this.#env.now);
+        const report = ages.length > 0 ? { ...this.#report(get), ages } : this.#report(get);
+        this.#clients.onAnswer(request, { outcome: "got", set, first, report });
         this.#wake(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
       } else if (outcome === "unreachable" && !get.moved) {
         if (!ownersLost && this.#mayAskAgain(get)) return;

@@ -6,6 +6,7 @@
 import { partitionOf, positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY, update } from "../replica/dvvset.ts";
 import type { KnownVersion } from "../replica/replica.ts";
+import { WriteAges } from "../replica/write-ages.ts";
 import { Forwarding } from "../requests/forwarding.ts";
 import type { ForwardedRequest, ForwardingPlan } from "../requests/forwarded-request.ts";
 import { GetCoordinator } from "../requests/get-coordinator.ts";
@@ -141,6 +142,7 @@ export class CoordinatorFixture {
       keepHint: (_key, target, _set, _origin, durability) => this.hints.push({ target, durability }),
       merge: (_key, set) => this.merged.push(set),
       flushSoon: () => this.flushes++,
+      ages: new WriteAges(),
       peek: () => this.inMemory,
     };
     const clients = {

@@ -49,6 +49,13 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "|| joinClocks(known.clock, host.seen.of(address)?.clock ?? []);",
       also: [{ file: "store/buckets/put.ts", find: 'isFinal: reads === "never"', replace: "isFinal: false" }],
     },
+    "put-ignores-ages": {
+      trap: "A delete from a phone whose clock is ahead erases a write that was made just after it.",
+      bug: "Dates alone decide which of the versions that a read finds are older than the call.",
+      ...by("wrong-clocks", "replaces only the writes from before its"),
+      find: "ageIn(report, version)",
+      replace: "ageIn(undefined, version)",
+    },
     "late-put-trusts-its-clock": {
       trap: "A phone whose clock is ahead erases a write that was made while its link was silent.",
       bug: "A put of an unread key replaces the versions that are dated before it, however late it finds them.",

@@ -4,6 +4,7 @@ import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
 import { parseOperation } from "../../driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
+import { ageIn, isJustBefore, precedesCall } from "../../values/call-order.ts";
 import { clockWithout, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
@@ -15,6 +16,9 @@ const PRESUMED_BYTES_MAX = 4_096;
 /** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
 const overwriting = new WeakSet<object>();
 
+/** When a version was written, relative to the call. A pushed version has no age, and is "unknown" until a read. */
+type Order = "before" | "after" | "unknown";
+
 /** What the page knew of one form of the key when it made the call. */
 interface Known {
   /** The versions that the write replaces. */
@@ -25,13 +29,17 @@ interface Known {
   /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
   readonly isBehind: boolean;
   value?: Uint8Array | null;
+  /** The versions that were found after the call, by operation id. */
+  orders?: Map<string, Order>;
 }
 
 export class Put<Value> implements WriteCall {
   readonly #steps: BucketSteps<Value>;
   readonly #plain: Uint8Array | null;
   readonly #asked: Plan["options"];
+  /** The time of the call by the wall clock, and by the monotonic clock. */
   readonly #calledAt: Millis;
+  readonly #startedAt: Millis;
   readonly #known: ReadonlyMap<Key, Known>;
 
   /** `plain` is null for a delete. */
@@ -46,6 +54,7 @@ export class Put<Value> implements WriteCall {
       isCallersId: given.operation !== undefined,
     };
     this.#calledAt = host.wall();
+    this.#startedAt = host.now();
     this.#known = new Map(forms.all.map((form) => [form, this.#knownOf(form, host.hasTurns(forms.fresh))]));
   }
 
@@ -53,14 +62,16 @@ export class Put<Value> implements WriteCall {
     const { isCallersId, context } = this.#asked;
     const replacesEarlier = context === undefined && this.#replacesSeen;
     const [steps, reads] = [this.#steps, context === undefined ? this.#readsOf(address) : "never"] as const;
+    const known = this.#known.get(address)!;
     return {
       ...{
         kind: "put",
         isCallersId,
         replacesEarlier,
-        isFinal: reads === "never" && !this.#known.get(address)!.isBehind,
+        isFinal: reads === "never" && !known.isBehind,
       },
       get reads() {
+        if (known.orders && [...known.orders.values()].includes("unknown")) return "always";
         return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
       },
     };
@@ -85,7 +96,7 @@ export class Put<Value> implements WriteCall {
     if (this.#replacesSeen && known.isBehind)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
     if (known.replacesUnseen) {
-      known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(known, found));
+      known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(address, known, found));
       if (found.report && value) overwriting[found.clock.length > 0 ? "add" : "delete"](this.#steps);
     }
     // A retry must not remove what others have written since its first attempt.
@@ -123,23 +134,39 @@ export class Put<Value> implements WriteCall {
     return { clock, replacesUnseen: wantsAll && !isShown, isLive, isBehind };
   }
 
-  /**
-   * The clock of a record that was found after the call, without the versions that are dated after it. A date in the
-   * future comes from a fast clock, and means nothing unless the page would have been shown an earlier write.
-   */
-  #existedAtCall({ clock, isLive }: Known, found: Found): Clock {
-    const { host, offline, versions } = this.#steps;
+  /** The clock of a record that was found after the call, without the versions that may have been written since. */
+  #existedAtCall(address: Key, known: Known, found: Found): Clock {
+    const { offline, versions } = this.#steps;
     if (offline !== "keep") return found.clock;
-    // Clocks can be wrong, so after a silence the write replaces no more than it would offline.
-    if (versions.showsNewest && found.isLate === true) return clock;
-    const latest = isLive ? Infinity : host.wall();
+    // Nodes may not know the ages, so after a silence the write replaces no more than it would offline.
+    if (versions.showsNewest && found.isLate === true) return known.clock;
+    const spared = unseenBy(known.clock, found.siblings).filter((one) => {
+      const order = known.orders?.get(one.operation) === "after" ? "after" : this.#orderOf(address, one, found);
+      (known.orders ??= new Map()).set(one.operation, order);
+      return order !== "before";
+    });
+    return clockWithout(found.clock, spared);
+  }
+
+  #orderOf(address: Key, version: Sibling, { report }: Found): Order {
+    const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
+    const { isLive, orders } = this.#known.get(address)!;
+    const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
+    const ageMs = ageIn(report, version);
+    if (ageMs !== undefined && !isOwn) {
+      // The monotonic clock may stop while the device sleeps.
+      const sinceCallMs = Math.max(host.now() - this.#startedAt, host.wall() - calledAt);
+      return precedesCall(version, ageMs, calledAt, sinceCallMs) ? "before" : "after";
+    }
+    if (report === undefined && !isOwn && !isJustBefore(at, calledAt)) {
+      const followed = host.device.contact.isLinked ? host.followed.recordOf(address) : undefined;
+      const isPushed = followed?.set.siblings.some((one) => one.operation === operation) === true;
+      if (isPushed || orders?.get(operation) === "unknown") return "unknown";
+    }
+    // A date in the future comes from a fast clock, and means nothing unless an earlier write would have been shown.
+    if (at > host.wall() && !isLive) return "before";
     // Another page's write from the very millisecond of the call cannot have been acknowledged before it.
-    const isOwn = ({ dots }: Sibling) => dots.some(({ actor }) => actor.startsWith(host.self()));
-    const isLater = (one: Sibling) => one.at > this.#calledAt || (one.at === this.#calledAt && !isOwn(one));
-    return clockWithout(
-      found.clock,
-      unseenBy(clock, found.siblings).filter((one) => isLater(one) && one.at <= latest),
-    );
+    return at < calledAt || (at === calledAt && isOwn) ? "before" : "after";
   }
 
   #readsOf(address: Key): Terms["reads"] {

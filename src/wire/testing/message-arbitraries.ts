@@ -276,8 +276,12 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   }),
 );
 
+const reportWithAges = fc
+  .tuple(report, fc.array(record({ operation: operationId, ageMs: fc.nat() }), { minLength: 1, maxLength: 3 }))
+  .map(([plain, ages]) => ({ ...plain, ages }));
+
 const clientResult: fc.Arbitrary<ClientResult> = fc.oneof(
-  record({ outcome: fc.constant("got"), set: dvvSet, first: nodeId, report }),
+  record({ outcome: fc.constant("got"), set: dvvSet, first: nodeId, report: fc.oneof(report, reportWithAges) }),
   record({ outcome: fc.constant("put"), clock, siblings: fc.nat(4_096), report }),
   record({ outcome: fc.constant("failed"), failure, report: maybe(report) }),
 );

@@ -1,0 +1,33 @@
+/**
+ * Remembers when clients' writes reached this node, by its monotonic clock. A get reports their ages, so that a page
+ * can tell which versions are older than its call even if a device's clock is wrong (`values/call-order.ts`).
+ *
+ * Repairs and transfers are not recorded, because they can bring versions of any age.
+ *
+ * Limits: the last WRITES_MAX writes, in memory only. Ages above AGE_MS_MAX are not reported.
+ */
+
+import { BoundedMap } from "../../base/bounded-map.ts";
+import type { Key, Millis } from "../protocol/identifiers.ts";
+import type { WriteAge } from "../protocol/message.ts";
+import type { DvvSet } from "./dvvset.ts";
+
+const WRITES_MAX = 4_096;
+const AGE_MS_MAX: Millis = 30_000;
+
+export class WriteAges {
+  /** By operation id and key. */
+  readonly #arrivedAt = new BoundedMap<string, Millis>(WRITES_MAX);
+
+  onWrite(key: Key, before: DvvSet, after: DvvSet, now: Millis): void {
+    for (const { operation } of after.siblings)
+      if (!before.siblings.some((old) => old.operation === operation)) this.#arrivedAt.set(operation + key, now);
+  }
+
+  of(key: Key, { siblings }: DvvSet, now: Millis): WriteAge[] {
+    return siblings.flatMap(({ operation }) => {
+      const ageMs = Math.floor(now - (this.#arrivedAt.get(operation + key) ?? -Infinity));
+      return ageMs >= 0 && ageMs <= AGE_MS_MAX ? { operation, ageMs } : [];
+    });
+  }
+}

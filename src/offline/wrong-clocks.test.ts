@@ -1,0 +1,40 @@
+/** A delete, and a put of an unread key, replace what existed at their call, although a device's clock is wrong. */
+
+import { describe, expect, test } from "vitest";
+import { lists, sharedList } from "./testing/shared-list.ts";
+
+const HOUR_MS = 3_600_000;
+const SKEWS = [
+  [0, 0],
+  [HOUR_MS, 0],
+  [-HOUR_MS, 0],
+  [0, HOUR_MS],
+  [0, -HOUR_MS],
+] as const;
+
+describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (role) => {
+  test.each(["put", "delete"] as const)("replaces only the writes from before its %s", async (call) => {
+    const { cluster, server, ada, bob } = await sharedList({ role, follows: false });
+    const write = (key: string) => (call === "put" ? lists(ada).put(key, ["ada"]) : lists(ada).delete(key));
+    const stored = async (key: string) => (await lists(server).get(key)).values.flat().sort();
+    const own = call === "put" ? ["ada"] : [];
+    cluster.throttle(1, { latencyMs: 300 });
+    for (const [adaMs, bobMs] of SKEWS) {
+      ada.faults.skewClock(adaMs);
+      bob.faults.skewClock(bobMs);
+      for (const follows of [false, true]) {
+        const [before, after] = [`before ${adaMs} ${bobMs} ${follows}`, `after ${adaMs} ${bobMs} ${follows}`];
+        const follow = (key: string) => (follows ? lists(ada).live(key) : undefined)?.subscribe(() => undefined);
+        await lists(bob).put(before, ["bob"]);
+        if (adaMs !== bobMs) await cluster.pass(500);
+        follow(before);
+        await write(before);
+        expect(await stored(before), before).toEqual(own);
+
+        follow(after);
+        await Promise.all([write(after), cluster.pass(20).then(() => lists(bob).put(after, ["bob"]))]);
+        expect(await stored(after), after).toEqual([...own, "bob"]);
+      }
+    }
+  });
+});
