@@ -5,7 +5,7 @@ import type { RequestReport } from "../core/protocol/message.ts";
 import { CLOCKS_DIFFER_MS } from "../core/replica/write-clock.ts";
 import type { Version } from "./version-order.ts";
 
-/** Undefined if the version is not recent, or the coordinator of the read does not know its age. */
+/** Undefined if the version is not recent, or no node that answered the read knows its age. */
 export function ageIn(report: RequestReport | undefined, { operation }: Version): Millis | undefined {
   return report?.ages?.find((each) => each.operation === operation)?.ageMs;
 }

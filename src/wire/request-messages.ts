@@ -27,6 +27,7 @@ import type {
   WriteAge,
 } from "../core/protocol/message.ts";
 import { DENIALS, ISSUES_BYTES_MAX, NO_ROOM } from "../core/protocol/message.ts";
+import { withAges } from "../core/replica/write-ages.ts";
 import {
   boolean,
   byte,
@@ -98,6 +99,8 @@ const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "faile
 const foundOf = (count: number) => choice("the outcome of a get", FOUND.slice(0, count));
 const [foundIn1, foundIn3, foundIn5] = [foundOf(4), foundOf(5), foundOf(6)];
 const foundIn = (form: number) => (form < 3 ? foundIn1 : form < 5 ? foundIn3 : foundIn5);
+const age = struct<WriteAge>({ operation: operationId, ageMs: uint("the age of a write") });
+const recentAges = fromForm(6, list("ages of writes", SIBLINGS_DECODED_MAX, OPERATION_BYTES + 1, age), []);
 
 // Every get and put sends these four messages, so they are hand-written, which is faster than `message`.
 
@@ -191,7 +194,7 @@ export const replicaGet: Field<ReplicaGet> = {
   }),
 };
 
-/** Layout: `request ring outcome owner counted*`, followed by the set if the outcome is "found". */
+/** Layout: `request ring outcome owner counted*`, then the set if the outcome is "found", and `ages*` from form 6 on. */
 export const replicaGetReply: Field<ReplicaGetReply> = {
   write(encoder, reply, form, whole) {
     assert((reply.outcome === "found") === (reply.set !== undefined), "a set goes with what was found");
@@ -201,11 +204,12 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
     owner.write(encoder, reply.owner);
     counted.write(encoder, reply.counted, form, whole);
     if (reply.set !== undefined) dvvSet.write(encoder, reply.set);
+    recentAges.write(encoder, reply.ages ?? [], form, whole);
   },
   read(decoder, form, whole) {
     const [id, digest] = [request.read(decoder), ring.read(decoder)];
     const outcome = foundIn(form).read(decoder);
-    return {
+    const reply: ReplicaGetReply = {
       kind: "replica-get-reply",
       request: id,
       ring: digest,
@@ -214,6 +218,7 @@ export const replicaGetReply: Field<ReplicaGetReply> = {
       counted: counted.read(decoder, form, whole),
       set: outcome === "found" ? dvvSet.read(decoder) : undefined,
     };
+    return withAges(reply, recentAges.read(decoder, form, whole));
   },
 };
 
@@ -316,19 +321,13 @@ const report = struct<Omit<RequestReport, "ages">>({
   elapsedMs: millis("the time elapsed"),
 });
 
-const age = struct<WriteAge>({ operation: operationId, ageMs: uint("the age of a write") });
-const recentAges = fromForm(6, list("ages of writes", SIBLINGS_DECODED_MAX, OPERATION_BYTES + 1, age), []);
-
 /** Layout: `report`. From form 6 on, `ages*` follows. */
 const reportOfGet: Field<RequestReport> = {
   write(encoder, value, form, whole) {
     report.write(encoder, value, form, whole);
     recentAges.write(encoder, value.ages ?? [], form, whole);
   },
-  read(decoder, form, whole) {
-    const [plain, ages] = [report.read(decoder, form, whole), recentAges.read(decoder, form, whole)];
-    return ages.length > 0 ? { ...plain, ages } : plain;
-  },
+  read: (decoder, form, whole) => withAges(report.read(decoder, form, whole), recentAges.read(decoder, form, whole)),
 };
 
 const finality = optional("whether a rejection is final", choice("a final rejection", [true] as const));

@@ -203,6 +203,8 @@ export interface ReplicaGetReply {
   readonly set: DvvSet | undefined;
   /** As in `replica-put-reply`. */
   readonly counted: readonly NodeId[];
+  /** As in {@link RequestReport}. */
+  readonly ages?: readonly WriteAge[] | undefined;
 }
 
 /** A node that does not own the key forwards a client's request to one that does. */
@@ -841,7 +843,7 @@ export interface RequestReport {
   readonly hintedFor: readonly NodeId[];
   /** From the start of coordination to the answer. */
   readonly elapsedMs: Millis;
-  /** Since protocol 6: the versions of a get that the coordinator has received recently. Absent if there are none. */
+  /** Since protocol 6: the versions of a get that its replicas have received recently. Absent if there are none. */
   readonly ages?: readonly WriteAge[] | undefined;
 }
 

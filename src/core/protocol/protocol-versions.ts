@@ -31,7 +31,7 @@
  *       coordinators and gates lend actors; clocks may exceed 65,536 entries
  *       log replicas of tables
  *       dated grants; stored scopes in a guest's standing, which may be abridged
- *   6   a conditional put names the siblings that it leaves in place; the reply to a get has the ages of recent
+ *   6   a conditional put names the siblings that it leaves in place; the replies to a get have the ages of recent
  *       versions
  *
  * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
@@ -74,7 +74,7 @@ export const FORMS: Readonly<Record<Message["kind"], readonly [number, ...number
   "replica-put-reply": [1, 2, 5],
   "hint-offer": [5],
   "replica-get": [1, 3],
-  "replica-get-reply": [1, 3, 5],
+  "replica-get-reply": [1, 3, 5, 6],
   "coordinate-get": [1, 2],
   "coordinate-put": [1, 2, 3, 5, 6],
   "coordinate-reply": [1, 2, 3, 4, 5, 6],

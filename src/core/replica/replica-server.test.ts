@@ -6,6 +6,7 @@ import { EMPTY } from "./dvvset.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import type { Message, ReplicaGet, ReplicaPut } from "../protocol/message.ts";
 import { ReplicaServer } from "./replica-server.ts";
+import { WriteAges } from "./write-ages.ts";
 import { Ring } from "../ring/ring.ts";
 import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.ts";
 import type { Origin } from "../protocol/environment.ts";
@@ -34,6 +35,7 @@ function setUp(reapAfterMs = Number.POSITIVE_INFINITY) {
     read: (_key, origin) => told.read.push(origin),
     readRecord: () => undefined,
     isIdle: () => !told.hasHints,
+    ages: new WriteAges(),
   };
   const membership = {
     get unopened() {

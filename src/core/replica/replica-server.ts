@@ -26,6 +26,7 @@ import type {
 } from "../protocol/message.ts";
 import type { Completion, Origin, Environment } from "../protocol/environment.ts";
 import type { Replica } from "./replica.ts";
+import { withAges } from "./write-ages.ts";
 
 type PeerOrigin = Origin & { readonly kind: "peer" };
 
@@ -36,7 +37,7 @@ export interface ReplicaServerActions {
 
 export class ReplicaServer {
   readonly #env: Environment;
-  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle">;
+  readonly #replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle" | "ages">;
   readonly #membership: Pick<LocalMembership, "unopened" | "remembers">;
   readonly #node: ReplicaServerActions;
   /** When another coordinator last sent a client's large write, which may still be on its way to the other replicas. */
@@ -44,7 +45,7 @@ export class ReplicaServer {
 
   constructor(
     env: Environment,
-    replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle">,
+    replica: Pick<Replica, "merge" | "keepHint" | "read" | "readRecord" | "isIdle" | "ages">,
     membership: Pick<LocalMembership, "unopened" | "remembers">,
     actions: ReplicaServerActions,
   ) {
@@ -195,7 +196,8 @@ export class ReplicaServer {
     const set = outcome === "found" ? found : undefined;
     const owner = this.#ownsAndHolds(key) && this.#env.mayAnswer(key);
     const counted = this.#countedUnknownTo(origin, key);
-    this.#node.answer(from, { kind: "replica-get-reply", request, ring, outcome, owner, counted, set }, epoch);
+    const reply: ReplicaGetReply = { kind: "replica-get-reply", request, ring, outcome, owner, counted, set };
+    this.#node.answer(from, withAges(reply, this.#replica.ages.of(key, found, this.#env.now)), epoch);
   }
 
   /** The key's quorum members, if the peer has a different ring and may not know them. */

@@ -16,6 +16,8 @@ test("a version's age counts from its own arrival, and is reported for half a mi
     { operation: "a", ageMs: 400 },
     { operation: "b", ageMs: 100 },
   ]);
+  const reported = all.siblings.map(({ operation }) => ({ operation, ageMs: 200 }));
+  expect(ages.of(key, all, 500, reported).map(({ ageMs }) => ageMs)).toEqual([400, 200, 200]);
   expect(ages.of("other" as Key, all, 500)).toEqual([]);
   expect(ages.of(key, all, 30_400)).toEqual([{ operation: "b", ageMs: 30_000 }]);
 });

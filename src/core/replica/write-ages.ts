@@ -15,6 +15,10 @@ import type { DvvSet } from "./dvvset.ts";
 const WRITES_MAX = 4_096;
 const AGE_MS_MAX: Millis = 30_000;
 
+export function withAges<Reply extends object>(reply: Reply, ages: readonly WriteAge[]): Reply {
+  return ages.length > 0 ? { ...reply, ages } : reply;
+}
+
 export class WriteAges {
   /** By operation id and key. */
   readonly #arrivedAt = new BoundedMap<string, Millis>(WRITES_MAX);
@@ -24,9 +28,11 @@ export class WriteAges {
       if (!before.siblings.some((old) => old.operation === operation)) this.#arrivedAt.set(operation + key, now);
   }
 
-  of(key: Key, { siblings }: DvvSet, now: Millis): WriteAge[] {
+  /** `reported` has the ages at other replicas. The earliest arrival of a version counts. */
+  of(key: Key, { siblings }: DvvSet, now: Millis, reported: readonly WriteAge[] = []): WriteAge[] {
     return siblings.flatMap(({ operation }) => {
-      const ageMs = Math.floor(now - (this.#arrivedAt.get(operation + key) ?? -Infinity));
+      let ageMs = Math.floor(now - (this.#arrivedAt.get(operation + key) ?? Infinity));
+      for (const other of reported) if (other.operation === operation) ageMs = Math.max(ageMs, other.ageMs);
       return ageMs >= 0 && ageMs <= AGE_MS_MAX ? { operation, ageMs } : [];
     });
   }

@@ -26,12 +26,13 @@ import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.t
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
+import type { ReplicaGetReply, RequestFailure, RequestReport, WriteAge } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { KnownVersion, Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
+import { withAges } from "../replica/write-ages.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
@@ -83,6 +84,8 @@ interface Get {
   /** The record of each node that has replied; empty if the node's disk failed or its record is corrupt. */
   readonly replies: Map<NodeId, DvvSet>;
   merged: DvvSet;
+  /** The ages in the replies of other nodes. */
+  readonly ages: WriteAge[];
   first: NodeId | undefined;
   /** Whether a quorum member has replied. Fallbacks alone cannot establish that a key does not exist. */
   heard: boolean;
@@ -178,6 +181,7 @@ export class GetCoordinator {
       sent: new Map(),
       replies: new Map(),
       merged: EMPTY,
+      ages: [],
       first: undefined,
       heard: false,
       moved: false,
@@ -274,6 +278,7 @@ export class GetCoordinator {
     if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-get", this.#env.now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
+    if (reply.ages !== undefined) get.ages.push(...reply.ages);
     // The replica may name quorum members that this node does not know.
     if (!get.answered) this.#extend(get, counted);
     if (outcome === "large" && get.isIncomparable && get.answered) {
@@ -539,8 +544,7 @@ export class GetCoordinator {
         assert(get.replies.size >= get.tally.needed, "a get succeeded with fewer replies than its quorum");
         get.answered = true;
         const { request, merged: set, first = this.#env.self } = get;
-        const ages = this.#replica.ages.of(get.key, set, this.#env.now);
-        const report = ages.length > 0 ? { ...this.#report(get), ages } : this.#report(get);
+        const report = withAges(this.#report(get), this.#replica.ages.of(get.key, set, this.#env.now, get.ages));
         this.#clients.onAnswer(request, { outcome: "got", set, first, report });
         this.#wake(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
       } else if (outcome === "unreachable" && !get.moved) {

@@ -276,9 +276,8 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   }),
 );
 
-const reportWithAges = fc
-  .tuple(report, fc.array(record({ operation: operationId, ageMs: fc.nat() }), { minLength: 1, maxLength: 3 }))
-  .map(([plain, ages]) => ({ ...plain, ages }));
+const ages = fc.array(record({ operation: operationId, ageMs: fc.nat() }), { minLength: 1, maxLength: 3 });
+const reportWithAges = fc.tuple(report, ages).map(([plain, ages]) => ({ ...plain, ages }));
 
 const clientResult: fc.Arbitrary<ClientResult> = fc.oneof(
   record({ outcome: fc.constant("got"), set: dvvSet, first: nodeId, report: fc.oneof(report, reportWithAges) }),
@@ -435,6 +434,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
   ),
   "replica-get": record({ ...timed, counts: fc.boolean(), has: maybe(fc.integer({ min: 1, max: 2 ** 52 - 1 })) }),
   "replica-get-reply": fc.oneof(
+    record({ ...header, outcome: fc.constant("found"), owner: fc.boolean(), counted: nodeIds, set: dvvSet, ages }),
     record({ ...header, outcome: fc.constant("found"), owner: fc.boolean(), counted: nodeIds, set: dvvSet }),
     record({
       ...header,
