@@ -194,7 +194,7 @@ export const replicaGet: Field<ReplicaGet> = {
   }),
 };
 
-/** Layout: `request ring outcome owner counted*`, then the set if the outcome is "found", and `ages*` from form 6 on. */
+/** Layout: `request ring outcome owner counted*`, then the set if it was "found", and `ages*` from form 6 on. */
 export const replicaGetReply: Field<ReplicaGetReply> = {
   write(encoder, reply, form, whole) {
     assert((reply.outcome === "found") === (reply.set !== undefined), "a set goes with what was found");
