@@ -180,6 +180,8 @@ export interface Config {
    */
   readonly recentWritesMax: number;
   readonly recentWriteBytesMax: number;
+  /** How many writes a node remembers the arrival of (`replica/write-ages.ts`). */
+  readonly writeAgesMax: number;
   /** How often the scrub checks a page of this node's records for corruption and wrong Merkle sums. */
   readonly scrubMs: Millis;
   /**
@@ -358,6 +360,7 @@ export const defaultConfig: Config = {
   antiEntropyMs: 10_000,
   recentWritesMax: 65_536,
   recentWriteBytesMax: 4 * 1_048_576,
+  writeAgesMax: 4_096,
   scrubMs: 10_000,
   foregroundTargetMs: 50,
   backgroundPerSecond: 1_000,

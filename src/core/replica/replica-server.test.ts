@@ -35,7 +35,7 @@ function setUp(reapAfterMs = Number.POSITIVE_INFINITY) {
     read: (_key, origin) => told.read.push(origin),
     readRecord: () => undefined,
     isIdle: () => !told.hasHints,
-    ages: new WriteAges(),
+    ages: new WriteAges(8),
   };
   const membership = {
     get unopened() {

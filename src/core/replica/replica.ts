@@ -117,7 +117,7 @@ export class Replica {
   readonly #heldReads = new HeldReads<Extract<Completion, { kind: "read" }>>();
   /** Writes that were acknowledged from memory, failed to reach the disk once, and are being merged again. */
   readonly #retries: { readonly key: Key; readonly set: DvvSet }[] = [];
-  readonly ages = new WriteAges();
+  readonly ages: WriteAges;
   readonly sharedFlush: SharedFlush;
   /** The latest store that was relaxed or failed. */
   #softTo: Ticket = 0;
@@ -153,6 +153,7 @@ export class Replica {
     this.#history = history;
     this.#node = events;
     this.#keys = new KeyCache(env.config);
+    this.ages = new WriteAges(env.config.writeAgesMax);
     this.#lent = new LentActors(env);
     this.#start = env.random.hex(8);
   }
@@ -427,6 +428,7 @@ export class Replica {
     return {
       start: this.#start,
       keys: this.#keys.memory,
+      ages: this.ages.memory,
       lent: this.#lent.memory,
       flush: this.sharedFlush.memory,
       softTo: this.#softTo,

@@ -9,7 +9,7 @@ const setOf = (...ids: string[]): DvvSet => ({
 });
 
 test("a version's age counts from its own arrival, and is reported for half a minute", () => {
-  const [ages, key, all] = [new WriteAges(), "key" as Key, setOf("a", "b", "repaired")];
+  const [ages, key, all] = [new WriteAges(8), "key" as Key, setOf("a", "b", "repaired")];
   ages.onWrite(key, EMPTY, setOf("a"), 100);
   ages.onWrite(key, setOf("a", "repaired"), all, 400);
   expect(ages.of(key, all, 500.5)).toEqual([

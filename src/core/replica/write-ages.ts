@@ -4,7 +4,7 @@
  *
  * Repairs and transfers are not recorded, because they can bring versions of any age.
  *
- * Limits: the last WRITES_MAX writes, in memory only. Ages above AGE_MS_MAX are not reported.
+ * Limits: the last `writeAgesMax` writes, in memory only. Ages above AGE_MS_MAX are not reported.
  */
 
 import { BoundedMap } from "../../base/bounded-map.ts";
@@ -12,7 +12,6 @@ import type { Key, Millis } from "../protocol/identifiers.ts";
 import type { WriteAge } from "../protocol/message.ts";
 import type { DvvSet } from "./dvvset.ts";
 
-const WRITES_MAX = 4_096;
 const AGE_MS_MAX: Millis = 30_000;
 
 export function withAges<Reply extends object>(reply: Reply, ages: readonly WriteAge[]): Reply {
@@ -21,7 +20,15 @@ export function withAges<Reply extends object>(reply: Reply, ages: readonly Writ
 
 export class WriteAges {
   /** By operation id and key. */
-  readonly #arrivedAt = new BoundedMap<string, Millis>(WRITES_MAX);
+  readonly #arrivedAt: BoundedMap<string, Millis>;
+
+  constructor(writesMax: number) {
+    this.#arrivedAt = new BoundedMap(writesMax);
+  }
+
+  get memory(): unknown {
+    return [...this.#arrivedAt];
+  }
 
   onWrite(key: Key, before: DvvSet, after: DvvSet, now: Millis): void {
     for (const { operation } of after.siblings)

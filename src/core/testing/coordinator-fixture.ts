@@ -142,7 +142,7 @@ export class CoordinatorFixture {
       keepHint: (_key, target, _set, _origin, durability) => this.hints.push({ target, durability }),
       merge: (_key, set) => this.merged.push(set),
       flushSoon: () => this.flushes++,
-      ages: new WriteAges(),
+      ages: new WriteAges(8),
       peek: () => this.inMemory,
     };
     const clients = {

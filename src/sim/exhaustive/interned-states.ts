@@ -46,6 +46,7 @@ export class InternedStates {
     peerRequestsPerSecond: Number.POSITIVE_INFINITY,
     peerBackgroundPerSecond: Number.POSITIVE_INFINITY,
     recentWritesMax: 0,
+    writeAgesMax: 0,
     hedges: false,
     loadFromPerSecond: Number.POSITIVE_INFINITY,
     // Measured latencies would be part of every state, so different paths would almost never reach the same state.
