@@ -134,7 +134,7 @@ export class Drafts {
   onRead(key: Key, read: Read, waiting: readonly Draft[]): void {
     for (const draft of waiting) draft.isRead = true;
     this.#device.outbox.together(() => {
-      if (this.isAnswer(read)) this.stale.settle(key, read.stored);
+      if (this.isAnswer(read)) this.stale.settle(key, read.stored, read.report);
       this.rebase(key, read);
     });
   }

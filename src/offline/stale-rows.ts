@@ -15,8 +15,10 @@
 
 import { AccessError, KeyExistsError, UnseenValueError } from "../base/errors.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
+import type { RequestReport } from "../core/protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../core/replica/dvvset.ts";
 import type { RequestHost } from "./request-host.ts";
+import { ageIn, precedesCall } from "../values/call-order.ts";
 import { isLiveAt, readableAt } from "../values/expiry.ts";
 import { inherit } from "./dated-rows.ts";
 import {
@@ -53,7 +55,7 @@ export class StaleRows {
     this.#outbox = outbox;
   }
 
-  settle(key: Key, real: DvvSet): void {
+  settle(key: Key, real: DvvSet, report?: RequestReport): void {
     const outbox = this.#outbox;
     // The last step comes first, because its conflict includes the earlier ones.
     for (const row of [...outbox.rowsOf(key)].reverse())
@@ -62,7 +64,7 @@ export class StaleRows {
         !outbox.holds.isHeld(row) &&
         outbox.has(row)
       )
-        this.#settleRow(row, real);
+        this.#settleRow(row, real, report);
   }
 
   /** Turns the entry into a conflict, and returns that. Every tab derives the same version from the entry. */
@@ -93,7 +95,7 @@ export class StaleRows {
     return conflict;
   }
 
-  #settleRow(row: Row, real: DvvSet): void {
+  #settleRow(row: Row, real: DvvSet, report: RequestReport | undefined): void {
     const [outbox, wall] = [this.#outbox, this.#host.wall()];
     const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
     // An earlier attempt has arrived, so only its acknowledgement is missing.
@@ -102,7 +104,11 @@ export class StaleRows {
     const unseen = unseenBy(row.clock, real.siblings);
     if (!isConditional(row)) {
       const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
-      const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || one.at > row.clearsUntil!));
+      const isLater = (one: Sibling) => {
+        const [ageMs, calledAt] = [ageIn(report, one), row.clearsUntil!];
+        return ageMs === undefined ? one.at > calledAt : !precedesCall(one, ageMs, calledAt, Math.abs(wall - calledAt));
+      };
+      const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || isLater(one)));
       outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));
       return spared.length > 0 ? this.#reportRemoval(row) : undefined;
     }

@@ -1,6 +1,8 @@
 /** A delete, and a put of an unread key, replace what existed at their call, although a device's clock is wrong. */
 
 import { describe, expect, test } from "vitest";
+import { add, counter } from "../crdt.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 import { lists, sharedList } from "./testing/shared-list.ts";
 
 const HOUR_MS = 3_600_000;
@@ -37,4 +39,18 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
       }
     }
   });
+});
+
+test("a delete that a crash has interrupted keeps a later write from a slow clock", async () => {
+  const cluster = await OfflineCluster.withServers(1);
+  const [server, phone] = [cluster.tabs[0]!, await cluster.light()];
+  const votes = ({ store }: Tab) => store.bucket("votes", counter());
+  server.store.faults.skewClock(-HOUR_MS);
+  await cluster.setOffline(phone, true, 0);
+  void Promise.allSettled([votes(phone).delete("a")]);
+  await cluster.pass(100);
+  await cluster.during(votes(server).update("a", add(1)));
+  await cluster.crash(phone);
+  await cluster.setOffline(phone, false);
+  expect([phone.store.unspread.current, (await cluster.during(votes(server).get("a"))).value?.total]).toEqual([0, 1]);
 });

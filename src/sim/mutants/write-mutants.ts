@@ -76,7 +76,7 @@ export const writeMutants = mutantsIn<Mutant>({
       trap: "A phone whose clock is ahead deletes a record that was written later.",
       bug: "A delete of an unknown key removes the versions that are dated before it, however late it arrives.",
       ...by("guesses", "survives, with a report"),
-      find: "(!isResumed || one.at > row.clearsUntil!)",
+      find: "(!isResumed || isLater(one))",
       replace: "one.at > row.at",
     },
   },

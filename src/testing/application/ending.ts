@@ -153,6 +153,9 @@ async function checkReached(world: World, { apps: [app], plan }: Browser): Promi
   const { history } = world;
   const key = keyOf("plain", `last-${plan.name}`);
   world.keys.push(key);
+  // A member counts itself as reachable, so `drain` does not wait for its first link.
+  const isLinked = () => app!.store.status.state !== "alone";
+  if (!isLinked()) await world.expect(isLinked, "served", () => "a member does not connect");
   await world.wait(app!.write(key, "put"));
   const { outcome } = history.writes.at(-1)!;
   if (typeof outcome !== "object" || !outcome.reached || app!.store.unspread.current > 0)
