@@ -90,3 +90,9 @@ test("each call times out by itself, and says whether it may take effect", async
   expect(await Promise.all(calls)).toMatchObject([{}, { mayTakeEffect: false }, { mayTakeEffect: true }, { value }]);
   expect((await stored()).values).toEqual([value]);
 });
+
+test.each([false, true])("a put behind an update replaces its result unless that has news (%s)", async (hasNews) => {
+  const { ada, bob, hers, stored } = await slowList();
+  await Promise.all([append(ada, "ada"), hers.put("a", ["fresh"]), hasNews && append(bob, "bob")]);
+  expect((await stored()).values.toSorted()).toEqual([...(hasNews ? [["bread", "bob", "ada"]] : []), ["fresh"]]);
+});

@@ -7,7 +7,7 @@ import type { BucketPutResult } from "../../api.ts";
 import { OperationReusedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../base/errors.ts";
 import { personIn } from "../../core/access/person.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import { descends } from "../../core/replica/dvvset.ts";
+import { type Clock, covers, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { rowOf } from "../../offline/outbox-row.ts";
 import { putResult } from "../../offline/waiting-calls.ts";
 import { expiring } from "../../values/expiry.ts";
@@ -96,7 +96,7 @@ async function changeDirectly<Value>(
     const first = (hasCondition(own) ? undefined : await call.borrow?.(address, got, asked)) ?? own;
     const plan = sharing?.combine(first, got) ?? first;
     const isConditional = hasCondition(plan);
-    const writing = showing(host, address, plan, () => write(steps, address, plan, asked, isConditional));
+    const writing = showing(host, address, plan, () => write(steps, address, plan, asked, isConditional, got));
     try {
       return await (call.record?.(address, writing) ?? writing);
     } catch (error) {
@@ -114,6 +114,7 @@ async function write<Value>(
   { value, options }: Plan,
   { endsAt, signal, retryMs, isChecked }: WriteOptions,
   isConditional = false,
+  got = UNREAD,
 ): Promise<BucketPutResult> {
   const { contact } = host.device;
   const at = Math.max(host.wall(), (options.laterThan ?? 0) + 1);
@@ -124,6 +125,7 @@ async function write<Value>(
   const write = spared?.length && !host.guest() ? contact.dots().assign(key, unnamed, undefined) : unnamed;
   const prefer = isConditional ? contact.arbiterOf(key).node : prepared.prefer;
   const asked = { endsAt, signal, retryMs, isChecked, prefer, isCallersId: options.isCallersId === true };
+  const given = options.conditions?.spared && givenBy(host, key, got, write.context);
   let clock: typeof write.context | undefined = write.context;
   try {
     if (offline === "keep") {
@@ -142,8 +144,15 @@ async function write<Value>(
     throw error;
   } finally {
     if (overwrites === "seen" && clock)
-      host.seen.wrote(key, clock, descends(write.context, clock) ? [write.operation] : []);
+      host.seen.wrote(key, clock, descends(write.context, clock) ? [write.operation] : [], given);
   }
+}
+
+/** The versions of others that an update with this context, and the updates before it, have built on. */
+function givenBy(host: BucketHost, key: Key, { siblings }: Found, context: Clock): Clock {
+  const { written = [], given = [] } = host.seen.of(key) ?? {};
+  const dots = siblings.flatMap((one) => one.dots).filter((dot) => covers(context, dot) && !covers(written, dot));
+  return dots.reduce((all, dot) => joinClocks(all, [dot]), given);
 }
 
 /** Live values show the write optimistically while `work` runs, and until the members report it. */

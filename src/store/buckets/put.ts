@@ -1,7 +1,7 @@
 /** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
 
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
-import { type Clock, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
+import { type Clock, type Sibling, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { parseOperation } from "../../driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { ageIn, isJustBefore, precedesCall } from "../../values/call-order.ts";
@@ -93,7 +93,9 @@ export class Put<Value> implements WriteCall {
     }
     if (this.#replacesSeen && found.report)
       known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
-    if (this.#replacesSeen && known.isBehind)
+    // An earlier update may have been given a value that the page did not have at this call. Its result then stays.
+    const hadAll = known.replacesUnseen || descends(known.clock, host.seen.of(address)?.given ?? []);
+    if (this.#replacesSeen && known.isBehind && hadAll)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
     if (known.replacesUnseen) {
       known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(address, known, found));

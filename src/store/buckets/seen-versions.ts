@@ -18,6 +18,8 @@ interface Seen {
   readonly clock: Clock;
   /** The part of the clock that covers this store's last write. */
   readonly written: Clock;
+  /** The versions of others that `written` covers only because this store's updates were given them. */
+  readonly given?: Clock;
   /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
 }
@@ -50,10 +52,10 @@ export class SeenVersions {
     });
   }
 
-  wrote(key: Key, written: Clock, unplaced: readonly string[] = []): void {
+  wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given: Clock = []): void {
     this.add(key, written);
     const seen = this.#keys.get(key)!;
-    this.#keys.set(key, { ...seen, written, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });
+    this.#keys.set(key, { ...seen, written, given, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });
   }
 
   /** Marks the `unplaced` writes among these siblings as seen. Returns a clock that covers them, and no others. */
