@@ -63,6 +63,8 @@ export class AccessError extends TabringError {
   readonly allowed: readonly string[] | undefined;
   /** With the reason "invalid": the first issues that the server's check has found. */
   readonly issues: readonly SchemaIssue[] | undefined;
+  /** True if the guest has lost its right during a write, of which an earlier attempt may have been stored. */
+  declare readonly mayTakeEffect?: boolean;
   constructor(message: string, details: Pick<AccessError, "reason"> & Partial<Omit<AccessError, keyof TabringError>>) {
     super("access", message);
     this.reason = details.reason;
@@ -71,6 +73,7 @@ export class AccessError extends TabringError {
     this.target = details.target;
     this.allowed = details.allowed;
     this.issues = details.issues;
+    if (details.mayTakeEffect === true) this.mayTakeEffect = true;
   }
 }
 

@@ -27,7 +27,7 @@ export interface GuestSupport {
   /**
    * Returns the Unicode forms that the role allows, because a pattern matches only one form. Throws if there is none.
    */
-  allowedForms(action: "read" | "write", forms: KeyForms): KeyForms;
+  allowedForms(action: "read" | "write", forms: KeyForms, denial?: AccessError): KeyForms;
   /** Why these keys may not be followed, apart from the limit on their number. */
   followRefusal(wanted: Pick<WantedKeys, "prefix" | "isOneKey">): Error | undefined;
   /** A new window has been refused, unless `refusal` is undefined. */

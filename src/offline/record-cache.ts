@@ -90,6 +90,11 @@ export class RecordCache {
     return (this.#records.get(key)?.tick ?? 0) > tick;
   }
 
+  /** When a tab of this device last saved the record, by the device's own clock. */
+  savedAt(key: Key): Millis {
+    return this.#records.get(key)?.usedAt ?? 0;
+  }
+
   sinceOf(key: Key): Generation | undefined {
     return this.#records.get(key)?.since;
   }

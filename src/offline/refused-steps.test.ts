@@ -69,3 +69,12 @@ test("steps that would overfill the outbox are merged instead of refused", async
   await heal();
   expect((await stored()).values.map(([step]) => step)).toEqual(["40"]);
 });
+
+test("if the right is lost while a request is under way, none of its calls claims that nothing changed", async () => {
+  const { cluster, server, ada } = await sharedList();
+  cluster.throttle(1, { latencyMs: 300 });
+  const calls = Promise.allSettled([lists(ada).put("a", ["1"]), lists(ada).put("a", ["2"])]);
+  await server.setRole("user", { write: ["cards/"] });
+  const rejection = { reason: { code: "access", mayTakeEffect: true } };
+  expect(await calls).toMatchObject([rejection, rejection]);
+});

@@ -272,6 +272,9 @@ export class Sender {
       const isWaiting = sent.draft?.caller !== undefined;
       // `Outbox.restamp` has found that the write needs new actors.
       if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT) return this.#release(key);
+      // Single steps would be refused on this device, with an error that says that nothing was changed.
+      if (isWaiting && error instanceof AccessError && error.mayTakeEffect === true)
+        return sent.drafts.forEach((draft) => draft.caller && this.calls.fail(draft, error));
       // Only single steps show which call is at fault, and a check may accept each of them.
       if (sent.rows.length > 1 && (isWaiting || isInvalid) && lane.stepsUntil !== sent.last.order)
         return void (lane.stepsUntil = sent.last.order);

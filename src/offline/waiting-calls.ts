@@ -135,7 +135,8 @@ export class WaitingCalls {
     const isRepeat = earlier !== undefined && !covers(cached.clock, dotOf(row));
     const clock = isRepeat ? row.write!.context : row.clock;
     try {
-      host.guest()?.assertAllowed("write", key);
+      // A write that has been sent may be stored although the right has ended since, so the members have to decide.
+      if (draft.state !== "sent") host.guest()?.assertAllowed("write", key);
       if (isRepeat && row.steps === undefined && !isSameValue(earlier.value, row.write!.value))
         throw new OperationReusedError(row.operation);
       draft.terms.saw?.(clock);

@@ -54,3 +54,18 @@ test("a delete that a crash has interrupted keeps a later write from a slow cloc
   await cluster.setOffline(phone, false);
   expect([phone.store.unspread.current, (await cluster.during(votes(server).get("a"))).value?.total]).toEqual([0, 1]);
 });
+
+test("a put keeps a later write from a slow clock that another tab has cached meanwhile", async () => {
+  const cluster = await OfflineCluster.withServers(1);
+  const [server, linked] = [cluster.tabs[0]!, await cluster.light()];
+  const silent = await cluster.light(linked.device);
+  server.store.faults.skewClock(-HOUR_MS);
+  await cluster.setOffline(silent, true, 0);
+  const writing = lists(silent.store).put("a", ["ada"]);
+  await cluster.pass(100);
+  await cluster.during(lists(server.store).put("a", ["bob"]));
+  await cluster.during(lists(linked.store).get("a"));
+  await cluster.during(writing);
+  await cluster.setOffline(silent, false);
+  expect((await cluster.during(lists(server.store).get("a"))).values.flat().sort()).toEqual(["ada", "bob"]);
+});

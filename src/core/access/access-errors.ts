@@ -47,7 +47,7 @@ export function rightsError(rights: Rights, asked: AccessAction, name: string, e
   return new AccessError(
     `The role "${role}" may not ${verb} the ${noun} ${JSON.stringify(target)}. ${effect} ` +
       `The role may ${verb} ${instead}${more}; a member can change that with ${calls}.`,
-    { reason: "rights", role, action, target, allowed },
+    { reason: "rights", role, action, target, allowed, mayTakeEffect: effect === MAYBE_STORED },
   );
 }
 

@@ -78,7 +78,7 @@ export function makeBucket<Value>(
     if (guest === undefined) return result;
     return result.catch((error: unknown) => {
       // A guest learns its role with the first denial, which may concern only one form, or the read before a write.
-      const known = error instanceof AccessError ? guest.allowedForms(action, allowed) : allowed;
+      const known = error instanceof AccessError ? guest.allowedForms(action, allowed, error) : allowed;
       if (known.all.length === allowed.all.length) throw error;
       return call(known);
     });

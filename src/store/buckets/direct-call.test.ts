@@ -96,3 +96,18 @@ test.each([false, true])("a put behind an update replaces its result unless that
   await Promise.all([append(ada, "ada"), hers.put("a", ["fresh"]), hasNews && append(bob, "bob")]);
   expect((await stored()).values.toSorted()).toEqual([...(hasNews ? [["bread", "bob", "ada"]] : []), ["fresh"]]);
 });
+
+test.each([false, true])("a delete behind an update removes its result unless that has news (%s)", async (hasNews) => {
+  const { ada, bob, hers, stored } = await slowList();
+  await Promise.all([append(ada, "ada"), hers.delete("a"), hasNews && append(bob, "bob")]);
+  expect((await stored()).values).toEqual(hasNews ? [["bread", "bob", "ada"]] : []);
+});
+
+test('with offline: "fail", a waiting delete keeps a value that was put after its call', async () => {
+  const { cluster, ada, bob, stored } = await slowList();
+  const strict = ada.bucket<string[]>("lists", { offline: "fail" });
+  const first = strict.put("a", ["ada"]);
+  await cluster.pass(1);
+  await Promise.all([first, strict.delete("a"), cluster.pass(10).then(() => lists(bob).put("a", ["bob"]))]);
+  expect((await stored()).values).toEqual([["bob"]]);
+});

@@ -116,7 +116,7 @@ export class DirectCall<Value> {
       return resultFor(this);
     } catch (error) {
       // Only single steps show which call is at fault, and a check may accept each of them.
-      const isRefused = batch.length > 1 && error instanceof AccessError && !isAbsence(error);
+      const isRefused = batch.length > 1 && error instanceof AccessError && !isAbsence(error) && !error.mayTakeEffect;
       for (const each of batch)
         if (isRefused) each.#wasRefused = true;
         else each.#outcome ??= { error };

@@ -14,6 +14,7 @@ import { expiring } from "../../values/expiry.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { keptPut, pause } from "../../offline/kept-requests.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
+import type { Given } from "./seen-versions.ts";
 import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, unwritten } from "./write-call.ts";
 
 /** The maximum number of attempts while other devices keep writing. The last attempt may leave a conflict. */
@@ -149,10 +150,12 @@ async function write<Value>(
 }
 
 /** The versions of others that an update with this context, and the updates before it, have built on. */
-function givenBy(host: BucketHost, key: Key, { siblings }: Found, context: Clock): Clock {
-  const { written = [], given = [] } = host.seen.of(key) ?? {};
-  const dots = siblings.flatMap((one) => one.dots).filter((dot) => covers(context, dot) && !covers(written, dot));
-  return dots.reduce((all, dot) => joinClocks(all, [dot]), given);
+function givenBy(host: BucketHost, key: Key, { siblings }: Found, context: Clock): Given {
+  const { written = [], given = { clock: [], at: 0 } } = host.seen.of(key) ?? {};
+  return siblings
+    .flatMap(({ dots, at }) => dots.map((dot) => ({ dot, at })))
+    .filter(({ dot }) => covers(context, dot) && !covers(written, dot))
+    .reduce((all, { dot, at }) => ({ clock: joinClocks(all.clock, [dot]), at: Math.max(all.at, at) }), given);
 }
 
 /** Live values show the write optimistically while `work` runs, and until the members report it. */

@@ -55,8 +55,10 @@ export class GuestBuckets implements GuestSupport {
     if (refusal !== undefined) throw this.#guest.reported(refusal);
   }
 
-  allowedForms(action: "read" | "write", forms: KeyForms): KeyForms {
+  allowedForms(action: "read" | "write", forms: KeyForms, denial?: AccessError): KeyForms {
     const all = forms.all.filter((form) => this.#guest.refusal(action, form) === undefined);
+    // A new error would say that nothing was changed.
+    if (all.length === 0 && denial?.mayTakeEffect === true) throw this.#guest.reported(denial);
     if (all.length === 0) this.assertAllowed(action, forms.fresh);
     return { all, fresh: all.includes(forms.fresh) ? forms.fresh : all[0]! };
   }

@@ -94,7 +94,8 @@ export class Put<Value> implements WriteCall {
     if (this.#replacesSeen && found.report)
       known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
     // An earlier update may have been given a value that the page did not have at this call. Its result then stays.
-    const hadAll = known.replacesUnseen || descends(known.clock, host.seen.of(address)?.given ?? []);
+    const given = host.seen.of(address)?.given;
+    const hadAll = !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at < this.#calledAt);
     if (this.#replacesSeen && known.isBehind && hadAll)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
     if (known.replacesUnseen) {
@@ -139,7 +140,7 @@ export class Put<Value> implements WriteCall {
   /** The clock of a record that was found after the call, without the versions that may have been written since. */
   #existedAtCall(address: Key, known: Known, found: Found): Clock {
     const { offline, versions } = this.#steps;
-    if (offline !== "keep") return found.clock;
+    if (offline !== "keep" && !(versions.showsNewest && known.isBehind)) return found.clock;
     // Nodes may not know the ages, so after a silence the write replaces no more than it would offline.
     if (versions.showsNewest && found.isLate === true) return known.clock;
     const spared = unseenBy(known.clock, found.siblings).filter((one) => {
@@ -163,7 +164,8 @@ export class Put<Value> implements WriteCall {
     if (report === undefined && !isOwn && !isJustBefore(at, calledAt)) {
       const followed = host.device.contact.isLinked ? host.followed.recordOf(address) : undefined;
       const isPushed = followed?.set.siblings.some((one) => one.operation === operation) === true;
-      if (isPushed || orders?.get(operation) === "unknown") return "unknown";
+      const isCachedSince = host.device.cache.savedAt(address) > calledAt;
+      if (isPushed || isCachedSince || orders?.get(operation) === "unknown") return "unknown";
     }
     // A date in the future comes from a fast clock, and means nothing unless an earlier write would have been shown.
     if (at > host.wall() && !isLive) return "before";

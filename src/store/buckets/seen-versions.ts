@@ -14,12 +14,18 @@ import { type Clock, type Sibling, covers, joinClocks } from "../../core/replica
 
 const KEYS_MAX = 20_000;
 
+/** Some versions, and the date of the newest. */
+export interface Given {
+  readonly clock: Clock;
+  readonly at: number;
+}
+
 interface Seen {
   readonly clock: Clock;
   /** The part of the clock that covers this store's last write. */
   readonly written: Clock;
   /** The versions of others that `written` covers only because this store's updates were given them. */
-  readonly given?: Clock;
+  readonly given?: Given | undefined;
   /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
 }
@@ -52,7 +58,7 @@ export class SeenVersions {
     });
   }
 
-  wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given: Clock = []): void {
+  wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given?: Given): void {
     this.add(key, written);
     const seen = this.#keys.get(key)!;
     this.#keys.set(key, { ...seen, written, given, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });

@@ -55,7 +55,7 @@ export function denialError(guest: GuestHost, request: TableRequest, denial: Tab
 export function refusedAfter({ mayTakeEffect }: { readonly mayTakeEffect: boolean }, error: AccessError): AccessError {
   if (!mayTakeEffect) return error;
   const message = `${error.message.replace(` ${NOTHING}`, "")} ${IN_DOUBT}`;
-  return new AccessError(message, error);
+  return new AccessError(message, Object.assign({ mayTakeEffect }, error));
 }
 
 /** The first table of a request; undefined for the requests that only members may make. */

@@ -67,7 +67,11 @@ export class Editors {
     await this.settle(browsers);
     const log = {
       onlyServer: plan.servers === 1 ? servers[0]!.store.status.node : undefined,
-      disallowed: world.onceDenied.has("plain") ? ["access"] : [],
+      disallowed: [
+        ...(world.onceDenied.has("plain") ? ["access"] : []),
+        // An unanswered write may have been stored, deleted and forgotten. Repeating it could bring deleted data back.
+        ...(history.mayForget ? ["write-too-old"] : []),
+      ],
       events: this.#events,
       finals: await world.wait(Promise.all(keys.map((key) => readFinal(servers[0]!.store, key)))),
       refusals: [...this.#refusals.values()].flat(),

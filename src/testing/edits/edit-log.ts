@@ -73,7 +73,7 @@ export interface Refusal {
 export interface EditLog {
   /** The node id of the keeping server, unless there are several. */
   readonly onlyServer: string | undefined;
-  /** The error codes of writes that the operator has disallowed by changing a role. */
+  /** The error codes of writes that the operator has disallowed by changing a role, or by purging. */
   readonly disallowed: readonly string[];
   /** In the order in which they happened. */
   readonly events: readonly Logged[];

@@ -88,7 +88,7 @@ test("with one server, a pure update from a page that stays open must not become
 test("with one server, a pure update may fail or be refused only if the operator has disallowed it", () => {
   const [failed, disallowed] = [[call("a1", "pure"), rejected("a1", "access")], ["access"]];
   expect(found(failed, "")).toBe("no-effect a1");
-  expect(found([call("a1", "pure"), rejected("a1", "write-too-old")], "", { disallowed })).toBe("too-old a1");
+  expect(found([call("a1", "pure"), rejected("a1", "write-too-old")], "", { disallowed })).toBe("no-effect a1");
   expect(found(failed, "", { disallowed })).toBe("");
   expect(found([offline("a1"), drained], "", refused("a"))).toBe("no-effect a1");
   expect(found([offline("a1"), drained], "", { ...refused("a"), disallowed })).toBe("");

@@ -14,7 +14,7 @@
 
 import type { Call, EditEvent, EditLog, FinalValue, Items } from "./edit-log.ts";
 
-export type Rule = "missing" | "twice" | "no-effect" | "too-old" | "displaced" | "never-written" | "unwritable";
+export type Rule = "missing" | "twice" | "no-effect" | "displaced" | "never-written" | "unwritable";
 
 export interface Finding {
   readonly rule: Rule;
@@ -198,7 +198,7 @@ function brokenRule(
     const mayBeReplaced = outcome.mayTakeEffect && fate !== "silently missing" && isKeyOverwritten;
     const isPending = outcome.mayTakeEffect && edit.isDrained !== true;
     if (edit.kind !== "pure" || log.disallowed.includes(outcome.code) || mayBeReplaced || isPending) return undefined;
-    return [ruleOf([outcome.code]), `was allowed, but failed with ${outcome.code}`];
+    return ["no-effect", `was allowed, but failed with ${outcome.code}`];
   }
   if (fate !== "reported as conflicts") return undefined;
   // An edit that has taken effect becomes a sibling if a concurrent put or delete is newer.
@@ -208,12 +208,9 @@ function brokenRule(
   const codes = refusalsOf(log, edit).map(({ code }) => code);
   const isAllowed = !codes.some((code) => log.disallowed.includes(code));
   if (edit.kind === "pure" && edit.isDrained === true && isAllowed)
-    return [ruleOf(codes), "became a conflict, although its page stayed open"];
+    return ["no-effect", "became a conflict, although its page stayed open"];
   return undefined;
 }
-
-/** Both break rule 3. The name tells them apart in a summary. */
-const ruleOf = (codes: readonly string[]): Rule => (codes.includes("write-too-old") ? "too-old" : "no-effect");
 
 /** For each sibling with the edit, the two items at which it and the final value diverge. */
 function rivalsOf(id: string, { value = [], values }: FinalValue): Items {
