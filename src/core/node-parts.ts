@@ -70,6 +70,7 @@ import { Forwarding } from "./requests/forwarding.ts";
 import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
 import { PutCoordinator } from "./requests/put-coordinator.ts";
+import { arbiterFor } from "./requests/update-arbiter.ts";
 import { getQuorum, putQuorum, underPolicy } from "./requests/request-quorum.ts";
 import { unwritten } from "./requests/sole-attempts.ts";
 import type { StatisticsCollector } from "./statistics/cluster-statistics.ts";
@@ -271,7 +272,8 @@ export class NodeParts {
       isReady: (key) =>
         env.listOf(key) !== undefined && this.membership.self !== undefined && host.phase() !== "starting",
       mayCoordinate: (what) => this.eligibility.mayCoordinate(what),
-      preferred: ({ kind, key }) => (kind === "put" ? this.fence.coordinatorFor(key) : undefined),
+      preferred: (what) =>
+        what.kind === "put" ? (this.fence.coordinatorFor(what.key) ?? arbiterFor(env, what.write)) : undefined,
       coordinate: (request, what, timeoutMs) => {
         if (!this.merge.delays(request, what, undefined, timeoutMs)) this.#coordinate(request, what, timeoutMs);
       },

@@ -1,5 +1,6 @@
 /** What buckets, followed keys and the outbox need in a guest's store. `guest-buckets.ts` implements it. */
 
+import type { AccessError } from "../base/errors.ts";
 import type { WantedKeys } from "../core/follow/followed.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { Origin, Row } from "./outbox-row.ts";

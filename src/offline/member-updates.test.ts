@@ -44,3 +44,17 @@ test("a member whose links break just before it sends an update does not accept 
   await cluster.setOffline(member, false);
   expect((await cluster.during(lists(server.store).get("a"))).values).toEqual([["bread", "bob", "ada"]]);
 });
+
+test("an update that goes through a member takes turns with those at the server", async () => {
+  const cluster = await OfflineCluster.withServers(1, 1);
+  const [server, light] = [cluster.tabs[0]!, await cluster.light()];
+  cluster.memory.hub.cut(nodeId(server.node), nodeId(light.node));
+  cluster.tabs[1]!.store.faults.addLatency(20);
+  await cluster.pass(20_000);
+  for (let ms = 0; ms < 200; ms += 20) {
+    const appending = append(light.store, `ada ${ms}`);
+    await cluster.pass(ms);
+    await cluster.during(Promise.all([appending, append(server.store, `bob ${ms}`)]));
+  }
+  expect((await cluster.during(lists(server.store).get("a"))).values.map(({ length }) => length)).toEqual([20]);
+});

@@ -146,3 +146,11 @@ test("a burst beyond a guest's rate succeeds, and a later edit does not wait for
   expect(ended).toBeLessThan(150);
   expect((await Promise.all(puts)).filter(({ reached }) => !reached)).toEqual([]);
 });
+
+test("a put of a key that a live list shows as missing keeps a value that was still on its way", async () => {
+  const { cluster, server, ada, bob } = await sharedList();
+  cluster.throttle(1, { latencyMs: 300 });
+  await lists(bob).put("new", ["bob"]);
+  await lists(ada).put("new", ["ada"]);
+  expect((await lists(server).get("new")).values.flat().sort()).toEqual(["ada", "bob"]);
+});

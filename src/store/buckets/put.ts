@@ -155,6 +155,9 @@ export class Put<Value> implements WriteCall {
     const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
     const { isLive, orders } = this.#known.get(address)!;
     const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
+    // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
+    const hadRead = isLive && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
+    if (hadRead && !isOwn && version.value !== null) return "after";
     const ageMs = ageIn(report, version);
     if (ageMs !== undefined && !isOwn) {
       // The monotonic clock may stop while the device sleeps.
