@@ -61,6 +61,8 @@ export class ClusterState {
   store: Store | undefined = $state.raw(undefined);
   status: StoreStatus | undefined = $state.raw(undefined);
   nodes: readonly NodeInfo[] = $state.raw([]);
+  /** The members that have been absent for so long that they are no longer on the ring, or in `nodes`. */
+  dormant: readonly NodeInfo[] = $state.raw([]);
   trace: readonly TraceLine[] = $state.raw([]);
   cuts: "none" | "all" | readonly NodeId[] = $state.raw("none");
   /** The other tabs of this browser that have announced that they are cut off. */
@@ -152,6 +154,32 @@ export class ClusterState {
     this.#refresh();
   }
 
+  /** A tab of this browser cuts itself off. For any other node, all tabs of this browser cut their links to it. */
+  cutNode(node: NodeId): void {
+    this.#faultChannel?.setNode(node, true);
+    this.#applyNode(node, true);
+  }
+
+  healNode(node: NodeId): void {
+    this.#faultChannel?.setNode(node, false);
+    this.#applyNode(node, false);
+  }
+
+  /** Whether the node is separated on purpose. In a tab that is cut off, the other nodes are only unreachable. */
+  isCut(node: NodeId): boolean {
+    if (this.cutOffTabs.includes(node)) return true;
+    return this.cuts === "all" ? node === this.status?.node : this.cuts !== "none" && this.cuts.includes(node);
+  }
+
+  #applyNode(node: NodeId, isCut: boolean): void {
+    const { store, cuts } = this;
+    if (node === this.status?.node) return isCut ? this.cutOff() : this.#applyHeal();
+    if (store === undefined || cuts === "all") return;
+    const others = cuts === "none" ? [] : cuts.filter((other) => other !== node);
+    store.faults.cut(isCut ? [...others, node] : others);
+    this.#refresh();
+  }
+
   /** Partitions the network into two sides. Each tab in this browser blocks its own links. */
   split(sides: Sides): void {
     this.#faultChannel?.split(sides);
@@ -168,6 +196,7 @@ export class ClusterState {
     this.#faultChannel ??= new FaultChannel(this.invite.cluster, {
       split: (sides) => this.#applySplit(sides),
       heal: () => this.#applyHeal(),
+      node: (node, isCut) => this.#applyNode(node, isCut),
       met: () => (this.hasMetTab = true),
       cutOff: (node, isCutOff) => {
         const others = this.cutOffTabs.filter((other) => other !== node);
@@ -243,8 +272,7 @@ export class ClusterState {
   #take(store: Store): void {
     const [status, cuts] = [store.status, store.faults.current];
     this.#faultChannel?.setCutOff(cuts === "all" && status.state !== "closed" ? status.node : undefined);
-    // Dormant members are not on the ring. The status reports them separately.
-    const nodes = store.nodes().filter(({ state }) => state !== "dormant");
+    const nodes = store.nodes();
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.
     if (this.phase === "failed" && MEMBER_STATES.has(status.state)) this.#isReady();
     // Exclude a light client's view age and the last contact times from the comparison; they change constantly.
@@ -254,7 +282,8 @@ export class ClusterState {
     if (taken === this.#taken) return;
     this.#taken = taken;
     this.status = status;
-    this.nodes = nodes;
+    this.nodes = nodes.filter(({ state }) => state !== "dormant");
+    this.dormant = nodes.filter(({ state }) => state === "dormant");
     this.cuts = cuts;
     this.snapshot += 1;
   }

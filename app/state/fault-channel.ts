@@ -17,6 +17,7 @@ const side = v.pipe(v.array(node), v.maxLength(MEMBERS_MAX), v.readonly());
 const faultMessage = v.variant("kind", [
   v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([side, side]), v.readonly()) }),
   v.object({ kind: v.literal("heal") }),
+  v.object({ kind: v.literal("node"), node, isCut: v.boolean() }),
   v.object({ kind: v.literal("cut-off"), node, isCutOff: v.boolean() }),
   v.object({ kind: v.literal("hello"), isReply: v.boolean() }),
 ]);
@@ -25,6 +26,7 @@ type FaultMessage = v.InferOutput<typeof faultMessage>;
 export interface FaultListener {
   split(sides: Sides): void;
   heal(): void;
+  node?(node: NodeId, isCut: boolean): void;
   /** Another tab of this browser has the cluster open. */
   met?(): void;
   cutOff?(node: NodeId, isCutOff: boolean): void;
@@ -41,6 +43,7 @@ export class FaultChannel {
       const message = parseFaultMessage(data);
       if (message?.kind === "split") listener.split(message.sides);
       if (message?.kind === "heal") listener.heal();
+      if (message?.kind === "node") listener.node?.(message.node, message.isCut);
       if (message?.kind === "cut-off") listener.cutOff?.(message.node, message.isCutOff);
       if (message?.kind === "hello") listener.met?.();
       if (message?.kind === "hello" && !message.isReply) {
@@ -61,6 +64,10 @@ export class FaultChannel {
 
   split(sides: Sides): void {
     this.#channel.postMessage({ kind: "split", sides } satisfies FaultMessage);
+  }
+
+  setNode(target: NodeId, isCut: boolean): void {
+    this.#channel.postMessage({ kind: "node", node: target, isCut } satisfies FaultMessage);
   }
 
   heal(): void {
