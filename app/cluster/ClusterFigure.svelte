@@ -8,7 +8,7 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
   import type { HTMLAttributes } from "svelte/elements";
-  import { type Point, clusterLayout } from "./cluster-layout.ts";
+  import { type ClusterLayout, type Point, type Size, clusterLayout } from "./cluster-layout.ts";
   import type { FigureLink, FigureMessage, FigureNode, FigureRing } from "./cluster-picture.ts";
   import ClusterNode from "./ClusterNode.svelte";
   import KeyRing from "./KeyRing.svelte";
@@ -23,8 +23,26 @@
     lines?: number;
     /** Drawn on the middle of each link. */
     onLink?: Snippet<[link: FigureLink]>;
+    /** Replaces the usual layout. It gives the centres of the nodes, whose labels get `labelWidth` em. */
+    arrange?: (box: Size) => ClusterLayout;
+    labelWidth?: number;
+    /** SVG that is drawn below the nodes and messages. */
+    backdrop?: Snippet<[box: Size]>;
   }
-  let { label, nodes, messages = [], links = [], ring, lines = 2, onLink, children, ...rest }: Props = $props();
+  let {
+    label,
+    nodes,
+    messages = [],
+    links = [],
+    ring,
+    lines = 2,
+    onLink,
+    arrange,
+    labelWidth,
+    backdrop,
+    children,
+    ...rest
+  }: Props = $props();
 
   const DIAMOND = "M0 -6.5L6.5 0L0 6.5L-6.5 0Z";
   /** In em: a node with its margin, a line of labels, a character of a label, and the widest cell. */
@@ -51,14 +69,15 @@
   // A string, so that the layout is not computed again for every frame of an animation.
   const groups = $derived(nodes.map(({ group = 0 }) => group).join());
   const { em, places, cuts } = $derived(
-    clusterLayout(
-      groups === "" ? [] : groups.split(",").map(Number),
-      { width, height },
-      isList ? LIST_CELL : { width: cellWidth, height: NODE + labelHeight },
-      Math.max(15, Math.sqrt(width * height) / 22),
-    ),
+    arrange?.({ width, height }) ??
+      clusterLayout(
+        groups === "" ? [] : groups.split(",").map(Number),
+        { width, height },
+        isList ? LIST_CELL : { width: cellWidth, height: NODE + labelHeight },
+        Math.max(15, Math.sqrt(width * height) / 22),
+      ),
   );
-  const shift = $derived(isList ? { x: LIST_CELL.width / 2 - 1.3, y: 0 } : { x: 0, y: labelHeight / 2 });
+  const shift = $derived(isList ? { x: LIST_CELL.width / 2 - 1.3, y: 0 } : { x: 0, y: arrange ? 0 : labelHeight / 2 });
   const centres = $derived(
     new Map(nodes.map(({ id }, i) => [id, { x: places[i]!.x - em * shift.x, y: places[i]!.y - em * shift.y }])),
   );
@@ -104,6 +123,7 @@
     {#if ring}<div class="keys"><KeyRing {ring} {nodes} /></div>{/if}
     <div class="network" bind:clientWidth={width} bind:clientHeight={height} style:--em="{em}px">
       <svg aria-hidden="true">
+        {#if width > 0}{@render backdrop?.({ width, height })}{/if}
         {#each links as { from, to, cut } (`${from} ${to}`)}
           {@const [a, b] = [centres.get(from), centres.get(to)]}
           {#if a && b}
@@ -152,7 +172,7 @@
           {node}
           at={centres.get(node.id)!}
           {isList}
-          labelWidth={isList ? LIST_CELL.width - 2.7 : cellWidth}
+          labelWidth={labelWidth ?? (isList ? LIST_CELL.width - 2.7 : cellWidth)}
         />
       {/each}
       {#each onLink ? links : [] as link (`${link.from} ${link.to}`)}

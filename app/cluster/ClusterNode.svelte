@@ -1,4 +1,4 @@
-<!-- One node of `ClusterFigure`: its letter in its colour, its rank for a key, and its labels below. -->
+<!-- One node of `ClusterFigure`: its letter in its colour, its rank for a key, and its labels. -->
 <script lang="ts">
   import type { Point } from "./cluster-layout.ts";
   import type { FigureNode } from "./cluster-picture.ts";
@@ -38,7 +38,7 @@
   <span class="body" style:--letters={letter.length}>{letter}</span>
   {#if state === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
   {#if rank}<span class="badge {rank.role}">{rank.number}</span>{/if}
-  <span class="labels" style:width="{labelWidth}em">
+  <span class="labels {node.labelSide ?? ''}" style:width="{labelWidth}em">
     {#if name !== undefined}<bdi>{name}</bdi>{/if}
     <span class="tags" data-tags={node.id}>
       {#each tags as tag, i (i)}<NodeTag {...tag} />{/each}
@@ -174,6 +174,26 @@
     flex-wrap: wrap;
     gap: 0.12em;
     justify-content: center;
+  }
+  .left,
+  .right {
+    top: 50%;
+    translate: 0 -50%;
+  }
+  .right {
+    left: calc(100% + 0.5em);
+    text-align: left;
+  }
+  .left {
+    right: calc(100% + 0.5em);
+    left: auto;
+    text-align: right;
+  }
+  .right .tags {
+    justify-content: start;
+  }
+  .left .tags {
+    justify-content: end;
   }
   @media (prefers-reduced-motion: no-preference) {
     .node {

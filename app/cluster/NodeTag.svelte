@@ -1,4 +1,4 @@
-<!-- A label at a node: a value, a hint, a vote, a fault or a note. -->
+<!-- A label at a node: a value, a hint, a vote, a fault, a note, or something that is not known. -->
 <script lang="ts">
   import type { Tag } from "./cluster-picture.ts";
 
@@ -18,6 +18,16 @@
   }
   [data-tag="sibling"] {
     border-style: dashed;
+  }
+  [data-tag="plain"],
+  [data-tag="unknown"] {
+    border-style: dotted;
+    color: var(--soft);
+    font-weight: 400;
+  }
+  [data-tag="plain"] {
+    padding: 0 0.1em;
+    border-color: transparent;
   }
   [data-tag="hint"] {
     background: var(--heed-paper);

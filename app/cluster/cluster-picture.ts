@@ -3,7 +3,7 @@
 import type { HTMLAttributes, SVGAttributes } from "svelte/elements";
 
 export interface Tag {
-  readonly kind: "copy" | "sibling" | "hint" | "seat" | "fault" | "note";
+  readonly kind: "copy" | "sibling" | "hint" | "seat" | "fault" | "note" | "plain" | "unknown";
   readonly words: string;
   /** Replaces the colour of the kind. */
   readonly colour?: string | undefined;
@@ -24,6 +24,8 @@ export interface FigureNode {
   /** The node's place in the preference list of a key, from 1. */
   readonly rank?: { readonly number: number; readonly role: "owner" | "fallback" } | undefined;
   readonly isChosen?: boolean | undefined;
+  /** By default, the name and the tags are below the node. */
+  readonly labelSide?: "left" | "right" | undefined;
   readonly tags?: readonly Tag[] | undefined;
   /** For test ids, a longer description, or to make the node a button. */
   readonly attributes?: HTMLAttributes<HTMLElement> | undefined;

@@ -1,6 +1,6 @@
 <!-- The replication progress of the cart's last change, and the hints waiting for offline tabs. -->
 <script lang="ts">
-  import type { KeptHint } from "../../src/bindings/hint-news.ts";
+  import type { KeptHint } from "../shop/ring/cart-reports.svelte.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import TabName from "./TabName.svelte";
@@ -9,7 +9,7 @@
   type Props = { cluster: ClusterState; cart: CartState; hints?: readonly KeptHint[] };
   let { cluster, cart, hints = [] }: Props = $props();
 
-  const kept = $derived(cart.progress?.kept);
+  const kept = $derived(cart.progress?.kept === "refused" ? undefined : cart.progress?.kept);
   const others = $derived(cart.progress?.nodes.filter((node) => node !== cluster.status?.node) ?? []);
 </script>
 

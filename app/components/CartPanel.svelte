@@ -1,6 +1,6 @@
 <!-- The cart: its books, how safely it is stored, and whose it is. -->
 <script lang="ts">
-  import type { KeptHint } from "../../src/bindings/hint-news.ts";
+  import type { KeptHint } from "../shop/ring/cart-reports.svelte.ts";
   import { QUANTITY_MAX } from "../../src/reconcile/cart-names.ts";
   import { isCartId } from "../shared/invite.ts";
   import type { CartState } from "../state/cart.svelte.ts";
@@ -78,7 +78,7 @@
 </script>
 
 <section
-  class="card stack"
+  class="card snug"
   id="cart"
   inert={cluster.stopped}
   tabindex="-1"
@@ -90,7 +90,7 @@
   data-kept={cart?.progress?.kept ?? "nothing-yet"}
 >
   <header>
-    <h2 id="cart-title">{isOwn ? "Your cart" : "Shared cart"}</h2>
+    <h2 id="cart-title" class="minor">{isOwn ? "Your cart" : "Shared cart"}</h2>
     {#if cart !== undefined}<code class="soft small breaks" data-testid="cart-id">{cart.id}</code>{/if}
   </header>
 
@@ -205,7 +205,7 @@
           autocomplete="off"
           autocapitalize="none"
           maxlength="24"
-          placeholder="Name of a cart"
+          placeholder="Name"
           oninput={() => (refused = false)}
           aria-invalid={refused}
           bind:value={wanted}
@@ -241,7 +241,7 @@
     align-items: baseline;
   }
   li {
-    padding: 0.625rem 0;
+    padding: 0.25rem 0 var(--gap-s);
     border-bottom: 1px solid var(--line);
   }
   .what {

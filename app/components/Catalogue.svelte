@@ -1,9 +1,8 @@
-<!-- The shelves, the search and the books. While the shelves are being filled, it shows the progress. -->
+<!-- One shelf of books at a time. While the shelves are being filled, it shows the progress. -->
 <script lang="ts">
   import type { Book } from "../shop/books.ts";
-  import { yearText } from "../shop/books.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
-  import { count, errorWords, price } from "../shared/words.ts";
+  import { errorWords, price } from "../shared/words.ts";
   import { unreadWords } from "./status-words.ts";
   import Cover from "./Cover.svelte";
 
@@ -19,46 +18,38 @@
   let { catalogue, sold, canAdd, add, look, suggestsAdd = false }: Props = $props();
 
   const PAGE = 8;
-  let search = $state("");
-  let shelf = $state("all");
-  let shown = $state(PAGE);
+  let first = $state(0);
 
-  const hasBooks = $derived((catalogue?.shelves.length ?? 0) > 0);
-  const words = $derived(fold(search).split(" ").filter(Boolean));
-  const found = $derived(
-    (shelf === "all"
-      ? inWindow(catalogue?.shelves.map((one) => one.books) ?? [])
-      : (catalogue?.shelves.find((one) => one.id === shelf)?.books ?? [])
-    ).filter((book) => {
-      const text = fold(`${book.title} ${book.author} ${yearText(book.year)}`);
-      return words.every((word) => text.includes(word));
-    }),
-  );
+  const books = $derived(inWindow(catalogue?.shelves.map((one) => one.books) ?? []));
+  const hasBooks = $derived(books.length > 0);
 
   /** Interleaves the shelves: the first book of each shelf, then the second of each, and so on. */
   function inWindow(lists: readonly (readonly Book[])[]): readonly Book[] {
     const longest = Math.max(0, ...lists.map((list) => list.length));
     return Array.from({ length: longest }, (_, i) => lists.flatMap((list) => list[i] ?? [])).flat();
   }
-
-  /** Ignores case and accents, so that "bronte" finds Brontë. */
-  function fold(text: string): string {
-    return text
-      .normalize("NFD")
-      .replace(/[\u0300-\u036f]/g, "")
-      .toLowerCase();
-  }
 </script>
 
 <section
-  class="stack"
+  class="tight"
   id="books"
   tabindex="-1"
   aria-labelledby="catalogue-title"
   data-testid="catalogue"
   data-phase={catalogue?.phase ?? "closed"}
 >
-  <h2 id="catalogue-title" class="unseen">Books</h2>
+  <header class="spread">
+    <h2 id="catalogue-title" class="minor">Books</h2>
+    {#if books.length > PAGE}
+      <button
+        class="plain small"
+        data-testid="more-books"
+        onclick={() => (first = first + PAGE < books.length ? first + PAGE : 0)}
+      >
+        Other books
+      </button>
+    {/if}
+  </header>
 
   {#if catalogue === undefined || catalogue.phase === "looking"}
     {#if catalogue?.fault !== undefined}
@@ -88,63 +79,32 @@
     </p>
   {/if}
   {#if catalogue !== undefined && hasBooks}
-    <div class="filters">
-      <input
-        type="search"
-        aria-label="Search by title, author or year"
-        placeholder="Search"
-        data-testid="search"
-        bind:value={search}
-        oninput={() => (shown = PAGE)}
-      />
-      <select aria-label="Shelf" bind:value={shelf} onchange={() => (shown = PAGE)}>
-        <option value="all">All shelves</option>
-        {#each catalogue.shelves as one (one.id)}<option value={one.id}>{one.name}</option>{/each}
-      </select>
-    </div>
-    <p
-      class="small soft"
-      class:unseen={found.length > 0}
-      role="status"
-      data-testid="catalogue-count"
-      data-count={found.length}
-    >
-      {found.length === 0 ? "Nothing on the shelves matches that." : count(found.length, "book")}
-    </p>
     <ul class="books">
-      {#each found.slice(0, shown) as book, i (book.id)}
+      {#each books.slice(first, first + PAGE) as book, i (book.id)}
         <li data-testid="book" data-book={book.id}>
           <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title}">
             <Cover title={book.title} author={book.author} cloth={catalogue.shelfOf(book.id)} />
           </button>
           <div class="about">
             <h3>{book.title}</h3>
-            <p class="small soft">{book.author}, {yearText(book.year)}</p>
+            <p class="small soft">{price(book.cents)} · {book.author}</p>
             {#if (sold.get(book.id) ?? 0) > 0}
               <p class="small soft" data-testid="sold" data-count={sold.get(book.id)}>{sold.get(book.id)} sold</p>
             {/if}
           </div>
-          <div class="buy spread">
-            <span class="numbers">{price(book.cents)}</span>
-            <button
-              class="add"
-              class:primary={suggestsAdd && i === 0}
-              data-testid="add-to-cart"
-              disabled={!canAdd}
-              onclick={() => add(book)}
-              aria-label="Add {book.title} to the cart"
-            >
-              Add
-            </button>
-          </div>
+          <button
+            class="add"
+            class:primary={suggestsAdd && i === 0}
+            data-testid="add-to-cart"
+            disabled={!canAdd}
+            onclick={() => add(book)}
+            aria-label="Add {book.title} to the cart"
+          >
+            Add
+          </button>
         </li>
       {/each}
     </ul>
-    {#if found.length > shown}
-      <button class="more" data-testid="more-books" onclick={() => (shown += PAGE)}>
-        Show {Math.min(PAGE, found.length - shown)} more
-      </button>
-    {/if}
   {/if}
 </section>
 
@@ -154,58 +114,53 @@
     height: 0.75rem;
     accent-color: var(--act);
   }
-  .filters {
-    display: grid;
-    grid-template-columns: repeat(2, minmax(0, 1fr));
-    gap: var(--gap-s);
+  header {
+    align-items: center;
+  }
+  header button {
+    min-height: 2rem;
   }
   .books {
     display: grid;
-    grid-template-columns: repeat(auto-fill, minmax(8rem, 1fr));
-    gap: 1.5rem var(--gap);
-    --cover-text: 0.8125rem;
+    gap: var(--gap-s) var(--gap);
+    --cover-text: 0.3125rem;
   }
-  .books li {
+  li {
     display: grid;
-    grid-template-rows: auto 1fr auto;
+    grid-template-columns: var(--touch) minmax(0, 1fr) auto;
     gap: var(--gap-s);
+    align-items: center;
+    /* The board of the shelf. */
+    border-bottom: 3px solid var(--line);
   }
   .add {
-    padding: 0 0.75rem;
+    padding: 0 0.625rem;
   }
   .look {
-    display: block;
+    align-self: end;
     padding: 0;
     border: 0;
-    background: none;
-    text-align: left;
-    font-weight: 400;
     border-radius: 4px;
+    background: none;
+    font-weight: 400;
+    text-align: left;
   }
-  .about h3 {
-    font-size: var(--text);
-    overflow-wrap: anywhere;
+  h3 {
+    font-size: 0.9375rem;
+    line-height: 1.1;
   }
-  .buy {
-    align-items: center;
+  .about p {
+    overflow: hidden;
+    margin: 0;
+    text-overflow: ellipsis;
+    white-space: nowrap;
   }
-  .more {
-    justify-self: center;
-  }
-  /* On a phone each book is a row, so that several fit below the nodes. */
-  @media (max-width: 39.99rem) {
+  /* On a phone the shelf scrolls sideways, so that the cart is close to the ring. */
+  @media (max-width: 35.99rem) {
     .books {
-      grid-template-columns: minmax(0, 1fr);
-      gap: 0.75rem;
-      --cover-text: 0.4375rem;
-    }
-    .books li {
-      grid-template: auto / 3.75rem minmax(0, 1fr) auto;
-      gap: 0.75rem;
-      align-items: center;
-    }
-    .buy {
-      flex-direction: column;
+      grid-auto-columns: 15.5rem;
+      grid-auto-flow: column;
+      overflow-x: auto;
     }
   }
 </style>

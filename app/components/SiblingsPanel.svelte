@@ -4,24 +4,28 @@
   import type { Difference } from "../../src/reconcile/cart-comparison.ts";
   import { defaultCartStrategy, type CartStrategy } from "../../src/reconcile/cart-names.ts";
   import { type Quantities, quantitiesEqual } from "../../src/reconcile/quantities.ts";
-  import { nodeLabel } from "../lab/node-label.ts";
+  import type { CartReports } from "../shop/ring/cart-reports.svelte.ts";
+  import { labelOf } from "../shop/ring/cart-ring.ts";
+  import { clockText } from "../../src/lab/views/paper-clock.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { Version } from "../state/cart-versions.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { goTo } from "./focus.ts";
   import { MERGE_CHOICES } from "./merge-choices.ts";
-  import { tabName } from "./tab-marks.ts";
   import TabNames from "./TabNames.svelte";
-  import { count, listed, timeOfDay } from "../shared/words.ts";
+  import { count, timeOfDay } from "../shared/words.ts";
   import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "./strategy-words.ts";
 
-  let { cart, cluster, titleOf }: { cart: CartState; cluster: ClusterState; titleOf: (id: string) => string } =
-    $props();
+  interface Props {
+    cart: CartState;
+    cluster: ClusterState;
+    reports: CartReports | undefined;
+    titleOf: (id: string) => string;
+  }
+  let { cart, cluster, reports, titleOf }: Props = $props();
 
   /** The strategy that the shop's guide asks for, because it shows the paper's anomaly. */
   const SUGGESTED: CartStrategy = "union";
-
-  let showsClocks = $state(false);
 
   const readable = $derived(cart.versions.flatMap((version, i) => (version.cart === undefined ? [] : [i])));
   const nameOf = $derived(namedAmong(readable));
@@ -46,22 +50,6 @@
 
   function nodesOf(version: Version): readonly string[] {
     return [...new Set(version.dots.map((dot) => dot.actor.slice(0, 32)))];
-  }
-
-  /** Formats an actor, for example K·9c1e: the node, then a prefix of the part that distinguishes its actors. */
-  function actorText(actor: string): string {
-    return `${nodeLabel(tabName(actor))}·${actor.slice(32, 36)}`;
-  }
-
-  function dotsText(version: Version): string {
-    return listed(version.dots.map((dot) => `(${actorText(dot.actor)}, ${dot.counter})`));
-  }
-
-  function clockText(version: Version): string {
-    const seen = [...(version.cart?.observed.seen ?? [])];
-    return seen.length === 0
-      ? "nothing yet"
-      : seen.map(([writer, copies]) => `${writer.slice(0, 4)}: ${copies}`).join(", ");
   }
 </script>
 
@@ -106,6 +94,7 @@
 
   <ul class="tiles" style:--tile="9.5rem">
     {#each cart.versions as version, i (version.operation)}
+      {@const clock = reports?.clockOf(version.operation)}
       <li
         class="card stack"
         data-testid="sibling"
@@ -113,7 +102,10 @@
         data-nodes={nodesOf(version).join(" ")}
       >
         <div>
-          <h3>Version {i + 1}</h3>
+          <h3>
+            Version {i + 1}
+            {#if clock}<code data-testid="sibling-clock">{clockText(clock, labelOf)}</code>{/if}
+          </h3>
           <p class="small">
             {#if version.cart !== undefined}Saved by <strong>{version.cart.by}</strong>{:else}Saved{/if}
             {#if version.dots.length > 0}
@@ -130,33 +122,9 @@
         {:else}
           <p class="small" role="alert">{version.fault?.message}</p>
         {/if}
-        {#if showsClocks}<dl class="small soft breaks">
-            <div>
-              <dt>Dot</dt>
-              <dd data-testid="sibling-dots">
-                <code>{version.dots.length > 0 ? dotsText(version) : "being written"}</code>
-              </dd>
-            </div>
-            <div>
-              <dt>Has seen</dt>
-              <dd data-testid="sibling-clock"><code>{clockText(version)}</code></dd>
-            </div>
-          </dl>{/if}
       </li>
     {/each}
   </ul>
-  <details bind:open={showsClocks}>
-    <summary class="small">How does the shop know? (dots and clocks)</summary>
-    <p class="small soft">
-      A dot names one write: the node that accepted it, and a count. “Has seen” says how many copies a version knows
-      from each writer. None of these writes had seen another’s dot, so none is older. The clock of the record covers
-      every dot of this cart so far, including overwritten ones:
-      <code data-testid="record-clock">
-        {cart.clock.map((entry) => `${actorText(entry.actor)}: ${entry.counter}`).join(", ")}
-      </code>
-    </p>
-  </details>
-
   {#if cart.comparison !== undefined}
     {@const comparison = cart.comparison}
     <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
@@ -205,8 +173,7 @@
 </section>
 
 <style>
-  .items li,
-  dl div {
+  .items li {
     display: flex;
     gap: var(--gap-s);
   }
@@ -230,13 +197,5 @@
   }
   .effects {
     align-content: end;
-  }
-  dl {
-    display: grid;
-    gap: 0.125rem;
-    margin-top: auto;
-  }
-  dt {
-    flex: 0 0 4.25rem;
   }
 </style>

@@ -37,6 +37,7 @@ const STATE_WORDS: Readonly<Record<StoreStatus["state"], string>> = {
 /** A short label for the replication progress of a change. */
 export function keptWord({ kept, nodes }: Progress, self: string | undefined): string {
   if (kept === "saving") return "saving…";
+  if (kept === "refused") return "last change refused";
   if (kept === "page") return "not saved yet";
   return nodes.some((node) => node !== self) ? "saved and copied" : "saved on this device";
 }
@@ -45,6 +46,7 @@ export function keptWord({ kept, nodes }: Progress, self: string | undefined): s
 export function unreadWords(error: unknown): string {
   if (error instanceof QuorumError && error.refused.length > 0)
     return "the tabs that have this data report disk errors";
+  if (error instanceof QuorumError && error.answered.length > 0) return "fewer than R nodes answer";
   if (error instanceof TabringError && error.code === "storage") return "this tab’s storage is not responding";
   return "no tab that has this data answers";
 }

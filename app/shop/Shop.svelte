@@ -6,6 +6,8 @@
   import { onDestroy, untrack } from "svelte";
   import type { Book } from "./books.ts";
   import { STEP_COUNT, nextStep } from "./guide.ts";
+  import { CartWatch } from "./ring/cart-watch.svelte.ts";
+  import RingPanel from "./ring/RingPanel.svelte";
   import { desk } from "../class/desk.svelte.ts";
   import AnotherTab from "../components/AnotherTab.svelte";
   import Bestsellers from "../components/Bestsellers.svelte";
@@ -17,7 +19,6 @@
   import MissingTabs from "../components/MissingTabs.svelte";
   import NewerVersion from "../components/NewerVersion.svelte";
   import NoAccess from "../components/NoAccess.svelte";
-  import RingPanel from "../components/RingPanel.svelte";
   import SkipLink from "../components/SkipLink.svelte";
   import RareBook from "../components/RareBook.svelte";
   import ShopperBox from "../components/ShopperBox.svelte";
@@ -26,14 +27,13 @@
   import StatusStrip from "../components/StatusStrip.svelte";
   import { goTo } from "../components/focus.ts";
   import { keptWord, refusalWords } from "../components/status-words.ts";
-  import { markTabsOf, tabName } from "../components/tab-marks.ts";
+  import { followTabMarks, markTabsOf, tabName } from "../components/tab-marks.ts";
   import { accessNotice } from "../shared/access-words.ts";
   import { CLASS_CARTS, PUPIL } from "../shared/roles.ts";
   import type { Invite } from "../shared/invite.ts";
   import { nodeLabel } from "../lab/node-label.ts";
   import { fragmentOfPlace } from "../lab/place.ts";
   import { recallCart, recallShopper, rememberCart, rememberShopper } from "../state/cart-choice.ts";
-  import { CartTraffic } from "../state/cart-traffic.svelte.ts";
   import { DeviceDisk } from "../state/device-disk.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import { CatalogueState } from "../state/catalogue.svelte.ts";
@@ -50,8 +50,8 @@
   const cluster = untrack(() => new ClusterState(openStore, invite));
   const name = cluster.invite.cluster;
   const disk = new DeviceDisk(name);
-  const traffic = new CartTraffic();
-  void markTabsOf(name);
+  const watch = new CartWatch(cluster);
+  markTabsOf(name);
 
   let catalogue = $state.raw<CatalogueState>();
   let session = $state.raw<SessionState>();
@@ -61,7 +61,6 @@
   let own = $state("");
   let looking = $state<string>();
   let loadError = $state.raw<unknown>();
-  let visibility = $state(document.visibilityState);
 
   const cartKey = $derived(cart === undefined || cart.id === "" ? undefined : `carts/${cart.id}`);
   const stopped = $derived(cluster.stopped);
@@ -74,7 +73,6 @@
   );
   const canAdd = $derived(cart?.opened === true && running !== undefined);
   const waitsLong = $derived(cluster.usable && cluster.status?.state === "waiting");
-  const isStocking = $derived(catalogue?.phase === "loading");
   const cut = $derived(cluster.cuts !== "none" ? "here" : cluster.cutOffTabs.length > 0 ? "elsewhere" : "none");
   const copies = $derived(cart?.copies ?? 0);
   const contents = $derived(JSON.stringify([...(cart?.items ?? [])]));
@@ -115,6 +113,7 @@
     if (store === undefined) return;
     const stop = new AbortController();
     untrack(() => {
+      followTabMarks(store, stop.signal);
       cart = undefined;
       catalogue = new CatalogueState(store, disk, stop.signal);
       sales = new SalesState(store, stop.signal);
@@ -132,13 +131,8 @@
   });
   $effect(() => session && rememberShopper(disk, session.name));
   $effect(() => {
-    if (running !== undefined && cluster.ready && cartKey !== undefined) return traffic.followHints(running, cartKey);
+    if (running !== undefined && cartKey !== undefined) return watch.follow(running, cartKey);
     return undefined;
-  });
-  // Observing slows the node down, so skip it while nobody can see the nodes or the whole catalogue is being written.
-  $effect(() => {
-    if (running === undefined || cartKey === undefined || visibility === "hidden" || isStocking) return undefined;
-    return traffic.followWrites(running, cartKey);
   });
 
   /** Loads the cart separately, because it needs Yjs and would delay the first view of the shop. */
@@ -153,6 +147,7 @@
       const shopper = new SessionState(store, name, signal);
       session = shopper;
       cart = new CartState(store, disk, () => shopper.name, signal);
+      cart.onRequest = (request, startedAtMs) => watch.reports?.onRequest(request, startedAtMs);
       own = store.status.person ?? choice.own;
       loadError = undefined;
       switchTo(choice.open === choice.own ? own : choice.open);
@@ -181,8 +176,6 @@
   }
 </script>
 
-<svelte:document bind:visibilityState={visibility} />
-
 <svelte:head>
   <title>{title}</title>
 </svelte:head>
@@ -207,15 +200,9 @@
   </div>
 </header>
 
-<main class:railed={isShown}>
+<main>
   <h1 class="unseen">The bookshop of {name}</h1>
-  {#if isShown}
-    <div class="rail">
-      <RingPanel {cluster} {cartKey} {traffic} conflicted={cart?.conflicted ?? false} suggested={step.control} />
-      <StatusStrip {cluster} />
-    </div>
-  {/if}
-  <div class="content">
+  <div class="notices stack">
     <NewerVersion store={running} />
     {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
 
@@ -269,47 +256,57 @@
         is lost.
       </p>
     {/if}
+  </div>
 
-    {#if cart !== undefined && canAdd && cart.conflicted}
-      <SiblingsPanel {cart} {cluster} {titleOf} />
-    {/if}
+  {#if isShown}
+    <div class="floor">
+      <p class="guide" role="status" data-testid="guide" data-step={step.number ?? "done"}>
+        <span class="soft">
+          Make a removed book come back, {step.number === undefined ? "done" : `${step.number} of ${STEP_COUNT}`}:
+        </span>
+        <strong>{step.text}</strong>
+      </p>
+      <div class="ring"><RingPanel {cluster} {cart} {cartKey} {watch} suggested={step.control} /></div>
+      <div class="shopping">
+        {#if cart !== undefined && canAdd && cart.conflicted}
+          <div class="siblings"><SiblingsPanel {cart} {cluster} reports={watch.reports} {titleOf} /></div>
+        {/if}
+        <div class="shelf">
+          <Catalogue
+            {catalogue}
+            sold={sales?.sold ?? NOTHING_SOLD}
+            {canAdd}
+            {add}
+            {look}
+            suggestsAdd={step.control === "add"}
+          />
+        </div>
+        <div class="cart snug">
+          <SkipLink to="ring-panel" text="Skip to the ring" />
+          <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} hints={watch.hints} />
+          <StatusStrip {cluster} />
+        </div>
+      </div>
+    </div>
 
-    <div class="columns" hidden={!isShown}>
-      <div class="stack">
-        <p class="guide" role="status" data-testid="guide" data-step={step.number ?? "done"}>
-          <span class="small soft">
-            Make a removed book come back: {step.number === undefined ? "done" : `${step.number} of ${STEP_COUNT}`}
-          </span>
-          <strong>{step.text}</strong>
-        </p>
-        <Catalogue
-          {catalogue}
-          sold={sales?.sold ?? NOTHING_SOLD}
-          {canAdd}
-          {add}
-          {look}
-          suggestsAdd={step.control === "add"}
-        />
-      </div>
-      <div class="stack">
-        <SkipLink to="ring-panel" text="Skip to Open, Cut and Heal" />
-        <CartPanel {cart} {catalogue} {cluster} {own} {switchTo} hints={traffic.hints} />
-        {#if session !== undefined}<ShopperBox {session} {titleOf} {look} />{/if}
-      </div>
+    <div class="more tiles">
       <div class="stack">
         <RareBook rare={running && rare} {cluster} shopper={session?.name} />
         <FaultControls {cluster} />
-        <Bestsellers {sales} {titleOf} {look} />
       </div>
       {#if invite.grant !== undefined || invite.projected}
         <AnotherTab {invite} />
       {:else}
         <InviteBox {invite} cartId={cart?.id} />
       {/if}
+      <div class="stack">
+        {#if session !== undefined}<ShopperBox {session} {titleOf} {look} />{/if}
+        <Bestsellers {sales} {titleOf} {look} />
+      </div>
     </div>
+  {/if}
 
-    {#if notice === undefined}<StatusDetails {cluster} />{/if}
-  </div>
+  {#if notice === undefined}<StatusDetails {cluster} />{/if}
 </main>
 
 {#if cart !== undefined && cart.opened && notice === undefined}
@@ -340,13 +337,12 @@
   }
   .inner,
   main {
-    max-width: 80rem;
+    max-width: 90rem;
     margin: 0 auto;
     padding: 0 var(--gap);
   }
   .inner {
     gap: 0 var(--gap);
-    min-height: 3.25rem;
   }
   .brand {
     font-size: var(--title);
@@ -354,30 +350,42 @@
     text-decoration: none;
   }
   main,
-  .rail,
-  .content,
-  .columns {
+  .shopping {
     display: grid;
     grid-template-columns: minmax(0, 1fr);
     gap: var(--gap);
-    align-content: start;
     align-items: start;
   }
   main {
-    padding-top: var(--gap);
     padding-bottom: 5rem;
   }
-  .content :global(*) {
-    scroll-margin-top: var(--covered, 1rem);
+  .notices {
+    padding-top: var(--gap);
+  }
+  .notices:not(:has(:global(*))) {
+    display: none;
   }
   .guide {
-    display: grid;
-    padding-left: 0.75rem;
-    border-left: 4px solid var(--act);
-    line-height: 1.35;
+    padding: var(--gap-s) 0;
+    font-size: clamp(0.8125rem, 2.3vw, 1rem);
+    line-height: 1.3;
+    text-align: center;
   }
-  .columns[hidden] {
-    display: none;
+  .ring {
+    display: contents;
+  }
+  .shopping {
+    padding-top: var(--gap-s);
+  }
+  .shopping :global(*) {
+    scroll-margin-top: var(--covered, 1rem);
+  }
+  .siblings {
+    grid-column: 1 / -1;
+  }
+  .more {
+    --tile: 18rem;
+    align-items: start;
   }
   .grow {
     flex: 1;
@@ -396,10 +404,9 @@
     text-overflow: ellipsis;
     white-space: nowrap;
   }
-  @media (max-width: 39.99rem) {
+  @media (max-width: 35.99rem) {
     .inner {
       justify-content: space-between;
-      min-height: 0;
     }
     .brand {
       font-size: var(--lead);
@@ -407,44 +414,12 @@
     .cluster {
       display: none;
     }
-    /* The ring's panel sticks to the top for the whole length of the page, and the status below it scrolls away. */
-    .railed {
-      display: flex;
-      flex-direction: column;
-      align-items: stretch;
-      gap: 0.75rem;
-      padding-top: 0;
+    /* The longest step has three lines, and the buttons below must not move under a finger. */
+    .guide {
+      align-content: center;
+      min-height: 3.5rem;
+      padding: 0;
     }
-    .rail {
-      display: contents;
-    }
-  }
-  @media (max-width: 39.99rem) and (min-height: 30.01rem) {
-    .railed {
-      --covered: 15rem;
-    }
-  }
-  @media (min-width: 40rem) {
-    .railed {
-      grid-template-columns: clamp(14rem, 22vw, 17.5rem) minmax(0, 1fr);
-      gap: 1.5rem;
-    }
-    .rail {
-      position: sticky;
-      top: var(--gap-s);
-      grid-auto-rows: max-content;
-      gap: var(--gap-s);
-      max-height: calc(100vh - var(--gap));
-      overflow-y: auto;
-    }
-  }
-  @media (min-width: 64rem) {
-    .columns {
-      grid-template-columns: minmax(0, 1fr) 20rem;
-      gap: 1.5rem;
-    }
-  }
-  @media (max-width: 63.99rem) {
     .to-cart {
       display: block;
       position: fixed;
@@ -455,11 +430,50 @@
       box-shadow: 0 3px 12px rgb(0 0 0 / 30%);
     }
   }
-  /* Keep the cart's button clear of the column of "Add" buttons. */
-  @media (max-width: 39.99rem) {
-    .to-cart {
-      right: auto;
-      left: var(--gap);
+  @media (min-width: 36rem) {
+    .shopping {
+      grid-template-columns: repeat(2, minmax(0, 1fr));
+    }
+  }
+  /* The ring sticks to the top of such a window. */
+  @media (max-width: 67.99rem) and (min-height: 40rem) {
+    .shopping {
+      --covered: calc(min(55vw, max(30vh, 13rem)) + 6.5rem);
+    }
+  }
+  @media (min-width: 68rem) {
+    .floor {
+      display: grid;
+      grid-template:
+        "guide guide guide"
+        "shelf ring cart"
+        "siblings siblings cart" 1fr / 16rem minmax(0, 1fr) 17rem;
+      gap: 0 var(--gap);
+      align-items: start;
+    }
+    .shopping {
+      display: contents;
+    }
+    .guide {
+      grid-area: guide;
+      padding: 0.75rem 0;
+    }
+    .ring {
+      display: block;
+      grid-area: ring;
+      overflow: hidden;
+      border: 1px solid var(--line);
+      border-radius: var(--round);
+    }
+    .shelf {
+      grid-area: shelf;
+    }
+    .cart {
+      grid-area: cart;
+    }
+    .siblings {
+      grid-area: siblings;
+      margin-top: var(--gap);
     }
   }
 </style>

@@ -27,7 +27,7 @@ export const STEP_COUNT = 5;
 
 export function nextStep({ books, hasOtherTab, cut, hasChanged, conflicted, isUnreadable, cameBack }: Situation): Step {
   if (conflicted && isUnreadable) return { number: 1, text: "Start over with an empty cart." };
-  if (conflicted) return { number: 5, text: `Choose “${MERGE_CHOICES.union}”.` };
+  if (conflicted) return { number: 5, text: `Choose “${MERGE_CHOICES.union}” below.` };
   if (cut !== "none" && books === 0)
     return { number: 1, text: "Press “Heal” first: both sides need a book that one can remove.", control: "heal" };
   if (cut !== "none") {

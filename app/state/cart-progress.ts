@@ -4,9 +4,10 @@ import type { BucketGetResult, BucketPutResult, Store } from "../../src/api.ts";
 
 /**
  * saving: the write is in flight. page: the change could not be saved anywhere. device: only this device has it. one:
- * fewer than W nodes have it. confirmed: W nodes have it, or all nodes if there are fewer.
+ * fewer than W nodes have it. confirmed: W nodes have it, or all nodes if there are fewer. refused: it missed
+ * the W that the visitor chose.
  */
-export type KeptAs = "saving" | "page" | "device" | "one" | "confirmed";
+export type KeptAs = "saving" | "page" | "device" | "one" | "confirmed" | "refused";
 
 export interface Progress {
   readonly kept: KeptAs;

@@ -5,12 +5,14 @@
  * A change never waits for the network. It is applied to the visible cart immediately, and the store's outbox keeps it
  * until W nodes have it. Each change is a complete version of the cart, so resending it is idempotent.
  *
+ * If the visitor chooses W, a change bypasses the outbox, and is refused unless that many nodes acknowledge it.
+ *
  * Multiple versions are a conflict. The shopper either picks a merge strategy or keeps shopping and gets the default.
  *
  * This module is loaded after the shop opens, because it needs Yjs.
  */
 
-import type { Bucket, BucketGetResult, Context, GetResult, Live, Store } from "../../src/api.ts";
+import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/api.ts";
 import { NotReadyError } from "../../src/base/errors.ts";
 import { SINGLE_USE } from "../../src/core/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";
@@ -25,7 +27,9 @@ import {
   type Cart,
 } from "../../src/reconcile/cart.ts";
 import type { Quantities } from "../../src/reconcile/quantities.ts";
+import type { OwnRequest } from "../shop/ring/happenings.ts";
 import { ON_DEVICE, type Progress, SAVING, afterPut, afterReread } from "./cart-progress.ts";
+import { refusalOf, repliesOf } from "./cart-requests.ts";
 import { CARTS, afterRead, contains, decoded, latest, versionsOf } from "./cart-versions.ts";
 import type { Version, Versions } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
@@ -79,6 +83,13 @@ export class CartState {
   #subscription: Live<Versions | undefined> | undefined;
   #unsubscribe: (() => void) | undefined;
 
+  /** For each change that missed the chosen W, the versions that were shown before it. */
+  readonly #refused = new WeakMap<Version, readonly Version[]>();
+
+  /** Called with each change and each `readNow`. */
+  onRequest: ((request: OwnRequest, startedAtMs: number) => void) | undefined;
+  /** The visitor's choice. Without one, requests wait for the bucket's quorum, but settle for fewer nodes. */
+  quorums: { readonly r?: number | undefined; readonly w?: number | undefined } = $state.raw({});
   id: string = $state("");
   /** False until the first read has ended, successful or not. */
   opened = $state(false);
@@ -90,8 +101,6 @@ export class CartState {
   /** Why the last read failed; undefined if it succeeded. */
   readFault: unknown = $state.raw(undefined);
   versions: readonly Version[] = $state.raw([]);
-  /** The vector clock of the record that was read last. */
-  clock: GetResult["clock"] = $state.raw([]);
   /** The replication progress of the last change made on this device. */
   progress: Progress | undefined = $state.raw(undefined);
   notice: Notice | undefined = $state.raw(undefined);
@@ -174,6 +183,19 @@ export class CartState {
     return this.#subscription?.state === "live" && (this.#subscription.current ?? []).every(isRead);
   }
 
+  setQuorum(name: "r" | "w", nodes: number | undefined): void {
+    this.quorums = { ...this.quorums, [name]: nodes };
+    this.#rereader.wake();
+  }
+
+  /** Reads the cart because the visitor has asked for it. */
+  async readNow(): Promise<void> {
+    const [startedAtMs, read] = [Date.now(), await this.#read(this.id)];
+    const replies = read ? repliesOf(read) : refusalOf(this.readFault, this.#store.status.node);
+    const found = { clock: read?.clock ?? [], silent: read?.report.silent ?? [] };
+    this.onRequest?.({ kind: "read", ...replies, ...found }, startedAtMs);
+  }
+
   /** Changes a book's quantity. Like the next three methods, resolves once the store accepts or rejects the change. */
   step(book: string, by: number): Promise<void> {
     const copies = this.items.get(book) ?? 0;
@@ -232,29 +254,55 @@ export class CartState {
         cart,
         fault: undefined,
       };
+      const [before, { w }] = [this.versions, this.quorums];
       this.#last = version;
       this.progress = SAVING;
       this.#show([version]);
       this.notice = notice;
-      const selling = bought.length > 0 && this.#pay(() => this.#sell(bought, version.operation));
-      await Promise.all([this.#put(version, this.#context), selling]);
+      const sell = () => (bought.length > 0 ? this.#pay(() => this.#sell(bought, version.operation)) : undefined);
+      if (w === undefined) await Promise.all([this.#put(version, this.#context), sell()]);
+      else
+        await this.#put(version, this.#context, w).then(sell, (error: unknown) => this.#undo(version, before, error));
     } catch (error) {
       this.refusal = error;
     }
   }
 
-  async #put(version: Version, context: Context | undefined): Promise<void> {
+  /** Stops showing a refused change. The next read shows it again if a node has stored it anyway. */
+  #undo(version: Version, before: readonly Version[], error: unknown): void {
+    const { operation, atMs } = version;
+    this.onRequest?.({ kind: "write", operation, ...refusalOf(error, this.#store.status.node) }, atMs);
+    this.#refused.set(version, before);
+    const restored = (one: Version): Version[] => this.#refused.get(one)?.flatMap(restored) ?? [one];
+    if (this.versions.includes(version)) {
+      this.#show(latest(this.versions.flatMap(restored)));
+      // The context may cover the change, and the writer has used up the change's numbers.
+      this.#context = undefined;
+      this.#writer = new CartWriter(() => randomHex(8));
+    }
+    if (this.#last === version) {
+      this.#last = this.notice = undefined;
+      this.progress = { kept: "refused", nodes: [], error };
+    }
+    this.#rereader.wake();
+  }
+
+  /** Rejects only if `w` is given. */
+  async #put(version: Version, context: Context | undefined, w?: number): Promise<void> {
     const { id } = this;
     const { operation, bytes } = version;
     this.#given.add(operation);
     let progress: Progress;
     try {
-      const result = await this.#carts.put(id, [bytes], { context, operation, timeoutMs: WRITE_TIMEOUT_MS });
+      const options = { context, operation, ...(w && { w }), timeoutMs: WRITE_TIMEOUT_MS };
+      const result = await this.#carts.put(id, [bytes], options);
+      if (this.#last === version) this.onRequest?.({ kind: "write", operation, ...repliesOf(result) }, version.atMs);
       if (id === this.id && this.versions.length === 1 && this.versions[0]!.operation === operation)
         this.#context = result.context;
       progress = afterPut(this.#store, result);
       this.#rereader.wake();
     } catch (error) {
+      if (w !== undefined) throw error;
       // The nodes' disks or this device's disk are full. The page keeps the cart, and `#repair` retries the write.
       this.#given.delete(operation);
       const isRemembered = id === this.id && (await this.#remember());
@@ -316,8 +364,9 @@ export class CartState {
   }
 
   async #read(id: string): Promise<Read | undefined> {
+    const { r } = this.quorums;
     try {
-      const read = await this.#carts.get(id, { timeoutMs: READ_TIMEOUT_MS, signal: this.#signal });
+      const read = await this.#carts.get(id, { ...(r && { r }), timeoutMs: READ_TIMEOUT_MS, signal: this.#signal });
       if (id === this.id) this.#take(read);
       return read;
     } catch (error) {
@@ -332,7 +381,6 @@ export class CartState {
     this.known ||= isFromOwner(read);
     this.#show(afterRead(this.versions, read));
     if (read.clock.length === 0) return;
-    this.clock = read.clock;
     const isShown = read.siblings.some(({ operation }) => this.versions.some((one) => one.operation === operation));
     // Ignore the context of a stale read, except during a burst of changes, when only reads can advance the context.
     if (isShown || this.#context === undefined || progress === SAVING) this.#context = read.context;

@@ -8,7 +8,6 @@ import { type ReleasedChange, releasedChanges } from "../../app/state/released-c
 import { SalesRecords } from "../../app/state/sales-records.ts";
 import type { BucketGetResult } from "../../src/api.ts";
 import { MemoryDevice } from "../../src/driver/device-disk.ts";
-import { followHints, emitHintUpdates, type KeptHint } from "../../src/bindings/hint-news.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 import { CartWriter, EMPTY_CART, emptied, encodeCart, setCopies } from "../../src/reconcile/cart.ts";
 import type { TabringStore } from "../../src/store.ts";
@@ -233,21 +232,17 @@ test("a device puts its cart back when the cluster has continued without all cop
   expect([(await stored()).length, await cluster.clock.during(cart.exchange()), cart.copies]).toEqual([1, true, 1]);
 });
 
-test("a light client sees the hint that a member keeps for its cart, until it is delivered", async () => {
-  for (const store of cluster.stores) emitHintUpdates(store, "carts/");
-  const id = cartThatIs(false, first);
-  const light = await cluster.open(5, true);
-  const away = cluster.stores[1]!;
-  let hints: readonly KeptHint[] = [];
-  stop.signal.addEventListener(
-    "abort",
-    followHints(light, `carts/${id}`, (now) => (hints = now)),
-  );
-  const shown = () => cluster.clock.pass(1_000).then(() => hints);
-  await away.close();
-  await cluster.clock.pass(30_000);
-  await add(await page("phone", light, id), "emma");
-  await expect.poll(shown, { timeout: 60_000 }).toEqual([{ holder: first.status.node, target: away.status.node }]);
-  await cluster.open(2);
-  await expect.poll(shown, { timeout: 60_000 }).toEqual([]);
+test("changes that miss the chosen W are withdrawn, and take no saved book with them", async () => {
+  const phone = await phoneStore(new MemoryDevice());
+  const cart = await page("phone", phone);
+  await add(cart, "emma");
+  for (const { status } of cluster.stores)
+    if (status.role === "member") cluster.hub.cut(status.node, phone.status.node);
+  cart.setQuorum("w", 2);
+  await cluster.clock.during(Promise.all([cart.step("walden", 1), cart.step("dune", 1)]));
+  expect([[...cart.items.keys()], cart.progress?.kept]).toEqual([["emma"], "refused"]);
+  cluster.hub.heal();
+  await cluster.clock.pass(10_000);
+  await add(cart, "ulysses");
+  expect(await found()).toEqual([{ emma: 1, ulysses: 1 }]);
 });

@@ -66,14 +66,14 @@ for (const keeper of FULL ? ["server", "teacher's tab"] : ["server"])
     // Stopping the class preserves half-typed text, and also reaches a pupil who has deliberately disconnected the
     // shop.
     await namesake.evaluate(() => window.tabring!.store.faults.cutOff());
-    await ada.getByTestId("search").fill("half a wo");
+    await ada.getByTestId("cart-id-input").fill("half a wo");
     await stopAndContinue(teacher, phones, async () => {
       await expect(ada.locator("#stopped-title")).toBeFocused();
       await inspect(ada, "stopped");
       for (const key of ["Escape", "Escape", "Tab"]) await ada.keyboard.press(key);
       await expect(ada.getByTestId("pupil-stopped")).toBeVisible();
     });
-    await expect(ada.getByTestId("search")).toHaveValue("half a wo");
+    await expect(ada.getByTestId("cart-id-input")).toHaveValue("half a wo");
 
     await give(teacher, "hint-keeper", 5);
     const right = answerTo(assignmentNamed("hint-keeper")!.pose(5));

@@ -4,6 +4,7 @@
  */
 
 import { type Locator, expect, test } from "@playwright/test";
+import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import type { Tab, Tabs } from "../support/tabs.ts";
 import { assertAccessible } from "../support/lab-page.ts";
@@ -11,8 +12,10 @@ import { serveStaticFiles } from "../support/static-files.ts";
 import { PATIENT, add, booksOf, click, inCart, portray } from "./shop-page.ts";
 
 const LAPTOP = { width: 1280, height: 800 };
-const PHONE = { width: 390, height: 844 };
-const ALWAYS_IN_SIGHT = ["ring", "invite-open", "fault-cut-off", "fault-heal"];
+const HALF = { width: 640, height: 800 };
+const PHONE = { width: 375, height: 800 };
+const RING = ["ring", "ring-sentence"];
+const CONTROLS = ["invite-open", "fault-cut-off", "fault-heal", "quorum-w", "quorum-r", "cart-read"];
 
 let tabring: SharedTabring;
 let cluster: Tabs;
@@ -21,6 +24,7 @@ let first: Tab;
 test.describe.configure({ mode: "serial" });
 test.beforeAll(async ({ browser }) => {
   tabring = await openShared(browser, { ...SHOP, capacity: 1, tableVotes: "shared" });
+  emitHintUpdates(tabring.server.store, "carts/");
   cluster = await openDevice(tabring, { context: { viewport: LAPTOP } });
   first = cluster.tabs[0]!;
   await first.stocked();
@@ -55,30 +59,29 @@ async function tabsTo(target: Locator): Promise<number> {
   return Infinity;
 }
 
-test("the ring, a whole book and the controls are in sight at first, and ring and controls stay there", async () => {
+test("the ring, a whole book and the controls are in sight at first, and the ring stays there at the cart", async () => {
   const { page } = first;
   await expect(page.getByTestId("book")).toHaveCount(8);
   await portray(first, "first-screen");
-  for (const size of [PHONE, LAPTOP]) {
+  for (const size of [PHONE, HALF, LAPTOP]) {
     await page.setViewportSize(size);
     await page.evaluate(() => scrollTo(0, 0));
-    for (const id of [...ALWAYS_IN_SIGHT, "book", "add-to-cart"]) await expectInSight(page.getByTestId(id).first());
-    await page.getByTestId("details").scrollIntoViewIfNeeded();
-    await expect(page.getByTestId("book").first()).not.toBeInViewport();
-    for (const id of ALWAYS_IN_SIGHT) await expectInSight(page.getByTestId(id));
+    for (const id of [...RING, ...CONTROLS, "book", "add-to-cart"]) await expectInSight(page.getByTestId(id).first());
+    await page.getByTestId("cart-share").evaluate((last) => last.scrollIntoView({ block: "nearest" }));
+    for (const id of RING) await expectInSight(page.getByTestId(id));
   }
 });
 
-test("at a zoom of 200%, ring and controls stay in sight while the page scrolls", async () => {
+test("at a zoom of 200%, the ring does not cover the books", async () => {
   const { page } = first;
   await page.setViewportSize({ width: LAPTOP.width / 2, height: LAPTOP.height / 2 });
-  await page.getByTestId("rare-book").scrollIntoViewIfNeeded();
-  for (const id of ALWAYS_IN_SIGHT) await expectInSight(page.getByTestId(id));
+  await page.getByRole("link", { name: "Skip to the books" }).press("Enter");
+  await expectInSight(page.getByTestId("book").first());
   await page.setViewportSize(LAPTOP);
   await page.evaluate(() => scrollTo(0, 0));
 });
 
-test("Add, Open, Cut and Heal are a few presses of Tab away", async () => {
+test("the nodes, the controls and Add are a few presses of Tab away", async () => {
   const { page } = first;
   const address = page.url();
   await first.reload();
@@ -86,18 +89,19 @@ test("Add, Open, Cut and Heal are a few presses of Tab away", async () => {
   await expect(page.getByTestId("fault-heal")).toBeEnabled(PATIENT);
   expect(await tabsTo(page.getByRole("link", { name: "Skip to the books" }))).toBe(1);
   await expectInSight(page.locator(":focus"));
-  expect(await tabsTo(page.getByTestId("invite-open"))).toBe(4);
-  for (const id of ["fault-cut-off", "fault-heal"]) expect(await tabsTo(page.getByTestId(id))).toBe(1);
+  expect(await tabsTo(page.getByTestId("ring-node").first())).toBe(4);
+  expect(await tabsTo(page.getByTestId("invite-open"))).toBe(5);
+  for (const id of CONTROLS.slice(1)) expect(await tabsTo(page.getByTestId(id))).toBe(1);
 
   await page.getByRole("link", { name: "Skip to the books" }).press("Enter");
-  expect(await tabsTo(page.getByTestId("add-to-cart").first())).toBe(4);
+  expect(await tabsTo(page.getByTestId("add-to-cart").first())).toBe(3);
   await page.keyboard.press("Enter");
   await expect(page.getByTestId("cart-item")).toHaveCount(1);
 
   await page.getByRole("link", { name: "Skip to the cart" }).press("Enter");
   await page.keyboard.press("Shift+Tab");
   await page.keyboard.press("Enter");
-  expect(await tabsTo(page.getByTestId("fault-heal"))).toBe(3);
+  expect(await tabsTo(page.getByTestId("ring-node").first())).toBe(1);
   expect(page.url()).toBe(address);
 });
 
@@ -128,7 +132,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   await expect(guide(second)).toContainText("then press “Heal”");
   const server = (await first.nodes()).find(({ zone }) => zone.startsWith("keeper:"))!.node;
   await Promise.all([
-    first.page.waitForSelector(`[data-testid=ring-write][data-from="${here}"][data-to="${server}"]`, {
+    first.page.waitForSelector(`[data-testid=ring-message][data-from="${here}"][data-to="${server}"]`, {
       state: "attached",
     }),
     add(first, added),
@@ -142,6 +146,8 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   await click(first, "Heal");
   await expect(first.page.getByTestId("ring-headline")).toContainText("The cluster: 2 tabs, 1 server", PATIENT);
   await expect(first.page.getByTestId("sibling-removed")).toHaveCount(1, PATIENT);
+  await expect(first.page.getByTestId("sibling-clock")).toHaveText(["[A:1 B:1]", "[A:2]"]);
+  await expect(onRing(first, server).locator("[data-tag=sibling]")).toHaveCount(2);
   const highlighted = first.page.getByTestId("siblings").locator("button.primary");
   await expect(guide(first)).toContainText(`Choose “${await highlighted.innerText()}”`);
   await portray(first, "siblings", "siblings");

@@ -42,17 +42,17 @@ export async function kept(tab: Tab, how: "device" | "one" | "confirmed"): Promi
 export async function portray({ page }: Tab, state: string, part = "cart"): Promise<void> {
   if (!FULL) return;
   await page.bringToFront();
-  await assertAccessible(page);
-  for (const width of [390, 1280])
+  for (const width of [375, 640, 1280])
     for (const colorScheme of ["dark", "light"] as const) {
-      await page.setViewportSize({ width, height: width === 390 ? 844 : 800 });
+      await page.setViewportSize({ width, height: 800 });
       await page.emulateMedia({ colorScheme });
       await page.evaluate(() => scrollTo(0, 0));
       const name = `test-results/shop/${state}-${width}-${colorScheme}`;
-      await page.screenshot({ path: `${name}.png` });
+      await page.screenshot({ path: `${name}.png`, animations: "disabled" });
       const details = page.locator("[data-testid=details][open]");
       if (await details.isVisible()) await details.screenshot({ path: `${name}-details.png` });
       const card = page.getByTestId(part);
-      if (width === 390 && (await card.isVisible())) await card.screenshot({ path: `${name}-${part}.png` });
+      if (width === 375 && (await card.isVisible())) await card.screenshot({ path: `${name}-${part}.png` });
     }
+  await assertAccessible(page);
 }

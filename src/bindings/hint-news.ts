@@ -1,102 +1,168 @@
 /**
- * The demo's nodes use a channel to report which hints they store for a key, so that any page can display them. A
- * message is either a request, `{ key }`, or an update, `{ key, targets }`. Updates may be lost, so a page that
- * displays hints repeats its request periodically.
+ * The demo's nodes use a channel to report what they store for a key, and what has happened to it, so that any page can
+ * draw that. Reports travel over the cluster's own links, so a partition stops them. They contain no values.
+ *
+ * A request, `{ key }`, gets a report at once, and further ones when the key changes. Reports may be lost, so a page
+ * repeats its request. Nodes of 0.4.0 and earlier report only their hints.
+ *
+ * Limits: a node reports to the last WATCHERS_MAX pages that asked, and a page asks the first ASKED_MAX nodes that it
+ * reaches in the key's preference list.
  */
 
 import type { Store } from "../api.ts";
+import { LatestMap } from "../base/bounded-map.ts";
+import type { Note } from "../core/protocol/effect.ts";
+import { type Clock, type Dot, type DvvSet, EMPTY } from "../core/replica/dvvset.ts";
 
+/** Released pages and the students' role use this name. */
 const CHANNEL = "hint-news";
-/** Trace events within this interval are reported together, which also gives the disk time to store the hints. */
-const GATHER_MS = 300;
-const REFRESH_MS = 15_000;
+/** Trace events within this interval are reported together, which also gives the disk time to store them. */
+const GATHER_MS = 200;
+const WATCHERS_MAX = 256;
+const ASKED_MAX = 8;
+const EVENTS_MAX = 16;
 
-type Message = { readonly key?: unknown; readonly targets?: unknown } | null;
+export type KeyEvent = Extract<Note, { what: "minted" | "merged" | "read-repair" | "hint-kept" | "hint-delivered" }>;
 
-/** `holder` stores a hint for `target`. */
-export interface KeptHint {
-  readonly holder: string;
-  readonly target: string;
+/** A record without its values. */
+export interface Outline {
+  readonly clock: Clock;
+  readonly versions: readonly {
+    readonly operation: string;
+    readonly dots: readonly Dot[];
+    readonly at: number;
+    /** The version's own clock, if the sender has held it without siblings. A record keeps only their join. */
+    readonly clock?: Clock;
+  }[];
 }
 
-async function targetsOf(store: Store, key: string): Promise<string[]> {
-  if (store.status.hintsOwed === 0) return [];
-  return (await store.inspector.recordsOf(key)).hints.map(({ target }) => target);
+export interface KeyReport {
+  readonly key: string;
+  /** The nodes for which the sender keeps a hint, and those hints in the same order. */
+  readonly targets: readonly string[];
+  readonly hints?: readonly Outline[];
+  /** The sender's own record. Absent if the sender does not say. */
+  readonly copy?: Outline;
+  /** What has happened at the sender since its last report. */
+  readonly events?: readonly KeyEvent[];
 }
 
-/** Ignores failures, because a closed store or a rate-limited channel only delays the update. */
+type Message = Partial<KeyReport> | null;
+
+/** By node id and operation id. */
+const ownClocks = new LatestMap<string, Clock>(WATCHERS_MAX);
+
+function outlineOf(node: string, { clock, siblings }: DvvSet): Outline {
+  if (siblings.length === 1) ownClocks.set(node + siblings[0]!.operation, clock);
+  const versions = siblings.map(({ operation, dots, at }) => {
+    const own = ownClocks.get(node + operation);
+    return { operation, dots, at, ...(own && { clock: own }) };
+  });
+  return { clock, versions };
+}
+
+async function reportOf(store: Store, key: string, events: readonly KeyEvent[] = []): Promise<KeyReport> {
+  const { record, hints } = await store.inspector.recordsOf(key);
+  const { node } = store.status;
+  return {
+    key,
+    targets: hints.map(({ target }) => target),
+    hints: hints.map((hint) => outlineOf(node, hint.record.set)),
+    copy: outlineOf(node, record?.set ?? EMPTY),
+    events,
+  };
+}
+
+/** Ignores failures, because a closed store or a rate-limited channel only delays the report. */
 function attempt(work: () => Promise<void>): void {
   work().catch(() => undefined);
 }
 
-function onHints(store: Store, prefix: string, changed: (key: string) => void): () => void {
-  const due = new Set<string>();
+function isKeyEvent(note: Note): note is KeyEvent {
+  if (note.what === "merged") return note.changed || note.purpose === "write";
+  return ["minted", "read-repair", "hint-kept", "hint-delivered"].includes(note.what);
+}
+
+function onEvents(store: Store, isWanted: (key: string) => boolean, take: (report: KeyReport) => void): () => void {
+  const due = new Map<string, KeyEvent[]>();
+  const flush = (key: string, events = due.get(key)): void => {
+    due.delete(key);
+    attempt(async () => take(await reportOf(store, key, events)));
+  };
   return store.on("trace", ({ note }) => {
-    if (note.what !== "hint-kept" && note.what !== "hint-delivered") return;
-    if (!note.key.startsWith(prefix) || due.has(note.key)) return;
-    due.add(note.key);
-    setTimeout(() => due.delete(note.key) && changed(note.key), GATHER_MS);
+    if (!isKeyEvent(note) || !isWanted(note.key)) return;
+    if (!due.has(note.key)) setTimeout(() => flush(note.key), GATHER_MS);
+    due.set(note.key, [...(due.get(note.key) ?? []), note].slice(-EVENTS_MAX));
   });
 }
 
-/** Sends updates about this node's hints for keys with the prefix, until the store closes. */
+/** Reports on the keys with the prefix, until the store closes. */
 export function emitHintUpdates(store: Store, prefix: string): void {
   const channel = store.channel<Message>(CHANNEL);
-  const sendUpdate = (key: string, to?: readonly string[]): void =>
-    attempt(async () => channel.send({ key, targets: await targetsOf(store, key) }, to));
-  onHints(store, prefix, sendUpdate);
-  channel.on((message, from) => {
-    if (typeof message?.key === "string" && message.key.startsWith(prefix) && message.targets === undefined)
-      sendUpdate(message.key, [from]);
+  const watched = new LatestMap<string, string>(WATCHERS_MAX);
+  const watchersOf = (key: string) => [...watched].flatMap(([node, each]) => (each === key ? node : []));
+  const send = (report: KeyReport, to = watchersOf(report.key)): void => {
+    try {
+      channel.send(report, to);
+    } catch {
+      // The clock of a cart with very many writers does not fit into a message.
+      channel.send({ key: report.key, targets: report.targets }, to);
+    }
+  };
+  onEvents(store, (key) => key.startsWith(prefix) && watchersOf(key).length > 0, send);
+  channel.on((message, from, guest) => {
+    const key = message?.key;
+    if (typeof key !== "string" || !key.startsWith(prefix) || message!.targets !== undefined) return;
+    // A clock shows who has written the key and when, so a student gets only those of the carts that it may read.
+    if (guest !== undefined && key !== prefix + guest && !key.startsWith(`${prefix}class/`)) return;
+    watched.set(from, key);
+    attempt(async () => send(await reportOf(store, key), [from]));
   });
 }
 
-/** Calls `show` with the hints that reachable nodes store for the key, until the returned function is called. */
-export function followHints(store: Store, key: string, show: (hints: readonly KeptHint[]) => void): () => void {
+export interface KeyFollower {
+  /** Asks all nodes again. */
+  refresh(): void;
+  stop(): void;
+}
+
+/** Calls `take` with each report on the key, including those of this store's own node. */
+export function followKey(store: Store, key: string, take: (node: string, report: KeyReport) => void): KeyFollower {
   const channel = store.channel<Message>(CHANNEL);
-  let hints: readonly KeptHint[] = [];
-  let reachable: readonly string[] = [];
+  const self = store.status.node;
+  let asked = "";
   let isStopped = false;
-  const take = (holder: string, targets: readonly string[]): void => {
-    const others = hints.filter((hint) => hint.holder !== holder);
-    if (isStopped || (targets.length === 0 && others.length === hints.length)) return;
-    hints = [...others, ...targets.map((target) => ({ holder, target }))];
-    show([...hints].sort((a, b) => (a.holder + a.target).localeCompare(b.holder + b.target)));
-  };
-  const request = (nodes: readonly string[]): void =>
+  const takeOwn = (report: KeyReport): void => void (isStopped || take(self, report));
+  const ask = (isForced: boolean): void => {
+    const list = store.preferenceList(key).filter(({ reachable }) => reachable);
+    if (!isForced && asked === JSON.stringify(list)) return;
+    asked = JSON.stringify(list);
+    const others = list.flatMap(({ node }) => (node === self ? [] : node)).slice(0, ASKED_MAX);
     attempt(async () => {
-      const self = store.status.node;
-      if (nodes.includes(self)) take(self, await targetsOf(store, key));
-      const others = nodes.filter((node) => node !== self);
+      if (store.status.role === "member") takeOwn(await reportOf(store, key));
       if (others.length > 0) channel.send({ key }, others);
     });
-  const meet = (): void => {
-    const now: string[] = store.nodes().flatMap(({ node, reachability }) => (reachability === "down" ? [] : [node]));
-    for (const node of reachable) if (!now.includes(node)) take(node, []);
-    request(now.filter((node) => !reachable.includes(node)));
-    reachable = now;
   };
   channel.on(
     (message, from, guest) => {
-      // Guests store no hints, so an update from one is forged.
+      // Guests store nothing, so a report from one is forged.
       if (guest === undefined && message?.key === key && Array.isArray(message.targets))
-        take(from, message.targets.map(String));
+        take(from, message as KeyReport);
     },
     { onError: () => undefined },
   );
   const stops = [
-    store.on("membership", meet),
-    store.on("status", meet),
-    onHints(store, key, () => request([store.status.node])),
+    store.on("membership", () => ask(false)),
+    store.on("status", () => ask(false)),
+    onEvents(store, (each) => each === key, takeOwn),
   ];
-  const timer = setInterval(() => {
-    if (hints.length > 0 || store.preferenceList(key).some((entry) => !entry.reachable)) request(reachable);
-  }, REFRESH_MS);
-  meet();
-  return () => {
-    isStopped = true;
-    clearInterval(timer);
-    for (const stop of stops) stop();
-    channel.close();
+  ask(true);
+  return {
+    refresh: () => ask(true),
+    stop() {
+      isStopped = true;
+      for (const stop of stops) stop();
+      channel.close();
+    },
   };
 }

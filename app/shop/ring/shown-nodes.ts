@@ -1,9 +1,7 @@
-/** Chooses the nodes for the shop's small drawing. */
+/** Chooses the nodes for the shop's ring. */
 
-import type { NodeInfo, PreferenceEntry } from "../../src/api.ts";
-
-/** With more nodes, the labels would be too small to read. */
-const SHOWN_MAX = 6;
+import type { NodeInfo, PreferenceEntry } from "../../../src/api.ts";
+import { SHOWN_MAX } from "./ring-layout.ts";
 
 export interface ShownNode {
   readonly info: NodeInfo;

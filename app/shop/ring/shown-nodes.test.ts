@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeInfo, PreferenceEntry } from "../../src/api.ts";
+import type { NodeInfo, PreferenceEntry } from "../../../src/api.ts";
 import { shownNodes } from "./shown-nodes.ts";
 
 const nodesOf = (names: string, self: string): NodeInfo[] =>
@@ -9,5 +9,5 @@ const listOf = (names: string): PreferenceEntry[] =>
 
 test("a large cluster still shows the owners, this tab and the holder of a hint", () => {
   const shown = shownNodes(nodesOf("abcdefghijkl", "l"), listOf("abcdefghijkl"), ["j"]);
-  expect(shown.map(({ info }) => info.node).join("")).toBe("abcdjl");
+  expect(shown.map(({ info }) => info.node).join("")).toBe("abcdejl");
 });

@@ -1,0 +1,65 @@
+/** Connects the ring's picture to the running node: the cart's reports, its requests, and changes of the cluster. */
+
+import { untrack } from "svelte";
+import type { Store } from "../../../src/api.ts";
+import { followKey } from "../../../src/bindings/hint-news.ts";
+import { isServer } from "../../shared/words.ts";
+import type { ClusterState } from "../../state/cluster.svelte.ts";
+import { CartReports, type KeptHint } from "./cart-reports.svelte.ts";
+import { Story } from "./story.svelte.ts";
+
+const REFRESH_MS = 5_000;
+
+export class CartWatch {
+  readonly story = new Story();
+  reports: CartReports | undefined = $state.raw();
+  readonly #cluster: ClusterState;
+
+  /** Must be called while a component initializes. */
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
+    const idsOf = (nodes: ClusterState["nodes"]) => nodes.map(({ node }) => node);
+    const everybody = () => [...new Set([...idsOf(cluster.nodes), cluster.status!.node])];
+    this.#tellChanges(() => idsOf(cluster.nodes.filter((it) => it.tokens > 0 && !isServer(it))), "joined");
+    this.#tellChanges(() => idsOf(cluster.dormant), "dormant");
+    this.#tellChanges(() => everybody().filter((node) => cluster.isCut(node)), "cut", "healed");
+  }
+
+  /** The hints at the nodes that this tab hears. */
+  get hints(): KeptHint[] {
+    return this.reports?.hintsAt(this.#cluster.nodes.flatMap(({ node }) => (this.hears(node) ? node : []))) ?? [];
+  }
+
+  /** Whether the node's last report is current. */
+  hears(node: string): boolean {
+    const cluster = this.#cluster;
+    if (node === cluster.status?.node) return true;
+    if (cluster.cuts === "all" || cluster.isCut(node)) return false;
+    return cluster.nodes.some((info) => info.node === node && info.reachability === "up");
+  }
+
+  /** Collects the reports on the key until the returned function is called. */
+  follow(store: Store, key: string): () => void {
+    const reports = (this.reports = new CartReports(store.status.node, this.story.tell));
+    const follower = followKey(store, key, (node, report) => reports.onReport(node, report));
+    const timer = setInterval(() => document.hidden || follower.refresh(), REFRESH_MS);
+    return () => {
+      clearInterval(timer);
+      follower.stop();
+      this.reports = undefined;
+    };
+  }
+
+  #tellChanges(nodes: () => readonly string[], entered: "joined" | "dormant" | "cut", left?: "healed"): void {
+    let before: readonly string[] | undefined;
+    $effect(() => {
+      const now = this.#cluster.ready ? nodes() : undefined;
+      untrack(() => {
+        if (now === undefined || before === undefined) return;
+        for (const node of now) if (!before.includes(node)) this.story.tell({ kind: entered, node });
+        if (left) for (const node of before) if (!now.includes(node)) this.story.tell({ kind: left, node });
+      });
+      before = now;
+    });
+  }
+}

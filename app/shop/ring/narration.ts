@@ -1,0 +1,194 @@
+/** Turns a happening into one sentence, its lesson, and the messages and labels that the ring draws for it. */
+
+import { listed } from "../../shared/words.ts";
+import { clockText } from "../../../src/lab/views/paper-clock.ts";
+import type { Arrival, Happening, OwnRequest } from "./happenings.ts";
+
+/** The titles are repeated here, so that the shop does not load the lab. */
+export const LESSONS = {
+  partitioning: "Consistent hashing",
+  quorums: "Read and write quorums",
+  "stale-read": "Sloppy quorums",
+  "vector-clocks": "Vector clocks",
+  "hinted-handoff": "Hinted handoff",
+  "read-repair": "Read repair",
+  "merkle-trees": "Anti-entropy with Merkle trees",
+  gossip: "Gossip",
+} as const;
+
+export interface Leg {
+  readonly kind: "request" | "copy" | "hint" | "reply" | "repair";
+  readonly from: string;
+  readonly to: string;
+  /** Legs of the same phase travel together. */
+  readonly phase: number;
+}
+
+export interface Narration {
+  readonly sentence: string;
+  readonly lesson: keyof typeof LESSONS;
+  readonly isFailure?: boolean;
+  readonly legs?: readonly Leg[];
+  /** A label for each node that has a part. */
+  readonly notes?: ReadonlyMap<string, string>;
+}
+
+export interface Setting {
+  readonly self: string;
+  readonly labelOf: (node: string) => string;
+  /** The cart's owners, in order. */
+  readonly owners: readonly string[];
+  /** A node's part of the ring, from 0 to 1. */
+  readonly shareOf: (node: string) => number;
+  readonly arrivalsOf: (operation: string) => readonly Arrival[];
+}
+
+export function narrate(happening: Happening | undefined, setting: Setting): Narration {
+  const { labelOf, owners, shareOf, arrivalsOf } = setting;
+  switch (happening?.kind) {
+    case undefined:
+      return {
+        sentence: `Your cart’s key has a place on the ring, which makes ${listed(owners.map(labelOf))} keep its copies.`,
+        lesson: "partitioning",
+      };
+    case "write":
+      return narrateWrite(happening, setting);
+    case "read":
+      return narrateRead(happening, setting);
+    case "other-write": {
+      const [{ coordinator }, arrivals] = [happening, arrivalsOf(happening.operation)];
+      const hints = hintWords(arrivals, setting);
+      return {
+        sentence: `${labelOf(coordinator)} coordinated a write whose acknowledgements this tab cannot see${hints}.`,
+        lesson: hints === "" ? "vector-clocks" : "hinted-handoff",
+        legs: copyLegs(coordinator, [], arrivals, 0),
+        notes: new Map([[coordinator, "coordinator"]]),
+      };
+    }
+    case "handoff":
+      return {
+        sentence: `${labelOf(happening.from)} handed ${labelOf(happening.to)} the write that it had kept as a hint.`,
+        lesson: "hinted-handoff",
+        legs: [{ ...happening, kind: "hint", phase: 0 }],
+        notes: new Map([[happening.to, "handoff"]]),
+      };
+    case "read-repair": {
+      const { from, to } = happening;
+      const copy = from === to ? "its own copy" : `${labelOf(to)}’s copy`;
+      return {
+        sentence: `A read at ${labelOf(from)} found ${copy} out of date, and repaired it.`,
+        lesson: "read-repair",
+        legs: from === to ? [] : [{ kind: "repair", from, to, phase: 0 }],
+        notes: new Map([[to, "read repair"]]),
+      };
+    }
+    case "siblings": {
+      const { clocks } = happening;
+      const versions = clocks.includes(undefined)
+        ? `${clocks.length} versions`
+        : listed(clocks.map((clock) => clockText(clock!, labelOf)));
+      return {
+        sentence: `${versions} were written without seeing each other, so they are kept as siblings.`,
+        lesson: "vector-clocks",
+      };
+    }
+    case "stale": {
+      const [returned, missed] = [happening.returned, happening.missed].map((clock) => clockText(clock, labelOf));
+      return {
+        sentence: `Your read was stale: its ${returned} lacked an earlier write, which is in ${missed} at ${labelOf(happening.node)}.`,
+        lesson: "stale-read",
+        isFailure: true,
+      };
+    }
+    default: {
+      const name = labelOf(happening!.node);
+      const percent = Math.round(100 * shareOf(happening!.node));
+      const narrations: Record<typeof happening.kind, Narration> = {
+        joined: { sentence: `${name} joined, and has ${percent}% of the ring.`, lesson: "partitioning" },
+        "anti-entropy": { sentence: `${name} caught up by comparing data with another node.`, lesson: "merkle-trees" },
+        cut: { sentence: `${name} is cut off, but keeps its place on the ring.`, lesson: "hinted-handoff" },
+        healed: { sentence: `The cut around ${name} has ended.`, lesson: "hinted-handoff" },
+        dormant: {
+          sentence: `${name} has stayed away and is now dormant: the others have its share until it returns.`,
+          lesson: "gossip",
+        },
+      };
+      return narrations[happening!.kind];
+    }
+  }
+}
+
+function narrateWrite(write: OwnRequest & { kind: "write" }, setting: Setting): Narration {
+  const { coordinator, answered, needed, outcome } = write;
+  const arrivals = setting.arrivalsOf(write.operation);
+  const [names, hints] = [listed(answered.map(setting.labelOf)), hintWords(arrivals, setting)];
+  const drawn = drawnRequest(write, arrivals, setting.self);
+  if (outcome === "refused") {
+    const sentence =
+      answered.length === 0
+        ? "Write refused: no node acknowledged it."
+        : `Write refused: it needed ${needed} acknowledgements, but only ${names} stored it, which is not undone.`;
+    return { ...drawn, sentence, lesson: "quorums", isFailure: true };
+  }
+  if (coordinator === undefined)
+    return { sentence: "No node answered, so the write waits on this device.", lesson: "quorums" };
+  const last = setting.labelOf(answered[needed - 1] ?? coordinator);
+  const sentence =
+    outcome === "short"
+      ? `Only ${names} stored the write, but a cart is always writable${hints}.`
+      : `${setting.labelOf(coordinator)} coordinated your write, and confirmed it at acknowledgement ` +
+        `${needed} of ${needed}, from ${last}${hints}.`;
+  return { ...drawn, sentence, lesson: hints === "" ? "quorums" : "hinted-handoff" };
+}
+
+function narrateRead(read: OwnRequest & { kind: "read" }, { labelOf, self }: Setting): Narration {
+  const { answered, silent, needed, outcome, clock } = read;
+  const [names, drawn] = [listed(answered.map(labelOf)), drawnRequest(read, [], self)];
+  if (answered.length === 0) return { sentence: "No node answered the read.", lesson: "quorums", isFailure: true };
+  if (outcome === "refused") {
+    const sentence = `Read refused: it needed ${needed} replies, but only ${names} answered.`;
+    return { ...drawn, sentence, lesson: "quorums", isFailure: true };
+  }
+  const found = `Your read got ${clock.length === 0 ? "no cart" : clockText(clock, labelOf)} from ${names}`;
+  const sentence =
+    silent.length === 0
+      ? `${found}.`
+      : `${found}, so it is stale if a write has reached only ${silent.map(labelOf).join(" or ")}.`;
+  return { ...drawn, sentence, lesson: "quorums" };
+}
+
+function drawnRequest(request: OwnRequest, arrivals: readonly Arrival[], self: string): Partial<Narration> {
+  const { kind, coordinator, answered, needed, outcome } = request;
+  if (coordinator === undefined) return {};
+  const first = Number(coordinator !== self);
+  const others = answered.filter((node) => node !== coordinator);
+  const asked = copyLegs(coordinator, others, arrivals, first);
+  const legs: Leg[] = [
+    ...asked.map((leg): Leg => (kind === "read" ? { ...leg, kind: "request" } : leg)),
+    ...others.map((from): Leg => ({ kind: "reply", from, to: coordinator, phase: first + 1 })),
+  ];
+  // These come first, so that the last reply does not cover a hint that this tab has been sent.
+  if (coordinator !== self)
+    legs.unshift(
+      { kind: "request", from: self, to: coordinator, phase: 0 },
+      { kind: "reply", from: coordinator, to: self, phase: 3 },
+    );
+  const [word, quorum] = kind === "write" ? ["ack", "W"] : ["reply", "R"];
+  const noteOf = (number: number) => `${word} ${number}${outcome === "met" && number === needed ? ` = ${quorum}` : ""}`;
+  const notes = new Map(answered.map((node, i) => [node, noteOf(i + 1)]));
+  return { legs, notes: notes.set(coordinator, ["coordinator", notes.get(coordinator) ?? []].flat().join(", ")) };
+}
+
+/** A copy is drawn only to a node that has acknowledged it, or has reported its arrival. */
+function copyLegs(from: string, answered: readonly string[], arrivals: readonly Arrival[], phase: number): Leg[] {
+  const receivers = new Set([...answered, ...arrivals.map(({ node }) => node)].filter((node) => node !== from));
+  const isHint = (to: string) => arrivals.some(({ node, hintFor }) => node === to && hintFor.length > 0);
+  return [...receivers].map((to) => ({ kind: isHint(to) ? "hint" : "copy", from, to, phase }));
+}
+
+function hintWords(arrivals: readonly Arrival[], { labelOf, owners }: Setting): string {
+  const holder = arrivals.findLast(({ hintFor }) => hintFor.length > 0);
+  if (holder === undefined) return "";
+  const name = `${owners.includes(holder.node) ? "" : "the fallback "}${labelOf(holder.node)}`;
+  return `; ${name} took a hint for ${listed(holder.hintFor.map(labelOf).sort())}`;
+}
