@@ -1,34 +1,31 @@
-/** Tabs have different marks, which stay the same in every page of a browser. */
+/** Tests the names and colours that follow from the browser's copy of the order of arrival. */
 
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { ARRIVALS_MAX } from "../state/arrivals.ts";
 import { markTabsOf, tabMark, tabName } from "./tab-marks.ts";
 
-/** All of these ids map to the same preferred letter and colour. */
-const RIVALS = Array.from({ length: 8 }, (_, i) => (i * 23 * 8).toString(16).padStart(12, "0").padEnd(32, "f"));
+const idOf = (number: number): string => number.toString(16).padStart(12, "0");
 
-const openBrowser = (): Promise<void> => markTabsOf(crypto.randomUUID());
-afterEach(() => void vi.unstubAllGlobals());
+function openWith(copy: unknown): void {
+  localStorage.setItem("tabring-arrivals-test", JSON.stringify(copy));
+  onTestFinished(() => localStorage.removeItem("tabring-arrivals-test"));
+  markTabsOf("test");
+}
 
-test("eight tabs differ in name and colour, and a page that meets them in another order shows the same", async () => {
-  const cluster = crypto.randomUUID();
-  await markTabsOf(cluster);
-  const first = RIVALS.map(tabMark);
-  expect(first.map(({ name }) => name).join(" ")).toBe("a a2 a3 a4 a5 a6 a7 a8");
-  expect(new Set(first.map(({ mark }) => mark)).size).toBe(8);
-  await markTabsOf(cluster);
-  expect(RIVALS.toReversed().map(tabMark)).toEqual(first.toReversed());
-});
-
-test("another device shows the same letters", async () => {
-  const ids = ["1", "5", "c"].map((digit) => digit.repeat(32));
-  await openBrowser();
+test("tabs get letters and colours in order, servers get none of the letters, and all names are short", () => {
+  const ids = Array.from({ length: ARRIVALS_MAX + 50 }, (_, i) => idOf(5_000 * (2_000 - i)));
+  openWith(ids.map((id, stamp) => ({ id, stamp, isServer: stamp === 0 || stamp === 2 })));
   const names = ids.map(tabName);
-  await openBrowser();
-  expect(ids.toReversed().map(tabName)).toEqual(names.toReversed());
+  expect(names.slice(0, 5)).toEqual(["s", "a", "s2", "b", "c"]);
+  expect(names.slice(26, 28)).toEqual(["z", "a2"]);
+  expect(ids.slice(0, 5).map((id) => tabMark(id).mark)).toEqual([7, 0, 7, 1, 2]);
+  // The last 50 ids are not recorded, and all map to the same name.
+  expect(new Set(names).size).toBe(ids.length);
+  expect(names.filter((name) => name.length > 3)).toEqual([]);
+  expect(ids.map((id) => tabName(id.padEnd(48, "f")))).toEqual(names);
 });
 
-test("without storage, tabs still have different names", async () => {
-  vi.stubGlobal("indexedDB", undefined);
-  await openBrowser();
-  expect(new Set(RIVALS.map(tabName)).size).toBe(8);
+test("with a corrupt copy, a node is named from its id", () => {
+  openWith([null]);
+  expect(tabName(idOf(211))).toBe("b5b");
 });

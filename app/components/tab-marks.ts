@@ -1,14 +1,22 @@
 /**
- * The letter and colour of a real tab, used by the shop, its log and the lab. They do not change when other tabs join.
+ * The name and colour of a real tab, used by the shop, its log and the lab.
  *
- * The letter is derived from the node id, so every device shows the same one. A second tab with that letter gets a
- * number ("k2"), and a tab whose colour is taken gets the next free colour. Numbers and colours depend on the order in
- * which this browser first saw the tabs, which its pages share through IndexedDB. Tabs after the first TABS_MAX are
- * named by their id.
+ * Tabs are "a", "b", "c" in order of arrival, and "a2" follows "z". Servers are "s", "s2". A node with no recorded
+ * arrival, such as a light client, gets a name like "k7m" from its id. The browser keeps a copy of the order in
+ * localStorage, for the lab, which has no store, and for a tab that reloads while it cannot read the record.
  */
 
-import { openDB } from "idb";
 import { createSubscriber } from "svelte/reactivity";
+import * as v from "valibot";
+import type { Store } from "../../src/api.ts";
+import {
+  ARRIVALS_MAX,
+  type Arrivals,
+  arrivalId,
+  arrivalsSchema,
+  followArrivals,
+  mergeArrivals,
+} from "../state/arrivals.ts";
 import { NODE_MARKS } from "./node-marks.ts";
 
 export interface TabMark {
@@ -17,82 +25,94 @@ export interface TabMark {
   readonly mark: number;
 }
 
-/** Without i, l and o, which look like digits. */
-const LETTERS = "abcdefghjkmnpqrstuvwxyz";
-const TABS_MAX = 1_000;
-const ID_DIGITS = 12;
+/** Without s, which is for servers. */
+const LETTERS = "abcdefghijklmnopqrtuvwxyz";
+const SERVERS_MAX = 99;
+/** Grey, which is the last colour that a tab gets. */
+const SERVER_MARK = NODE_MARKS - 1;
 
-let cluster: string | undefined;
-/** In the order in which the tabs were first seen. */
-let marks = new Map<string, TabMark>();
+let storageKey = "";
+let arrivals: Arrivals = [];
+const marks = new Map<string, TabMark>();
+/** The ids of up to ARRIVALS_MAX nodes with no recorded arrival, by name. */
+const unrecorded = new Map<string, string>();
 let redraw: (() => void) | undefined;
 const subscribe = createSubscriber((update) => void (redraw = update));
 
-/** Call this before a page shows the tabs of a cluster. Marks shown before it resolves are corrected then. */
-export function markTabsOf(name: string): Promise<void> {
-  cluster = name;
-  adopt([]);
-  return share();
+/** Call this before a page shows the tabs of a cluster. */
+export function markTabsOf(cluster: string): void {
+  storageKey = `tabring-arrivals-${cluster}`;
+  arrivals = [];
+  marks.clear();
+  unrecorded.clear();
+  learn([]);
+  addEventListener("storage", onStorage);
+}
+
+/** Records this tab's arrival in the cluster, and keeps the names current until the signal is aborted. */
+export function followTabMarks(store: Store, signal: AbortSignal): void {
+  // A late reply must not reach the names of the next cluster that this page opens.
+  void followArrivals(store, signal, (more) => (signal.aborted ? more : learn(more)));
 }
 
 /** `node` is a node id, or an actor id, which starts with its node's id. */
 export function tabMark(node: string): TabMark {
-  const id = node.slice(0, ID_DIGITS);
+  const id = arrivalId(node);
   if (!/^[0-9a-f]+$/.test(id)) return { name: "", mark: 0 };
   subscribe();
-  if (!marks.has(id) && marks.size < TABS_MAX) {
-    adopt([...marks.keys(), id]);
-    void share();
-  }
-  const { name, mark } = preferred(id);
-  return marks.get(id) ?? { name: name + id.slice(0, 6), mark };
+  return marks.get(id) ?? markFromId(id);
 }
 
 export function tabName(node: string): string {
   return tabMark(node).name;
 }
 
-function preferred(id: string): TabMark {
-  const number = Number.parseInt(id, 16);
-  return { name: LETTERS.charAt(number % LETTERS.length), mark: number % NODE_MARKS };
-}
+const letterAt = (index: number): string => LETTERS.charAt(Math.floor(index) % LETTERS.length);
+const numbered = (letter: string, round: number): string => (round === 0 ? letter : `${letter}${round + 1}`);
 
-function adopt(order: readonly string[]): void {
-  marks = new Map();
-  const uses = new Map<string, number>();
-  const taken = new Set<number>();
-  for (const id of new Set(order)) {
-    const wish = preferred(id);
-    const use = (uses.get(wish.name) ?? 0) + 1;
-    uses.set(wish.name, use);
-    if (taken.size === NODE_MARKS) taken.clear();
-    let { mark } = wish;
-    while (taken.has(mark)) mark = (mark + 1) % NODE_MARKS;
-    taken.add(mark);
-    marks.set(id, { name: use === 1 ? wish.name : `${wish.name}${use}`, mark });
+/** There are 5,000 such names. If two ids map to the same one, the id that this page sees second takes the next. */
+function markFromId(id: string): TabMark {
+  for (let number = Number.parseInt(id, 16); ; number++) {
+    const name = `${letterAt(number / 8 / LETTERS.length)}${2 + (number % 8)}${letterAt(number / 8)}`;
+    if ((unrecorded.get(name) ?? id) !== id) continue;
+    if (unrecorded.size < ARRIVALS_MAX) unrecorded.set(name, id);
+    return { name, mark: number % NODE_MARKS };
   }
 }
 
-/** Appends the tabs that this page has seen to the browser's shared order, then adopts that order. */
-async function share(): Promise<void> {
-  const [of, met] = [cluster, [...marks.keys()]];
-  if (of === undefined) return;
-  const order = await append(of, met).catch(() => undefined);
-  // If storage is blocked or full, this page keeps its own order.
-  if (order === undefined || of !== cluster) return;
-  adopt([...order, ...marks.keys()]);
-  redraw?.();
+function onStorage({ key }: StorageEvent): void {
+  if (key === storageKey) learn([]);
 }
 
-/** Uses one transaction, so that pages that discover tabs concurrently agree on the order. */
-async function append(of: string, met: readonly string[]): Promise<readonly string[]> {
-  const database = await openDB("tabring-marks", 1, { upgrade: (fresh) => fresh.createObjectStore("met") });
-  const { store, done } = database.transaction("met", "readwrite");
-  database.close();
-  const extended = store.get(of).then(async (before: readonly string[] = []) => {
-    const order = [...new Set([...before, ...met])].slice(0, TABS_MAX);
-    if (order.length > before.length) await store.put(order, of);
-    return order;
-  });
-  return (await Promise.all([extended, done]))[0];
+function learn(more: Arrivals): Arrivals {
+  const merged = mergeArrivals(arrivals, readCopy(), more);
+  const text = JSON.stringify(merged);
+  if (text === JSON.stringify(arrivals)) return arrivals;
+  arrivals = merged;
+  assignMarks();
+  // `markTabsOf` runs during rendering, when Svelte allows no change of state.
+  queueMicrotask(() => redraw?.());
+  try {
+    localStorage.setItem(storageKey, text);
+  } catch {
+    // Storage is blocked or full. The shop still gets the order from the cluster.
+  }
+  return arrivals;
+}
+
+function readCopy(): Arrivals {
+  try {
+    return v.parse(arrivalsSchema, JSON.parse(localStorage.getItem(storageKey) ?? "[]"));
+  } catch {
+    return []; // storage is blocked, or the copy is corrupt
+  }
+}
+
+function assignMarks(): void {
+  marks.clear();
+  const tabs = arrivals.filter(({ isServer }) => !isServer);
+  const servers = arrivals.filter(({ isServer }) => isServer).slice(0, SERVERS_MAX);
+  for (const [i, { id }] of tabs.entries())
+    marks.set(id, { name: numbered(letterAt(i), Math.floor(i / LETTERS.length)), mark: i % NODE_MARKS });
+  for (const [i, { id }] of servers.entries()) marks.set(id, { name: numbered("s", i), mark: SERVER_MARK });
 }

@@ -19,7 +19,7 @@ const SHOP_CHANNELS = ["rare-books", "hint-news", "shop-build"];
 export function pupilRole(isStopped: boolean): Role {
   const shop = ["carts/{self}", `carts/${CLASS_CARTS}*`, "sessions/{self}", "sales/"];
   return {
-    read: ["class/now", "class/hold", "answers/{self}", "histories/{self}", "catalogue/", ...ROOM_ACCESS.read],
+    read: ["class/now", "class/hold", "answers/{self}", "histories/{self}", "catalogue/", "tabs/", ...ROOM_ACCESS.read],
     write: [...(isStopped ? [] : ["answers/{self}", "histories/{self}"]), ...shop, ...ROOM_ACCESS.write],
     channels: {
       listen: [TO_PUPILS, ...SHOP_CHANNELS, ...ROOM_ACCESS.listen],

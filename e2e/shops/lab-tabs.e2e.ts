@@ -183,7 +183,7 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
     shop.page.getByTestId("to-tabs-lab").click(),
   ]);
   await expect(opened.getByTestId("lab-tabs-status")).toContainText(name);
-  await expect(opened.getByTestId("lab-tabs-status")).toContainText(/[A-Z]\d* is the server\./);
+  await expect(opened.getByTestId("lab-tabs-status")).toContainText("S is the server.");
   await expect(opened.getByTestId("lab-tabs-status")).not.toContainText("known only through other tabs");
   await opened.getByTestId("lab-worlds").getByRole("link", { name: "Simulated" }).click();
   await expect(opened.getByTestId("lab-share")).toHaveCount(0);
@@ -197,6 +197,7 @@ test("links lead from the shop to both worlds, and the lab notices tabs that ope
   cluster.adopt(more);
   await expect(lab.getByTestId("lab-tabs-status")).toHaveAttribute("data-reporting", "4", { timeout: 30_000 });
   // Each tab, including the new one, has the same letter and colour in the lab as in its own shop page.
+  await expect.poll(async () => (await tabsLab.names()).toSorted()).toEqual(["a", "b", "c", "d"]);
   for (const tab of cluster.tabs) {
     const inLab = lab.getByTestId("lab-walk").locator(`[data-name="${await tabsLab.nameOf(tab)}"]`);
     const inShop = tab.page.getByTestId("node-id").locator("[data-name]");

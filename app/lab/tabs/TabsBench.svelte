@@ -10,10 +10,10 @@
 
   // Another cluster gets a new bench.
   const tabs = untrack(() => new TabsVisit(cluster));
+  markTabsOf(tabs.cluster);
   onDestroy(() => tabs.close());
 </script>
 
-<!-- The recording names each tab once, so the shop's names must be known first. -->
-{#await markTabsOf(cluster) then}<Bench {tabs} firstKey={key}>
-    {#snippet status(session)}<TabsStatus {session} {tabs} />{/snippet}
-  </Bench>{/await}
+<Bench {tabs} firstKey={key}>
+  {#snippet status(session)}<TabsStatus {session} {tabs} />{/snippet}
+</Bench>

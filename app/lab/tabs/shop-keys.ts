@@ -6,6 +6,7 @@ const DEMO_BUCKETS = [
   "sessions",
   "catalogue",
   "sales",
+  "tabs",
   "links",
   "class",
   "groups",

@@ -254,6 +254,7 @@ export class TabRecording implements Recording {
 
   /** Applies all buffered events that are ready to be recorded. */
   pump(now: Millis): void {
+    this.#rename();
     for (const [node, reporter] of this.#reporters) {
       const tab = this.#meet(node);
       if (now - reporter.heardAt > SILENT_MS && this.reports(node)) tab.phases.push({ at: this.#at, what: "silent" });
@@ -321,6 +322,13 @@ export class TabRecording implements Recording {
     while (!this.#carried.has(`${from} ${to} ${sum}`) && queue.some(isSending)) this.#applyNext(from);
     // A fault injected into a message is reported immediately after the send.
     while (queue[0]?.what === "caught") this.#applyNext(from);
+  }
+
+  /** A new tab can report before it has its final name. The new names are adopted only if they are unique. */
+  #rename(): void {
+    const tabs = [...this.#tabs.values()];
+    const names = tabs.map(({ id, name }) => this.#port.nameOf?.(id) ?? name);
+    if (new Set(names).size === tabs.length) for (const [i, tab] of tabs.entries()) tab.name = names[i]!;
   }
 
   #meet(node: NodeId): KnownTab {

@@ -28,7 +28,7 @@ export interface KeyState extends Omit<RecordsOfKey, "hints"> {
 /** A node that has appeared in the recording, either through its own reports or in another node's view. */
 export interface KnownTab {
   readonly id: NodeId;
-  readonly name: string;
+  name: string;
   readonly metAt: Millis;
   /** The history of the tab's phase; empty if the tab has never reported. "silent" means it has stopped reporting. */
   readonly phases: Moment<TabPhase | "silent">[];
