@@ -65,6 +65,8 @@ export class CartState {
   readonly #shopper: () => string;
   readonly #signal: AbortSignal;
   readonly #carts: Bucket<Versions>;
+  /** The same bucket for requests with a chosen quorum, which must not settle for fewer nodes. */
+  readonly #strictCarts: Bucket<Versions>;
   readonly #sales: SalesRecords;
   /** The ids of the operations that this page has submitted to the store, except rejected ones. */
   readonly #given = new Set<string>();
@@ -126,6 +128,7 @@ export class CartState {
     this.#shopper = () => signatureOf(shopper());
     this.#signal = signal;
     this.#carts = store.bucket("carts", CARTS);
+    this.#strictCarts = store.bucket("carts", { ...CARTS, offline: "fail" });
     this.#sales = new SalesRecords(store, signal);
     signal.addEventListener("abort", () => this.#unsubscribe?.());
   }
@@ -295,7 +298,7 @@ export class CartState {
     let progress: Progress;
     try {
       const options = { context, operation, ...(w && { w }), timeoutMs: WRITE_TIMEOUT_MS };
-      const result = await this.#carts.put(id, [bytes], options);
+      const result = await (w ? this.#strictCarts : this.#carts).put(id, [bytes], options);
       if (this.#last === version) this.onRequest?.({ kind: "write", operation, ...repliesOf(result) }, version.atMs);
       if (id === this.id && this.versions.length === 1 && this.versions[0]!.operation === operation)
         this.#context = result.context;
@@ -366,7 +369,8 @@ export class CartState {
   async #read(id: string): Promise<Read | undefined> {
     const { r } = this.quorums;
     try {
-      const read = await this.#carts.get(id, { ...(r && { r }), timeoutMs: READ_TIMEOUT_MS, signal: this.#signal });
+      const options = { timeoutMs: READ_TIMEOUT_MS, signal: this.#signal };
+      const read = await (r ? this.#strictCarts.get(id, { ...options, r }) : this.#carts.get(id, options));
       if (id === this.id) this.#take(read);
       return read;
     } catch (error) {

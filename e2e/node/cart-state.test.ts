@@ -238,6 +238,7 @@ test("changes that miss the chosen W are withdrawn, and take no saved book with 
   await add(cart, "emma");
   for (const { status } of cluster.stores)
     if (status.role === "member") cluster.hub.cut(status.node, phone.status.node);
+  await cluster.clock.pass(20_000);
   cart.setQuorum("w", 2);
   await cluster.clock.during(Promise.all([cart.step("walden", 1), cart.step("dune", 1)]));
   expect([[...cart.items.keys()], cart.progress?.kept]).toEqual([["emma"], "refused"]);

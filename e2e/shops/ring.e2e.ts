@@ -6,7 +6,7 @@
 import { type Locator, expect, test } from "@playwright/test";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import type { Tab, Tabs } from "../support/tabs.ts";
-import { PATIENT, add, booksOf, click, kept, portray } from "./shop-page.ts";
+import { add, booksOf, click, kept, portray } from "./shop-page.ts";
 
 let tabring: SharedTabring;
 let cluster: Tabs;
@@ -78,7 +78,7 @@ function compareWith(count: number): void {
   test(`with ${count} tabs, the ring shows the nodes' preference list, copies and hints`, async () => {
     await cluster.growTo(count, { shop: true });
     await expect(first.page.getByTestId("ring-shares").getByRole("listitem")).toHaveCount(count);
-    await expect(sentence(first)).toContainText(`${"ABCDEF"[count - 1]} joined`, PATIENT);
+    await expect(sentence(first)).toContainText(`${"ABCDEF"[count - 1]} joined`);
     await portray(first, `ring-${count}-joined`);
     await tabring.converged();
     const list = await preferenceList();
@@ -95,7 +95,7 @@ function compareWith(count: number): void {
     await expect(absent.page.getByTestId("status-cuts")).toHaveText("This tab is cut off");
     await add(writer, book);
     const holder = count > 3 ? `the fallback ${letterOf(list[3]!)}` : letterOf(writer);
-    await expect(sentence(writer)).toContainText(`${holder} took a hint for ${letterOf(absent)}`, PATIENT);
+    await expect(sentence(writer)).toContainText(`${holder} took a hint for ${letterOf(absent)}`);
     await expect(writer.page.locator("[data-testid=ring-node][data-hint=true]")).not.toHaveCount(0);
     await expectTrue(writer, (tab) => tab !== absent);
     await expectTrue(absent, (tab) => tab === absent);
@@ -103,7 +103,7 @@ function compareWith(count: number): void {
 
     await writer.page.bringToFront();
     await onRing(writer, absent).press("Enter");
-    await expect(sentence(writer)).toContainText(`handed ${letterOf(absent)} the write`, PATIENT);
+    await expect(sentence(writer)).toContainText(`handed ${letterOf(absent)} the write`);
     await tabring.converged();
     for (const tab of [writer, absent]) await expectTrue(tab);
   });
@@ -118,7 +118,7 @@ test("during a cut, W = 3 refuses a write, R = 2 refuses a read, and R = 1 gives
   await first.page.getByTestId("quorum-w").selectOption("3");
   await add(first, book);
   await expect(sentence(first)).toContainText(
-    /Write refused: it needed 3 acknowledgements, but only (A and B|B and A)/,
+    /Write refused: it got [12] of 3 acknowledgements, yet it is not undone at (A and B|B and A)/,
   );
   await expect(first.page.getByTestId("cart-kept")).not.toContainText("Saved");
   await portray(first, "ring-refused");
@@ -135,7 +135,7 @@ test("during a cut, W = 3 refuses a write, R = 2 refuses a read, and R = 1 gives
   await expect(sentence(third)).toContainText(/Your read got \[.*\] from C, so it is stale if/);
   await portray(third, "ring-read");
   await click(third, "Heal");
-  await expect(sentence(third)).toContainText("Your read was stale", PATIENT);
+  await expect(sentence(third)).toContainText("Your read was stale");
   await expect(sentence(third).getByRole("link")).toHaveAttribute("href", /^#\/lab\/lesson\//);
   await third.page.getByTestId("quorum-r").selectOption("auto");
   await tabring.converged();

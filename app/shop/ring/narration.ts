@@ -121,24 +121,28 @@ export function narrate(happening: Happening | undefined, setting: Setting): Nar
 function narrateWrite(write: OwnRequest & { kind: "write" }, setting: Setting): Narration {
   const { coordinator, answered, needed, outcome } = write;
   const arrivals = setting.arrivalsOf(write.operation);
-  const [names, hints] = [listed(answered.map(setting.labelOf)), hintWords(arrivals, setting)];
+  const holders = new Set([...answered, ...arrivals.map(({ node }) => node)]);
+  const [names, hints] = [listed([...holders].map(setting.labelOf)), hintWords(arrivals, setting)];
   const drawn = drawnRequest(write, arrivals, setting.self);
   if (outcome === "refused") {
     const sentence =
       answered.length === 0
         ? "Write refused: no node acknowledged it."
-        : `Write refused: it needed ${needed} acknowledgements, but only ${names} stored it, which is not undone.`;
+        : `Write refused: it got ${answered.length} of ${needed} acknowledgements, yet it is not undone at ${names}.`;
     return { ...drawn, sentence, lesson: "quorums", isFailure: true };
   }
-  if (coordinator === undefined)
-    return { sentence: "No node answered, so the write waits on this device.", lesson: "quorums" };
+  const lesson = hints === "" ? "quorums" : "hinted-handoff";
+  if (coordinator === undefined) {
+    const fate = holders.size === 0 ? "waits on this device" : `has reached ${names}${hints}`;
+    return { sentence: `Your write was not confirmed in time, and ${fate}.`, lesson };
+  }
   const last = setting.labelOf(answered[needed - 1] ?? coordinator);
   const sentence =
     outcome === "short"
-      ? `Only ${names} stored the write, but a cart is always writable${hints}.`
+      ? `Your write missed W, but a cart is always writable, so ${names} kept it${hints}.`
       : `${setting.labelOf(coordinator)} coordinated your write, and confirmed it at acknowledgement ` +
         `${needed} of ${needed}, from ${last}${hints}.`;
-  return { ...drawn, sentence, lesson: hints === "" ? "quorums" : "hinted-handoff" };
+  return { ...drawn, sentence, lesson };
 }
 
 function narrateRead(read: OwnRequest & { kind: "read" }, { labelOf, self }: Setting): Narration {

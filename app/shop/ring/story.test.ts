@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { LESSONS as COURSE } from "../../lab/lessons/lessons.ts";
+import { lessons } from "../../lab/lessons/index.ts";
 import { LESSONS } from "./narration.ts";
 import { HOLD_MS, Story } from "./story.svelte.ts";
 
 test("the sentences link to lessons that exist, under their titles", () => {
-  expect(Object.fromEntries(COURSE.map(({ id, title }) => [id, title]))).toMatchObject(LESSONS);
+  expect(Object.fromEntries(lessons.map(({ id, title }) => [id, title]))).toMatchObject(LESSONS);
 });
 
 test("each happening is held, except that the visitor's own action comes at once", () => {
