@@ -135,6 +135,7 @@ export class TabringStore implements Store {
   #ring: Ring | undefined;
   #canary: RunningCanary | undefined;
   #departure: StoreEvents["departed"] | undefined;
+  #detachCut: (() => void) | undefined;
   #founding: Founding | undefined;
   #spares: Promise<Spares | undefined> | undefined;
   readonly #forgetSpares = (): undefined => (this.#spares = undefined);
@@ -590,7 +591,7 @@ export class TabringStore implements Store {
     this.#refusals = new Refusals(this.#host);
     this.#founding = undefined;
     this.#spares = undefined;
-    this.#parts = parts;
+    this.#parts = parts.cutKeeper && parts.device ? { ...parts, device: parts.cutKeeper.wrap(parts.device) } : parts;
     const input = new FreezableInput();
     this.faults = new StoreFaults(
       parts,
@@ -644,6 +645,11 @@ export class TabringStore implements Store {
     });
     this.#random = Prng.fromNumber(new DataView(Uint8Array.from(parts.random(4)).buffer).getUint32(0));
     this.inspector = inspectorOf(this.#driver);
+    this.#detachCut = parts.cutKeeper?.attach({
+      node: parts.node,
+      isSpare: parts.isSpare === true,
+      setCut: (cut) => this.faults.applyCut(cut),
+    });
     parts.guest?.start({
       host: this.#host,
       refusals: this.#refusals,
@@ -673,6 +679,7 @@ export class TabringStore implements Store {
     this.#closing ??= (async () => {
       this.#closure = { why, data };
       this.#canary?.stop();
+      this.#detachCut?.();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
         this.#personal.close(this.#departure !== undefined),

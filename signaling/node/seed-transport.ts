@@ -15,6 +15,7 @@ import { isGuestId } from "../../src/core/access/person.ts";
 import type { Lane } from "../../src/core/protocol/effect.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import { PROTOCOL, type ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
+import { CutNotices } from "../../src/driver/cut-notices.ts";
 import { type GuestLinkLimits, GuestLinks } from "../../src/driver/guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "../../src/driver/link-runner.ts";
 import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
@@ -86,6 +87,10 @@ export class SeedTransport implements StoreTransport {
   readonly #opened = new Map<NodeId, SeedLink>();
   /** The early hellos that no link has used yet. At most one for each node in the room. */
   readonly #earlyHellos = new Map<NodeId, { readonly nonce: Uint8Array; readonly sentAt: number }>();
+  readonly #notices = new CutNotices(
+    (peer, notice) => this.#sendPayload(peer, notice),
+    (peer, isCut) => this.#handlers?.cut?.(peer, isCut),
+  );
   #handlers: TransportHandlers | undefined;
   #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
   #iceServers: readonly IceServer[] = [];
@@ -228,6 +233,7 @@ export class SeedTransport implements StoreTransport {
   }
 
   #onAbsent(node: NodeId): void {
+    this.#notices.onAbsent(node);
     this.#earlyHellos.delete(node);
     this.#abandon(this.#opened, node);
     if (this.#abandon(this.#up, node)) this.#handlers?.lost(node, "left the server");
@@ -243,6 +249,7 @@ export class SeedTransport implements StoreTransport {
       this.#handlers.refused(error, from);
       return;
     }
+    this.#notices.onRelay(from, payload);
     const { kind, session, frame } = payload;
     switch (kind) {
       case "open":
@@ -311,6 +318,7 @@ export class SeedTransport implements StoreTransport {
 
   #onUp(peer: NodeId, link: SeedLink, protocol: ProtocolRange, guest: GuestPass | undefined): void {
     this.#opened.delete(peer);
+    this.#notices.onLinked(peer);
     if (this.#abandon(this.#up, peer)) this.#handlers?.lost(peer, "replaced");
     this.#up.set(peer, link);
     if (guest !== undefined) return this.#handlers?.connected(peer, { kind: "websocket", protocol, guest });

@@ -59,7 +59,12 @@ export interface Identity {
  * Rejects with an `InsecureContextError`, an `InvalidClusterError` or a `StorageError`.
  */
 export async function claimIdentity(
-  options: { readonly cluster: string; readonly version?: number | undefined } & IdentityHost,
+  options: {
+    readonly cluster: string;
+    readonly version?: number | undefined;
+    /** Excludes existing nodes. */
+    readonly mayClaim?: (node: NodeId) => boolean;
+  } & IdentityHost,
 ): Promise<Identity> {
   const { cluster } = options;
   assertCluster(cluster);
@@ -84,6 +89,10 @@ export async function claimIdentity(
       if (release === undefined) continue;
       try {
         const { identity, fresh, hasData } = await readIdentity(host, databaseName, options.version);
+        if (!fresh && options.mayClaim?.(identity.node) === false) {
+          await release();
+          continue;
+        }
         const origin = fresh ? "new" : isRemembered(slot) ? "resumed" : "taken-up";
         const claimed: Identity = { ...identity, slot, databaseName, origin, release };
         if (hasData || isNew) {

@@ -81,6 +81,29 @@ describe("dialling", () => {
   });
 });
 
+describe("notices of a simulated partition", () => {
+  test("reach present and later members, and end when the node heals or closes", async () => {
+    const [world, a, b] = (await worldOf(2, { announcesCuts: true })) as Two;
+    a.transport.setCut("all");
+    const c = await world.add(n3);
+    await world.time.run(100);
+    expect([a.story, b.story, c.story]).toEqual([["cut 2", "cut 3"], ["cut 1"], ["cut 1"]]);
+    a.transport.setCut([n3]);
+    await world.time.run(100);
+    expect([b.story.at(-1), c.story.at(-1)]).toEqual(["uncut 1", "cut 1"]);
+    await a.transport.close();
+    await world.time.run(100);
+    expect(c.story.at(-1)).toBe("uncut 1");
+  });
+
+  test("are not sent by default", async () => {
+    const [world, a, b] = (await worldOf(2)) as Two;
+    a.transport.setCut("all");
+    await world.time.run(100);
+    expect([a.story, b.story]).toEqual([[], []]);
+  });
+});
+
 describe("sessions", () => {
   test("signals of an older session, duplicates and invalid signals are ignored", async () => {
     const [world, a, b] = (await worldOf(2)) as Two;

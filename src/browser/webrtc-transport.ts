@@ -17,6 +17,7 @@ import { defaultConfig } from "../core/protocol/config.ts";
 import type { Lane } from "../core/protocol/effect.ts";
 import { OversizedError, TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import { CutNotices } from "../driver/cut-notices.ts";
 import { type Credentials, GuestLinks } from "../driver/guest-links.ts";
 import { TurnFlusher, type TurnScheduler } from "../driver/link-runner.ts";
 import type { LinkInfo, Transport, TransportHandlers } from "../driver/ports.ts";
@@ -35,7 +36,7 @@ import { readLinkTraffic } from "../wire/link-traffic.ts";
 import { NEWS_SINCE_PROTOCOL, type ServerNews } from "../wire/signaling-news.ts";
 import { type Cut, Cuts } from "./cuttable-channel.ts";
 import { IceConnections, type IceFactory, type IceOptions } from "./ice-servers.ts";
-import { mayLink, worthGreeting } from "./light-ids.ts";
+import { mayBeMember, mayLink, worthGreeting } from "./light-ids.ts";
 import { type AttemptHost, LinkAttempt, MOVES_SINCE_PROTOCOL, type SignalPath } from "./link-attempt.ts";
 import { LinkHistory } from "./link-history.ts";
 import { MemberSearch, SEARCH_EVERY_MS } from "./member-search.ts";
@@ -66,6 +67,8 @@ const FRESH_LINK_MS = 2_000;
 export interface WebRtcTransportOptions extends ServerRoomsOptions, Credentials {
   /** If false, the transport opens only the links that the node requests. Defaults to true. */
   readonly greet?: boolean;
+  /** Whether members are told of a simulated partition; see `cut-notices.ts`. */
+  readonly announcesCuts?: boolean;
   readonly iceServers?: IceOptions["own"];
 
   // Tests replace these parts of the browser.
@@ -105,6 +108,10 @@ export class WebRtcTransport implements Transport {
   readonly #history = new LinkHistory();
   #stopWaking: () => void = () => {};
   readonly #cuts = new Cuts();
+  readonly #notices = new CutNotices(
+    (peer, notice) => this.#relay(peer, notice),
+    (peer, isCut) => this.#handlers?.cut?.(peer, isCut),
+  );
   #serverCut = false;
   #lastNumber = 0;
   #stopGreeting: () => void = () => {};
@@ -293,6 +300,9 @@ export class WebRtcTransport implements Transport {
   setCut(cut: Cut): void {
     const before = this.#cuts.current;
     this.#cuts.set(cut);
+    const { self, announcesCuts } = this.#options;
+    if (announcesCuts === true && mayBeMember(self))
+      this.#notices.announce((peer) => peer !== self && mayBeMember(peer) && this.#isCut(peer));
     for (const peer of [...this.#attempts.keys()]) if (this.#isCut(peer)) this.#dropAttempt(peer);
     if (before === "all" && cut !== "all") this.#meetServer();
   }
@@ -347,6 +357,7 @@ export class WebRtcTransport implements Transport {
   }
 
   #onJoined(members: readonly NodeId[], seeds: readonly NodeId[]): void {
+    this.#notices.onJoined([...members, ...seeds]);
     if (this.#cuts.current === "all") return;
     for (const seed of seeds) this.#noteSeed(seed);
     this.#joined = true;
@@ -361,6 +372,7 @@ export class WebRtcTransport implements Transport {
   }
 
   #onNodePresent(node: NodeId): void {
+    this.#notices.onPresent(node);
     if (this.#cuts.current === "all" || node === this.#options.self) return;
     this.#present.add(node);
     if (this.#search.take(node)) this.connect(node);
@@ -368,6 +380,7 @@ export class WebRtcTransport implements Transport {
   }
 
   #onNodeAbsent(node: NodeId): void {
+    this.#notices.onAbsent(node);
     if (this.#cuts.current === "all") return;
     this.#present.delete(node);
     // The node may have been an impostor, and the real owner of the id may come later.
@@ -542,6 +555,7 @@ export class WebRtcTransport implements Transport {
       this.#handlers.refused(error, from);
       return;
     }
+    this.#notices.onRelay(from, payload);
     const { kind, session, frame } = payload;
     const attempt = this.#attempts.get(from);
     const link = [this.#links.get(from), attempt?.link, attempt?.offered].find(
@@ -580,6 +594,7 @@ export class WebRtcTransport implements Transport {
   // Links.
 
   #onUp(link: PeerLink): void {
+    this.#notices.onLinked(link.peer);
     const attempt = this.#attempts.get(link.peer);
     if (attempt?.link !== link) return link.abandon();
     attempt.stop();

@@ -383,6 +383,7 @@ export class LightClient {
     "link-progress": ({ peer, progress }) => this.#progress.onLinkProgress(peer, progress),
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
+    "peer-cut": () => undefined,
     visibility: ({ hidden }) => (hidden ? undefined : this.#detector.pace.stir()),
     // A light client never bootstraps a cluster and has no disk.
     "found-cluster": () => undefined,

@@ -413,6 +413,7 @@ export class MemberNode {
       this.#maybeReady();
     },
     wake: () => undefined,
+    "peer-cut": ({ peer, isCut }) => this.#parts.dormancy.onPeerCut(peer, isCut),
     visibility: ({ hidden }) => {
       if (!hidden) this.#parts.detector.pace.stir();
       this.#parts.membership.setHidden(hidden);

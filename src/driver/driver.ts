@@ -237,6 +237,7 @@ export class Driver {
         if (link !== undefined) this.#links.set(peer, { ...link, kind });
         this.#options.onLinks?.();
       },
+      cut: (peer, isCut) => this.#step({ kind: "peer-cut", peer, isCut }),
       seedChanged: () => this.#options.onLinks?.(),
     });
   }

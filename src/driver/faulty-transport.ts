@@ -69,6 +69,7 @@ export class FaultyTransport implements Transport {
       progressed: (peer, progress) => handlers.progressed?.(peer, progress),
       refused: (error, peer) => handlers.refused(error, peer),
       moved: (peer, kind) => handlers.moved?.(peer, kind),
+      cut: (peer, isCut) => handlers.cut?.(peer, isCut),
       seedChanged: () => handlers.seedChanged?.(),
     });
   }

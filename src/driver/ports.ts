@@ -140,6 +140,8 @@ export interface TransportHandlers {
   refused(error: Error, peer: NodeId | undefined): void;
   /** The link has moved to another kind of channel, without losing or reordering a message. */
   moved?(peer: NodeId, kind: LinkInfo["kind"]): void;
+  /** See `cut-notices.ts`. */
+  cut?(peer: NodeId, isCut: boolean): void;
   /** The connection to the servers was made or lost. */
   seedChanged?(): void;
 }

@@ -6,6 +6,7 @@ import { assertLocks } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
 import { SAME_BROWSER } from "../browser/same-browser-room.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
+import { cutKeeperOf } from "../driver/cut-keeper.ts";
 import type { Storage } from "../driver/ports.ts";
 import type { StoreParts } from "../store/parts.ts";
 import { random } from "../store/access/secret.ts";
@@ -34,6 +35,7 @@ export async function lightParts(
     merges,
     quietAfterMs,
     inTurnOfTabs,
+    cutKeeper: cutKeeperOf(options),
     light: true,
   };
 }

@@ -14,6 +14,7 @@ import { claimSlotOf } from "../browser/spare-slots.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import { cutKeeperOf } from "../driver/cut-keeper.ts";
 import { Journal } from "../driver/journal.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import type { StoreParts } from "../store/parts.ts";
@@ -34,7 +35,8 @@ export async function memberOpening(
 ): Promise<Opening> {
   // Builds before protocol version 3 cannot open a database with a journal.
   const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
-  const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version }));
+  const mayClaim = (node: NodeId): boolean => cutKeeperOf(options)?.mayClaim(node, false) ?? true;
+  const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version, mayClaim }));
   // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
   const openSpare = (slot: Identity) =>
     PageStore.open(

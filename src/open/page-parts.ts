@@ -1,5 +1,6 @@
 /** The parts that the stores of a page build in the same way, whatever their role. */
 
+import { cutKeeperOf } from "../driver/cut-keeper.ts";
 import type { Invite, OpenStoreOptions } from "../api.ts";
 import type { Identity } from "../browser/identity.ts";
 import { LateTransport } from "../browser/late-transport.ts";
@@ -13,11 +14,13 @@ export function inviteOf({ cluster, secret, seeds, seal }: OpenStoreOptions): In
 
 export function transportOf(
   self: NodeId,
-  { cluster, seeds, iceServers }: OpenStoreOptions,
+  options: OpenStoreOptions,
   secret: Uint8Array,
   nodeKey?: Identity["nodeKey"],
 ): LateTransport {
-  return new LateTransport({ self, cluster, secret, nodeKey, seeds: [...seeds], iceServers, random, clock: pageClock });
+  const { cluster, seeds, iceServers } = options;
+  const links = { seeds: [...seeds], iceServers, announcesCuts: cutKeeperOf(options) !== undefined };
+  return new LateTransport({ self, cluster, secret, nodeKey, ...links, random, clock: pageClock });
 }
 
 export async function askToPersist(): Promise<void> {

@@ -363,6 +363,7 @@ const events: Formats<NodeEvent, "kind"> = {
   "keys-listed": (event) => `keys-listed #${event.ticket} keys=${event.keys.length}`,
   "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${event.leaves.length}`,
   closing: () => "closing",
+  "peer-cut": (event) => `peer-cut ${event.isCut ? "on" : "off"}`,
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
 };
 

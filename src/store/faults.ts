@@ -36,6 +36,7 @@ export class StoreFaults implements FaultControls {
   readonly storage: FaultyStorage;
   readonly clock: Clock;
   readonly #links: StoreTransport;
+  readonly #keeper: StoreParts["cutKeeper"];
   readonly #input: FreezableInput;
   readonly #changed: () => void;
   #serverCut = false;
@@ -52,6 +53,7 @@ export class StoreFaults implements FaultControls {
   ) {
     const { clock } = parts;
     this.#links = parts.transport;
+    this.#keeper = parts.cutKeeper;
     this.transport = new FaultyTransport(parts.transport, parts.random, clock, (fault, message) => {
       caught(fault, message);
       changed();
@@ -209,6 +211,12 @@ export class StoreFaults implements FaultControls {
   }
 
   #setCut(cut: "all" | "none" | readonly NodeId[]): void {
+    this.applyCut(cut);
+    this.#keeper?.onCut(cut);
+  }
+
+  /** Sets the partition for a `CutKeeper`. Unlike `heal`, it ends no other fault. */
+  applyCut(cut: "all" | "none" | readonly NodeId[]): void {
     this.#cut = cut;
     this.#links.setCut(cut);
     this.#changed();

@@ -69,8 +69,10 @@ const OPEN: Kinds<OpenStoreOptions & Pick<GuestStoreOptions, "grant">> = {
 export function openOptions(given: unknown): OpenStoreOptions | LocalStoreOptions | GuestStoreOptions {
   // Without this test, a missing grant would silently open a new cluster in this browser.
   const isGuest = isPlain(given) && "grant" in given && !given["secret"];
+  // Error messages list the options, and must not suggest this one.
+  const internal = isPlain(given) && "cutKeeper" in given && { cutKeeper: ANY };
   // The result of `store.grant` can be passed as it is.
-  const kinds = isGuest ? { ...OPEN, id: ANY, expiresAt: ANY, person: ANY } : OPEN;
+  const kinds: typeof OPEN = { ...OPEN, ...(isGuest && { id: ANY, expiresAt: ANY, person: ANY }), ...internal };
   const options = parseOptions("openStore", given, kinds, NOTHING, "refused");
   parseArgument("The option `cluster` of openStore", options.cluster, TEXT, NOTHING);
   if (isGuest) parseArgument("The option `grant` of openStore", options.grant, GRANT_SOURCE, NOTHING);

@@ -8,6 +8,7 @@ import { type Config, LIGHT_LINKS_MAX, defaultConfig } from "../core/protocol/co
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
+import type { CutKeeper } from "../driver/cut-keeper.ts";
 import type { DeviceDisk } from "../driver/device-disk.ts";
 import type { Driver, DriverOptions } from "../driver/driver.ts";
 import type { Clock, Storage, Transport } from "../driver/ports.ts";
@@ -125,6 +126,7 @@ export interface StoreParts extends Configured {
   readonly device?: DeviceDisk | undefined;
   /** For a store without `device`: the disk that the person's other tabs use, so that `signOut` reaches them. */
   readonly unusedDevice?: DeviceDisk | undefined;
+  readonly cutKeeper?: CutKeeper | undefined;
   readonly merges?: Readonly<Record<string, Merge>> | undefined;
   /**
    * Claims the right to bootstrap the cluster. Resolves with a function that releases the claim, or with undefined if

@@ -119,7 +119,8 @@ const relayKinds = ["open", "frame", "closed", "ask"] as const;
 /**
  * - `open`: the first frame of a new attempt.
  * - `frame`: a later frame.
- * - `closed`: the sender does not have this link, or no longer has it.
+ * - `closed`: the sender does not have this link, or no longer has it. With session 0 and one byte, it is a notice of
+ *   a simulated partition (`driver/cut-notices.ts`).
  * - `ask`: asks the receiver to dial. With a session, it asks to dial again because that session's WebRTC connection
  *   failed at the sender; older tabs ignore this.
  */

@@ -96,6 +96,7 @@ export class World {
         const at = story.findLastIndex((line) => line.startsWith(`connected ${short(peer)} relayed`));
         if (at >= 0) story[at] = story[at]!.replace("relayed", kind);
       },
+      cut: (peer, isCut) => story.push(`${isCut ? "cut" : "uncut"} ${short(peer)}`),
       lost: (peer, reason) => story.push(`lost ${short(peer)}: ${reason}`),
       received: (peer, bytes) => story.push(`${short(peer)}: ${String.fromCharCode(...bytes)}`),
       refused: (error, peer) => story.push(`refused ${short(peer)}: ${error.name}`),

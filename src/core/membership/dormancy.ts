@@ -10,6 +10,8 @@
  *   probed   its time has passed, and the servers and a few other members are asked whether they hear it
  *   dormant  none of them hears it
  *
+ * Silence does not count while the member is known to be running behind a simulated partition.
+ *
  * Limits: VERDICTS_MAX members at a time. The timer runs only while a member is unreachable.
  */
 
@@ -33,6 +35,8 @@ export const BLOCKING_MS: Millis = 15_000;
 export const PROMPT_MS: Millis = 2_000;
 /** In larger rings the short waits do not apply: new links take longer, and one absent member blocks little. */
 const SMALL_RING = 32;
+/** The additional wait for a member that has closed behind a simulated partition, and may only be reloading. */
+const RELOAD_MS: Millis = 10_000;
 const ROUND_MS: Millis = 500;
 /** A longer gap between two rounds counts as time in which this node was suspended. Hidden tabs run once a second. */
 const AWAKE_MS_MAX: Millis = 1_000;
@@ -73,6 +77,8 @@ export class Dormancy {
   readonly #node: DormancyActions;
   readonly #absences = new Map<NodeId, Absence>();
   readonly #probes = new Map<NodeId, ProbeRound>();
+  /** Until when a simulated partition explains a silence. At most one entry for each member or node in the room. */
+  readonly #cutUntil = new Map<NodeId, Millis>();
   /** The present members at the last change of the ring. */
   #present: ReadonlySet<NodeId> | undefined;
   /** When a member last joined or returned. */
@@ -89,7 +95,7 @@ export class Dormancy {
   }
 
   get memory(): unknown {
-    return [this.#absences, this.#probes, this.#present, this.#arrivalAt, this.#roundAt];
+    return [this.#absences, this.#probes, this.#cutUntil, this.#present, this.#arrivalAt, this.#roundAt];
   }
 
   get #isOn(): boolean {
@@ -117,6 +123,13 @@ export class Dormancy {
     if (this.#present?.has(node) !== true) return;
     this.#absences.set(node, { silentMs: 0, since: this.#env.now, wasReached: true });
     this.#arm();
+  }
+
+  onPeerCut(node: NodeId, isCut: boolean): void {
+    const { now } = this.#env;
+    for (const [other, until] of this.#cutUntil) if (until <= now) this.#cutUntil.delete(other);
+    if (isCut) this.#cutUntil.set(node, Infinity);
+    else if (this.#cutUntil.delete(node) && this.#present?.has(node)) this.#cutUntil.set(node, now + RELOAD_MS);
   }
 
   /** This node was suspended, so it cannot know whether its peers were silent. */
@@ -160,6 +173,7 @@ export class Dormancy {
     for (const node of nodes) {
       const absence = this.#absences.get(node);
       if (absence === undefined) this.#absences.set(node, { silentMs: 0, since: this.#env.now, wasReached: false });
+      else if (this.#env.now < (this.#cutUntil.get(node) ?? -Infinity)) absence.silentMs = 0;
       else absence.silentMs = awakeMs === undefined ? 0 : absence.silentMs + awakeMs;
     }
   }

@@ -135,6 +135,8 @@ export type NodeEvent = {
       }
     /** A deadline given by `wakeAt` has passed. Harmless at any other time. */
     | { readonly kind: "wake" }
+    /** The peer is running behind a simulated partition, or is no longer known to be. */
+    | { readonly kind: "peer-cut"; readonly peer: NodeId; readonly isCut: boolean }
     /** The page was hidden or shown. */
     | { readonly kind: "visibility"; readonly hidden: boolean }
   );

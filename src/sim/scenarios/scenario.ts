@@ -137,6 +137,7 @@ class Scenario {
       gray: () => world.network.makeGray(cluster.node(rest[0]), rest[1] === "never" ? Infinity : duration(rest[1])),
       hide: () => world.setVisibility(cluster.node(rest[0]), true, duration(rest[1])),
       unhide: () => world.setVisibility(cluster.node(rest[0]), false),
+      "cut-notice": () => world.noticeCut(cluster.node(rest[0]), cluster.node(rest[1]), rest[2] !== "off"),
       fail: () => fail(cluster, rest),
       clock: () => clients.setClock(rest),
       build: () => cluster.build(rest),

@@ -295,6 +295,11 @@ export class Simulator extends EventQueue {
     this.#host(node).setVisibility(hidden, throttleMs);
   }
 
+  /** Tells the node whether the peer is partitioned on purpose, as `driver/cut-notices.ts` does. */
+  noticeCut(node: NodeId, peer: NodeId, isCut: boolean): void {
+    this.#host(node).receive({ kind: "peer-cut", peer, isCut });
+  }
+
   /** Sets the wall clock of this node's computer forward or back. Nothing that orders events may depend on it. */
   jumpWallClock(node: NodeId, byMs: Millis): void {
     this.#host(node).wallSkewMs += byMs;

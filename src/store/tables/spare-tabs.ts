@@ -9,7 +9,9 @@ import { SpareSeats } from "./spare-seats.ts";
 /** `open` runs a node on a claimed slot, and frees the slot if it fails. */
 export function spareTabs(host: StoreHost, open: (identity: Identity) => Promise<Store>): Spares {
   return new SpareSeats(host, async (nodes) => {
-    const identity = await claimSlotOf(host.parts().cluster, nodes);
+    const { cluster, cutKeeper } = host.parts();
+    const allowed = nodes.filter((node) => cutKeeper?.mayClaim(node, true) ?? true);
+    const identity = allowed.length === 0 ? undefined : await claimSlotOf(cluster, allowed);
     if (identity === undefined) return undefined;
     const store = await open(identity);
     return {
