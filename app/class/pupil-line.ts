@@ -8,6 +8,7 @@ import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Invite } from "../shared/invite.ts";
 import { storeOptionsOf } from "../shared/server.ts";
 import type { OpenStore } from "../state/cluster.svelte.ts";
+import { tabCutOf } from "../state/tab-cut.ts";
 import type { PupilState } from "./pupil-state.svelte.ts";
 
 /** Returns the shared client. Rejects if it cannot be opened, or the cluster refuses it. */
@@ -18,7 +19,10 @@ export async function connectPupil(
   signal: AbortSignal,
 ): Promise<Store> {
   const open = async (shared: boolean, until: AbortSignal): Promise<Store> => {
-    const store = await openStore({ ...storeOptionsOf(invite), light: true, shared, signal: until });
+    const cutKeeper = shared ? tabCutOf(invite.cluster) : undefined;
+    await cutKeeper?.checked;
+    const options = { ...storeOptionsOf(invite), cutKeeper };
+    const store = await openStore({ ...options, light: true, shared, signal: until });
     state.attend(store, until);
     until.addEventListener("abort", () => void store.close());
     return store;
@@ -35,6 +39,8 @@ export async function connectPupil(
   };
   store.on("status", check, { signal });
   signal.addEventListener("abort", check);
+  // The cut may be from before a reload.
+  check();
   await store.ready({ signal }).catch((error: unknown) => {
     if (!(error instanceof NobodyThereError)) throw error;
   });

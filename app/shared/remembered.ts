@@ -10,6 +10,9 @@ import { taughtClasses } from "../class/taught.ts";
 import { fragmentOf, parseInvite, type Invite } from "./invite.ts";
 import { KeptMap } from "./kept-map.ts";
 import { DeviceDisk } from "../state/device-disk.ts";
+import { rememberTabFact, tabFact } from "./tab-facts.ts";
+
+export { rememberTabFact, tabFact };
 
 /** By cluster. The value is the fragment of the link, which is checked again when it is read. */
 const invites = new KeptMap<{ readonly fragment: string; readonly atMs: number }>("tabring-shop", "invites");
@@ -34,32 +37,4 @@ export async function forgetInvite(cluster: string): Promise<void> {
   rememberTabFact(cluster, "teacher", undefined);
   await new DeviceDisk(cluster).forget();
   return invites.forget(cluster);
-}
-
-/**
- * What a tab remembers per cluster: the `shopper`, their own `cart`, and any open `shared-cart`. `founding` means that
- * this tab is bootstrapping the cluster and must resume after a reload. `rare-book` means that the glass case is open,
- * and holds the tab's last purchase. `teacher` is the teacher's link, which the address bar does not show.
- */
-type TabFact = "shopper" | "cart" | "shared-cart" | "founding" | "rare-book" | "teacher";
-
-function factName(cluster: string, fact: TabFact): string {
-  return `tabring-${fact}-${cluster}`;
-}
-
-export function tabFact(cluster: string, fact: TabFact): string | undefined {
-  try {
-    return sessionStorage.getItem(factName(cluster, fact)) ?? undefined;
-  } catch {
-    return undefined; // storage is blocked
-  }
-}
-
-export function rememberTabFact(cluster: string, fact: TabFact, text: string | undefined): void {
-  try {
-    if (text === undefined) sessionStorage.removeItem(factName(cluster, fact));
-    else sessionStorage.setItem(factName(cluster, fact), text);
-  } catch {
-    // Storage is blocked or full: after a reload the page asks again.
-  }
 }

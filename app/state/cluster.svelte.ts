@@ -6,6 +6,7 @@
  */
 
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
+import { LatestMap } from "../../src/base/bounded-map.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
@@ -15,8 +16,10 @@ import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { storeOptionsOf } from "../shared/server.ts";
-import { FaultChannel, type Sides } from "./fault-channel.ts";
+import { type CutRecord, cutOfGroup } from "./cut-records.ts";
+import { type Fault, FaultChannel, type Sides } from "./fault-channel.ts";
 import { setShopBuckets } from "./shop-buckets.ts";
+import { type TabCut, tabCutOf } from "./tab-cut.ts";
 import { votingZoneIn } from "./voting-tab.ts";
 
 export type OpenStore = (options: OpenStoreOptions) => Promise<Store>;
@@ -48,6 +51,10 @@ export class ClusterState {
   readonly #labDoor: LabDoor;
   readonly #zone = votingZoneIn(location.hash);
   readonly #disposed = new AbortController();
+  readonly #tabCut: TabCut;
+  /** The nodes of this browser's other tabs. */
+  readonly #tabs = new LatestMap<NodeId, true>(MEMBERS_MAX);
+  #otherCuts: readonly CutRecord[] = $state.raw([]);
   #faultChannel: FaultChannel | undefined;
   #stop = new AbortController();
   #traced = 0;
@@ -65,7 +72,7 @@ export class ClusterState {
   dormant: readonly NodeInfo[] = $state.raw([]);
   trace: readonly TraceLine[] = $state.raw([]);
   cuts: "none" | "all" | readonly NodeId[] = $state.raw("none");
-  /** The other tabs of this browser that have announced that they are cut off. */
+  /** The other tabs of this browser that are cut off, including any that is reloading. */
   cutOffTabs: readonly string[] = $state.raw([]);
   /** True once another tab of this browser has had the cluster open at the same time as this one. */
   hasMetTab = $state(false);
@@ -88,6 +95,10 @@ export class ClusterState {
     const { signal } = this.#disposed;
     addEventListener("pagehide", () => this.#closeFaultChannel(), { signal });
     addEventListener("pageshow", () => this.#openFaultChannel(), { signal });
+    this.#tabCut = tabCutOf(invite.cluster);
+    const unwatch = this.#tabCut.watch(() => this.#takeCuts());
+    signal.addEventListener("abort", unwatch);
+    this.#takeCuts();
     this.#labDoor = new LabDoor(invite.cluster, this);
   }
 
@@ -102,12 +113,14 @@ export class ClusterState {
     this.ready = this.usable = false;
     // A store that failed still holds this tab's identity.
     await this.store?.close();
+    await this.#tabCut.checked;
     const { cluster, grant } = this.invite;
     const light = isLight(this.invite);
     const found = !light && tabFact(cluster, "founding") !== undefined;
     try {
       const zone = this.#zone === undefined ? {} : { zone: this.#zone };
-      const store = await this.#openStore({ ...storeOptionsOf(this.invite), ...zone, found, light, cache: true });
+      const options = { ...storeOptionsOf(this.invite), ...zone, cutKeeper: this.#tabCut };
+      const store = await this.#openStore({ ...options, found, light, cache: true });
       // The cluster has a database now, even if the visitor has already left. A guest link must not replace the secret
       // of a teacher who tries it.
       if (grant === undefined) void rememberInvite(this.invite);
@@ -150,57 +163,52 @@ export class ClusterState {
   }
 
   cutOff(): void {
-    this.store?.faults.cutOff();
-    this.#refresh();
+    this.#tabCut.set("all");
   }
 
   /** A tab of this browser cuts itself off. For any other node, all tabs of this browser cut their links to it. */
   cutNode(node: NodeId): void {
-    this.#faultChannel?.setNode(node, true);
-    this.#applyNode(node, true);
+    const isTab = node === this.status?.node || this.#tabs.get(node) !== undefined;
+    this.#inAllTabs(isTab ? { kind: "cut-off-tab", node } : { kind: "link", node, isCut: true });
   }
 
+  /** Undoes `cutNode`. A node of the other group cannot be healed alone, so this then heals the whole partition. */
   healNode(node: NodeId): void {
-    this.#faultChannel?.setNode(node, false);
-    this.#applyNode(node, false);
+    const records = this.#tabCut.all();
+    const record = records.find((each) => each.node === node);
+    const groups = records.flatMap(({ cut }) => (cut === "all" ? [] : [cut]));
+    const isCutByAll = groups.every((cut) => cut.includes(node));
+    if (record?.cut === "all" && (groups.length === 0 || !isCutByAll)) this.#tabCut.reconnect(record);
+    else if (record === undefined && isCutByAll) this.#inAllTabs({ kind: "link", node, isCut: false });
+    else this.heal();
   }
 
   /** Whether the node is separated on purpose. In a tab that is cut off, the other nodes are only unreachable. */
   isCut(node: NodeId): boolean {
+    const self = this.status?.node;
     if (this.cutOffTabs.includes(node)) return true;
-    return this.cuts === "all" ? node === this.status?.node : this.cuts !== "none" && this.cuts.includes(node);
-  }
-
-  #applyNode(node: NodeId, isCut: boolean): void {
-    const { store, cuts } = this;
-    if (node === this.status?.node) return isCut ? this.cutOff() : this.#applyHeal();
-    if (store === undefined || cuts === "all") return;
-    const others = cuts === "none" ? [] : cuts.filter((other) => other !== node);
-    store.faults.cut(isCut ? [...others, node] : others);
-    this.#refresh();
+    if (this.cuts === "all") return node === self;
+    if (this.cuts !== "none" && this.cuts.includes(node)) return true;
+    return self !== undefined && this.#otherCuts.some((other) => other.node === node && other.cut.includes(self));
   }
 
   /** Partitions the network into two sides. Each tab in this browser blocks its own links. */
   split(sides: Sides): void {
-    this.#faultChannel?.split(sides);
-    this.#applySplit(sides);
+    this.#inAllTabs({ kind: "split", sides });
   }
 
   /** Heals the network partitions in every tab of this browser. */
   heal(): void {
-    this.#faultChannel?.heal();
-    this.#applyHeal();
+    this.#tabCut.healAll();
+    this.#inAllTabs({ kind: "heal" });
   }
 
   #openFaultChannel(): void {
     this.#faultChannel ??= new FaultChannel(this.invite.cluster, {
-      split: (sides) => this.#applySplit(sides),
-      heal: () => this.#applyHeal(),
-      node: (node, isCut) => this.#applyNode(node, isCut),
-      met: () => (this.hasMetTab = true),
-      cutOff: (node, isCutOff) => {
-        const others = this.cutOffTabs.filter((other) => other !== node);
-        this.cutOffTabs = isCutOff ? [...others, node].slice(-MEMBERS_MAX) : others;
+      fault: (fault) => this.#apply(fault),
+      met: (node) => {
+        this.hasMetTab = true;
+        if (node !== undefined) this.#tabs.set(node, true);
       },
     });
   }
@@ -208,24 +216,35 @@ export class ClusterState {
   #closeFaultChannel(): void {
     this.#faultChannel?.close();
     this.#faultChannel = undefined;
-    this.cutOffTabs = [];
   }
 
-  #applySplit(sides: Sides): void {
-    const self = this.status?.node;
-    if (self === undefined || this.store === undefined) return;
-    const [own, other] = sides[0].includes(self) ? sides : [sides[1], sides[0]];
-    if (!own.includes(self)) return;
-    this.store.faults.heal();
-    if (other.length > 0) this.store.faults.cut(other);
-    this.#refresh();
+  #inAllTabs(fault: Fault): void {
+    this.#faultChannel?.send(fault);
+    this.#apply(fault);
   }
 
-  #applyHeal(): void {
-    // A tab that crashed while it was cut off has not withdrawn its announcement.
-    this.cutOffTabs = [];
-    this.store?.faults.heal();
-    this.#refresh();
+  #apply(fault: Fault): void {
+    const [self, { cut }] = [this.status?.node, this.#tabCut];
+    if (self === undefined) return;
+    switch (fault.kind) {
+      case "heal":
+        return this.store?.faults.heal();
+      case "split":
+        return this.#tabCut.set(cutOfGroup(self, fault.sides));
+      case "cut-off-tab":
+        return fault.node === self ? this.cutOff() : undefined;
+      case "link": {
+        if (cut === "all" || fault.node === self) return;
+        const others = cut === "none" ? [] : cut.filter((node) => node !== fault.node);
+        return this.#tabCut.set(fault.isCut ? [...others, fault.node] : others);
+      }
+    }
+  }
+
+  #takeCuts(): void {
+    this.cuts = this.#tabCut.cut;
+    this.#otherCuts = this.#tabCut.others();
+    this.cutOffTabs = this.#otherCuts.filter(({ cut }) => cut === "all").map(({ node }) => node);
   }
 
   #listen(store: Store, signal: AbortSignal): void {
@@ -257,10 +276,6 @@ export class ClusterState {
     this.#refusalTimer = setTimeout(() => (this.refusal = undefined), REFUSAL_MS);
   }
 
-  #refresh(): void {
-    if (this.store !== undefined) this.#take(this.store);
-  }
-
   #isReady(): void {
     this.phase = "open";
     this.error = undefined;
@@ -271,7 +286,7 @@ export class ClusterState {
 
   #take(store: Store): void {
     const [status, cuts] = [store.status, store.faults.current];
-    this.#faultChannel?.setCutOff(cuts === "all" && status.state !== "closed" ? status.node : undefined);
+    this.#faultChannel?.introduce(status.node);
     const nodes = store.nodes();
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.
     if (this.phase === "failed" && MEMBER_STATES.has(status.state)) this.#isReady();
@@ -284,7 +299,6 @@ export class ClusterState {
     this.status = status;
     this.nodes = nodes.filter(({ state }) => state !== "dormant");
     this.dormant = nodes.filter(({ state }) => state === "dormant");
-    this.cuts = cuts;
     this.snapshot += 1;
   }
 

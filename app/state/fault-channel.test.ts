@@ -1,48 +1,32 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import fc from "fast-check";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { FaultChannel, parseFaultMessage, type Sides } from "./fault-channel.ts";
+import { FaultChannel, parseFaultMessage } from "./fault-channel.ts";
 
 const A = "a".repeat(32) as NodeId;
 const B = "b".repeat(32) as NodeId;
 
+function tab(cluster: string) {
+  const [faults, nodes]: [unknown[], unknown[]] = [[], []];
+  const channel = new FaultChannel(cluster, { fault: (fault) => faults.push(fault), met: (node) => nodes.push(node) });
+  onTestFinished(() => channel.close());
+  return { channel, faults, nodes };
+}
+
 test("the tabs of a cluster hear of a split and of its end, and the tabs of another cluster do not", async () => {
-  const heard: unknown[] = [];
-  const elsewhere: unknown[] = [];
-  const from = new FaultChannel("one", { split: () => {}, heal: () => {} });
-  const healed = new Promise<void>((resolve) => {
-    const to = new FaultChannel("one", {
-      split: (sides: Sides) => heard.push(sides),
-      heal: () => {
-        to.close();
-        resolve();
-      },
-    });
-  });
-  const other = new FaultChannel("two", { split: (sides) => elsewhere.push(sides), heal: () => {} });
-  from.split([[A], [B]]);
-  from.heal();
-  await healed;
-  from.close();
-  other.close();
-  expect(heard).toEqual([[[A], [B]]]);
-  expect(elsewhere).toEqual([]);
+  const [from, to, other] = [tab("one"), tab("one"), tab("two")];
+  const faults = [{ kind: "split", sides: [[A], [B]] }, { kind: "heal" }] as const;
+  for (const fault of faults) from.channel.send(fault);
+  await expect.poll(() => to.faults).toEqual(faults);
+  expect(other.faults).toEqual([]);
 });
 
-test("a tab that opens later learns which tab is cut off, and forgets it when that tab closes", async () => {
-  const heard: unknown[] = [];
-  const quiet = { split: () => {}, heal: () => {} };
-  const cut = new FaultChannel("three", quiet);
-  cut.setCutOff(A);
-  const late = new FaultChannel("three", {
-    ...quiet,
-    met: () => heard.push("met"),
-    cutOff: (node, isCutOff) => heard.push([node, isCutOff]),
-  });
-  await expect.poll(() => heard).toEqual(["met", [A, true]]);
-  cut.close();
-  await expect.poll(() => heard.at(-1)).toEqual([A, false]);
-  late.close();
+test("two tabs learn each other's nodes, whichever opens first", async () => {
+  const early = tab("three");
+  early.channel.introduce(A);
+  const late = tab("three");
+  late.channel.introduce(B);
+  await expect.poll(() => [early.nodes.at(-1), late.nodes.at(-1)]).toEqual([B, A]);
 });
 
 test("any other message on the channel is ignored", () => {

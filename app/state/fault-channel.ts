@@ -2,8 +2,6 @@
  * Tells the other tabs in this browser which links to block. Each tab's own transport drops the messages, so a network
  * partition between two groups has to be announced to every tab.
  *
- * A tab that is cut off also announces that here, so that the other tabs can tell it from a tab that was closed.
- *
  * Each cluster has its own channel. It does not reach tabs in other browsers, but blocking one end of a link is enough.
  */
 
@@ -12,76 +10,57 @@ import { isNodeId, MEMBERS_MAX, type NodeId } from "../../src/core/protocol/iden
 
 export type Sides = readonly [readonly NodeId[], readonly NodeId[]];
 
-const node = v.custom<NodeId>((data) => typeof data === "string" && isNodeId(data));
-const side = v.pipe(v.array(node), v.maxLength(MEMBERS_MAX), v.readonly());
+export const nodeSchema = v.custom<NodeId>((data) => typeof data === "string" && isNodeId(data));
+export const sideSchema = v.pipe(v.array(nodeSchema), v.maxLength(MEMBERS_MAX), v.readonly());
 const faultMessage = v.variant("kind", [
-  v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([side, side]), v.readonly()) }),
+  v.object({ kind: v.literal("split"), sides: v.pipe(v.strictTuple([sideSchema, sideSchema]), v.readonly()) }),
   v.object({ kind: v.literal("heal") }),
-  v.object({ kind: v.literal("node"), node, isCut: v.boolean() }),
-  v.object({ kind: v.literal("cut-off"), node, isCutOff: v.boolean() }),
-  v.object({ kind: v.literal("hello"), isReply: v.boolean() }),
+  v.object({ kind: v.literal("cut-off-tab"), node: nodeSchema }),
+  v.object({ kind: v.literal("link"), node: nodeSchema, isCut: v.boolean() }),
+  v.object({ kind: v.literal("hello"), isReply: v.boolean(), node: v.optional(nodeSchema) }),
 ]);
 type FaultMessage = v.InferOutput<typeof faultMessage>;
+export type Fault = Exclude<FaultMessage, { kind: "hello" }>;
 
 export interface FaultListener {
-  split(sides: Sides): void;
-  heal(): void;
-  node?(node: NodeId, isCut: boolean): void;
-  /** Another tab of this browser has the cluster open. */
-  met?(): void;
-  cutOff?(node: NodeId, isCutOff: boolean): void;
+  fault(fault: Fault): void;
+  /** Another tab of this browser has the cluster open. Its node is undefined until its store has opened. */
+  met(node: NodeId | undefined): void;
 }
 
 export class FaultChannel {
   readonly #channel: BroadcastChannel;
-  /** This tab's node, while it is cut off. */
-  #cutOff: NodeId | undefined;
+  #node: NodeId | undefined;
 
   constructor(cluster: string, listener: FaultListener) {
     this.#channel = new BroadcastChannel(`tabring-faults-${cluster}`);
     this.#channel.onmessage = ({ data }: MessageEvent<unknown>) => {
       const message = parseFaultMessage(data);
-      if (message?.kind === "split") listener.split(message.sides);
-      if (message?.kind === "heal") listener.heal();
-      if (message?.kind === "node") listener.node?.(message.node, message.isCut);
-      if (message?.kind === "cut-off") listener.cutOff?.(message.node, message.isCutOff);
-      if (message?.kind === "hello") listener.met?.();
-      if (message?.kind === "hello" && !message.isReply) {
-        this.#channel.postMessage({ kind: "hello", isReply: true } satisfies FaultMessage);
-        this.#sendCutOff(true);
-      }
+      if (message === undefined) return;
+      if (message.kind !== "hello") return listener.fault(message);
+      listener.met(message.node);
+      if (!message.isReply) this.#sendHello(true);
     };
-    this.#channel.postMessage({ kind: "hello", isReply: false } satisfies FaultMessage);
+    this.#sendHello(false);
   }
 
-  /** Announces that this tab's node is cut off or, with undefined, that it no longer is. */
-  setCutOff(self: NodeId | undefined): void {
-    if (self === this.#cutOff) return;
-    this.#sendCutOff(false);
-    this.#cutOff = self;
-    this.#sendCutOff(true);
+  /** Tells the other tabs which node this tab runs. */
+  introduce(node: NodeId): void {
+    if (node === this.#node) return;
+    this.#node = node;
+    this.#sendHello(true);
   }
 
-  split(sides: Sides): void {
-    this.#channel.postMessage({ kind: "split", sides } satisfies FaultMessage);
-  }
-
-  setNode(target: NodeId, isCut: boolean): void {
-    this.#channel.postMessage({ kind: "node", node: target, isCut } satisfies FaultMessage);
-  }
-
-  heal(): void {
-    this.#channel.postMessage({ kind: "heal" } satisfies FaultMessage);
+  send(fault: Fault): void {
+    this.#channel.postMessage(fault);
   }
 
   close(): void {
-    this.setCutOff(undefined);
     this.#channel.close();
   }
 
-  #sendCutOff(isCutOff: boolean): void {
-    if (this.#cutOff !== undefined)
-      this.#channel.postMessage({ kind: "cut-off", node: this.#cutOff, isCutOff } satisfies FaultMessage);
+  #sendHello(isReply: boolean): void {
+    this.#channel.postMessage({ kind: "hello", isReply, node: this.#node } satisfies FaultMessage);
   }
 }
 

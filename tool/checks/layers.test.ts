@@ -122,6 +122,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/index.ts",
       "src/bindings/access-relay.ts",
       "src/bindings/hint-news.ts",
+      "src/driver/device-disk.ts",
       "src/store.ts",
       "src/api.ts",
       "src/open/invite-text.ts",
@@ -141,7 +142,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/base/limits.ts",
       "src/base/prng.ts",
     ],
-    types: ["src/core/"],
+    types: ["src/core/", "src/driver/cut-keeper.ts"],
   },
   // The history of tables works on a store's internals, and its tests run whole clusters.
   {
