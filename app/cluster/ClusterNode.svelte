@@ -37,7 +37,7 @@
 >
   <span class="body" style:--letters={letter.length}>{letter}</span>
   {#if state === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
-  {#if rank}<span class="badge {rank.role}">{rank.number}</span>{/if}
+  {#if rank}<span class="badge {rank.role}" class:onLeft={node.labelSide === "left"}>{rank.number}</span>{/if}
   <span class="labels {node.labelSide ?? ''}" style:width="{labelWidth}em">
     {#if name !== undefined}<bdi>{name}</bdi>{/if}
     <span class="tags" data-tags={node.id}>
@@ -130,6 +130,10 @@
     color: var(--card);
     line-height: 1.5;
   }
+  /* Messages arrive from the other side. */
+  .onLeft {
+    left: -0.5em;
+  }
   .fallback {
     background: var(--card);
     box-shadow: inset 0 0 0 1px var(--soft);
@@ -181,11 +185,11 @@
     translate: 0 -50%;
   }
   .right {
-    left: calc(100% + 0.5em);
+    left: calc(100% + 0.65em);
     text-align: left;
   }
   .left {
-    right: calc(100% + 0.5em);
+    right: calc(100% + 0.65em);
     left: auto;
     text-align: right;
   }

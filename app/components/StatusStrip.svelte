@@ -10,7 +10,7 @@
 
   const status = $derived(cluster.status);
   const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)));
-  const answering = $derived(tabs.filter((tab) => tab.reachability === "up").length);
+  const answering = $derived(tabs.filter(({ node }) => cluster.hears(node)).length);
   /** A stopped node has no current information about other nodes, so none is shown. */
   const isStopped = $derived(status?.state === "closed");
   /** The ring shows network partitions. */

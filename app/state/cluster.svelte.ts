@@ -158,6 +158,13 @@ export class ClusterState {
     window.tabring = undefined;
   }
 
+  /** Whether messages from the node arrive. The failure detector notices a cut only after a while. */
+  hears(node: string): boolean {
+    if (node === this.status?.node) return true;
+    const info = this.nodes.find((each) => each.node === node);
+    return this.cuts !== "all" && info?.reachability === "up" && !this.isCut(info.node);
+  }
+
   preferenceList(key: string): readonly PreferenceEntry[] {
     return this.snapshot >= 0 ? (this.store?.preferenceList(key) ?? []) : [];
   }

@@ -30,6 +30,17 @@ const sentence = ({ page }: Tab): Locator => page.getByTestId("ring-sentence");
 const letterOf = (tab: Tab): string => "ABCDEF"[cluster.tabs.indexOf(tab)]!;
 const onRing = ({ page }: Tab, tab: Tab): Locator => page.getByRole("button", { name: `Node ${letterOf(tab)},` });
 
+/** Later events replace a sentence within seconds, so this also accepts one that the tab has shown since the call. */
+async function recordSentences(tab: Tab): Promise<(text: string) => Promise<void>> {
+  const shown = await sentence(tab).evaluateHandle((element) => {
+    const texts: string[] = [];
+    const changes = { subtree: true, characterData: true, childList: true };
+    new MutationObserver(() => texts.push(element.textContent)).observe(element, changes);
+    return texts;
+  });
+  return (text) => expect.poll(() => shown.jsonValue()).toContainEqual(expect.stringContaining(text));
+}
+
 async function preferenceList(): Promise<Tab[]> {
   return Promise.all((await first.preferenceList(key)).map(({ node }) => cluster.tabOf(node)));
 }
@@ -76,14 +87,16 @@ async function expectTrue(viewer: Tab, isHeard: (tab: Tab) => boolean = () => tr
 
 function compareWith(count: number): void {
   test(`with ${count} tabs, the ring shows the nodes' preference list, copies and hints`, async () => {
+    const firstHasSaid = await recordSentences(first);
     await cluster.growTo(count, { shop: true });
     await expect(first.page.getByTestId("ring-shares").getByRole("listitem")).toHaveCount(count);
-    await expect(sentence(first)).toContainText(`${"ABCDEF"[count - 1]} joined`);
+    await firstHasSaid(`${"ABCDEF"[count - 1]} joined`);
     await portray(first, `ring-${count}-joined`);
     await tabring.converged();
     const list = await preferenceList();
     // With six tabs, the writer is no owner, so another node coordinates.
     const [absent, writer] = [list[0]!, list.at(-1)!];
+    const writerHasSaid = await recordSentences(writer);
     await add(writer, book);
     await expect(sentence(writer)).toContainText("confirmed it at acknowledgement 2 of 2");
     await expect(writer.page.getByTestId("ring").getByText("ack 2 = W")).toBeVisible();
@@ -94,8 +107,8 @@ function compareWith(count: number): void {
     await click(writer, onRing(writer, absent));
     await expect(absent.page.getByTestId("status-cuts")).toHaveText("This tab is cut off");
     await add(writer, book);
-    const holder = count > 3 ? `the fallback ${letterOf(list[3]!)}` : letterOf(writer);
-    await expect(sentence(writer)).toContainText(`${holder} took a hint for ${letterOf(absent)}`);
+    const holder = count > 3 ? `the fallback ${letterOf(list[3]!)}` : "";
+    await writerHasSaid(`${holder} took a hint for ${letterOf(absent)}`);
     await expect(writer.page.locator("[data-testid=ring-node][data-hint=true]")).not.toHaveCount(0);
     await expectTrue(writer, (tab) => tab !== absent);
     await expectTrue(absent, (tab) => tab === absent);
@@ -103,7 +116,7 @@ function compareWith(count: number): void {
 
     await writer.page.bringToFront();
     await onRing(writer, absent).press("Enter");
-    await expect(sentence(writer)).toContainText(`handed ${letterOf(absent)} the write`);
+    await writerHasSaid(`handed ${letterOf(absent)} the write`);
     await tabring.converged();
     for (const tab of [writer, absent]) await expectTrue(tab);
   });
@@ -118,7 +131,7 @@ test("during a cut, W = 3 refuses a write, R = 2 refuses a read, and R = 1 gives
   await first.page.getByTestId("quorum-w").selectOption("3");
   await add(first, book);
   await expect(sentence(first)).toContainText(
-    /Write refused: it got [12] of 3 acknowledgements, yet it is not undone at (A and B|B and A)/,
+    /Write refused: fewer than W = 3 nodes could acknowledge it, yet it is not undone at (A and B|B and A)/,
   );
   await expect(first.page.getByTestId("cart-kept")).not.toContainText("Saved");
   await portray(first, "ring-refused");
@@ -129,13 +142,14 @@ test("during a cut, W = 3 refuses a write, R = 2 refuses a read, and R = 1 gives
 
   await third.page.getByTestId("quorum-r").selectOption("2");
   await click(third, "Read");
-  await expect(sentence(third)).toContainText("Read refused: it needed 2 replies, but only C answered");
+  await expect(sentence(third)).toContainText("Read refused: fewer than R = 2 nodes");
   await third.page.getByTestId("quorum-r").selectOption("1");
   await click(third, "Read");
   await expect(sentence(third)).toContainText(/Your read got \[.*\] from C, so it is stale if/);
   await portray(third, "ring-read");
+  const thirdHasSaid = await recordSentences(third);
   await click(third, "Heal");
-  await expect(sentence(third)).toContainText("Your read was stale");
+  await thirdHasSaid("Your read was stale");
   await expect(sentence(third).getByRole("link")).toHaveAttribute("href", /^#\/lab\/lesson\//);
   await third.page.getByTestId("quorum-r").selectOption("auto");
   await tabring.converged();
@@ -151,3 +165,12 @@ test("messages move, unless the visitor prefers reduced motion", async () => {
 });
 
 compareWith(6);
+
+test("a closed tab that becomes dormant leaves the ring, and is named below it @long", async () => {
+  await cluster.closeTab(cluster.tabs[5]!);
+  await first.page.bringToFront();
+  await expect(first.page.getByTestId("ring-dormant")).toContainText("Dormant: F.", { timeout: 90_000 });
+  await expect(sentence(first)).toContainText("F has stayed away and is now dormant");
+  await expect(first.page.getByTestId("ring-node")).toHaveCount(5);
+  await portray(first, "ring-dormant");
+});

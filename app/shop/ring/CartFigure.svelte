@@ -60,7 +60,7 @@
   function copyTags({ info: { node }, role }: ShownNode): Tag[] {
     const { copy, targets = [] } = watch.reports?.byNode.get(node) ?? {};
     const clock = copy?.versions.length ? clockText(copy.clock, labelOf) : undefined;
-    if (!watch.hears(node))
+    if (!cluster.hears(node))
       return clock === undefined
         ? [{ kind: "unknown", words: "copy unknown" }]
         : [
@@ -115,10 +115,10 @@
     return {
       id: node,
       letter: labelOf(node),
-      name: shown.length <= DETAILED_MAX ? name : undefined,
+      name: shown.length <= DETAILED_MAX || node === self ? name : undefined,
       colour: colourOf(node),
       shape: isServer(one.info) ? "server" : undefined,
-      state: watch.hears(node) || cluster.isCut(node) ? undefined : "away",
+      state: cluster.hears(node) || cluster.isCut(node) ? undefined : "away",
       group: Number(cluster.isCut(node)),
       rank: {
         number: 1 + ring.list.findIndex((entry) => entry.node === node),

@@ -31,7 +31,8 @@
   const away = $derived(usable ? cluster.nodes.filter(({ reachability }) => reachability === "down") : []);
   const tone = $derived(cuts !== "none" || cutTabs.length > 0 ? "cut" : away.length > 0 ? "away" : "calm");
   const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)).length);
-  const servers = $derived(cluster.nodes.length - tabs);
+  /** A server that only introduces the tabs to each other is not on the ring. */
+  const servers = $derived(cluster.nodes.filter((node) => isServer(node) && node.capacity > 0).length);
   const ring = $derived(cartRing(cluster, cartKey));
   const clocks = $derived(cart?.versions.map(({ operation }) => watch.reports?.clockOf(operation)) ?? []);
   const narration = $derived(

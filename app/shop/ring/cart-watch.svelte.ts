@@ -27,15 +27,9 @@ export class CartWatch {
 
   /** The hints at the nodes that this tab hears. */
   get hints(): KeptHint[] {
-    return this.reports?.hintsAt(this.#cluster.nodes.flatMap(({ node }) => (this.hears(node) ? node : []))) ?? [];
-  }
-
-  /** Whether the node's last report is current. */
-  hears(node: string): boolean {
-    const cluster = this.#cluster;
-    if (node === cluster.status?.node) return true;
-    if (cluster.cuts === "all" || cluster.isCut(node)) return false;
-    return cluster.nodes.some((info) => info.node === node && info.reachability === "up");
+    return (
+      this.reports?.hintsAt(this.#cluster.nodes.flatMap(({ node }) => (this.#cluster.hears(node) ? node : []))) ?? []
+    );
   }
 
   /** Collects the reports on the key until the returned function is called. */

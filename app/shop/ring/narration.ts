@@ -125,10 +125,8 @@ function narrateWrite(write: OwnRequest & { kind: "write" }, setting: Setting): 
   const [names, hints] = [listed([...holders].map(setting.labelOf)), hintWords(arrivals, setting)];
   const drawn = drawnRequest(write, arrivals, setting.self);
   if (outcome === "refused") {
-    const sentence =
-      answered.length === 0
-        ? "Write refused: no node acknowledged it."
-        : `Write refused: it got ${answered.length} of ${needed} acknowledgements, yet it is not undone at ${names}.`;
+    const why = needed > 1 ? `fewer than W = ${needed} nodes` : "no node";
+    const sentence = `Write refused: ${why} could acknowledge it${names && `, yet it is not undone at ${names}`}.`;
     return { ...drawn, sentence, lesson: "quorums", isFailure: true };
   }
   const lesson = hints === "" ? "quorums" : "hinted-handoff";
@@ -148,10 +146,9 @@ function narrateWrite(write: OwnRequest & { kind: "write" }, setting: Setting): 
 function narrateRead(read: OwnRequest & { kind: "read" }, { labelOf, self }: Setting): Narration {
   const { answered, silent, needed, outcome, clock } = read;
   const [names, drawn] = [listed(answered.map(labelOf)), drawnRequest(read, [], self)];
-  if (answered.length === 0) return { sentence: "No node answered the read.", lesson: "quorums", isFailure: true };
-  if (outcome === "refused") {
-    const sentence = `Read refused: it needed ${needed} replies, but only ${names} answered.`;
-    return { ...drawn, sentence, lesson: "quorums", isFailure: true };
+  if (outcome === "refused" || answered.length === 0) {
+    const why = needed > 1 ? `fewer than R = ${needed} nodes` : "no node";
+    return { ...drawn, sentence: `Read refused: ${why} could answer it.`, lesson: "quorums", isFailure: true };
   }
   const found = `Your read got ${clock.length === 0 ? "no cart" : clockText(clock, labelOf)} from ${names}`;
   const sentence =

@@ -23,7 +23,7 @@ export const SHOWN_MAX = SLOTS_IN_DEGREES.length - 1;
 const TAIL = 0.045;
 /** In em: the width of a node's labels, and the room for half a node and the key's name. */
 export const LABEL_WIDTH = 8.2;
-const [SIDE, TOP, BOTTOM] = [1.9, 2.6, 1.9];
+const [SIDE, TOP, BOTTOM] = [2.2, 2.6, 1.9];
 
 export interface RingLayout extends ClusterLayout {
   readonly centre: Point;

@@ -12,7 +12,8 @@ interface Entry {
   readonly happening: Happening;
 }
 
-const isVisitors = ({ kind }: Happening): boolean => ["write", "other-write", "read", "cut", "healed"].includes(kind);
+const isVisitors = ({ kind }: Happening): boolean =>
+  ["write", "other-write", "read", "stale", "cut", "healed"].includes(kind);
 
 export class Story {
   entries: readonly Entry[] = $state.raw([]);
