@@ -32,25 +32,55 @@
   {#snippet onLink({ from, to, cut })}
     <button
       class:cut
-      aria-label="{cut ? 'Heal' : 'Cut'} the link between {from} and {to}"
+      aria-label="{cut ? 'Heal' : 'Cut'} link between {from} and {to}"
       onclick={() => act({ kind: cut ? "heal" : "cut", links: [(from + to) as Link] })}
     >
-      {cut ? "Heal" : "Cut"}
+      <span>
+        {#if !cut}
+          <svg viewBox="0 0 16 16" aria-hidden="true">
+            <circle cx="3.5" cy="4" r="2.3" />
+            <circle cx="3.5" cy="12" r="2.3" />
+            <path d="M5.4 5.4L15 13M5.4 10.6L15 3" />
+          </svg>
+        {/if}
+        {cut ? "Heal" : "Cut"} link
+      </span>
     </button>
   {/snippet}
 </ClusterFigure>
 
 <style>
+  /* The button is a full touch target. Only its smaller label is drawn, so that it does not look like a node. */
   button {
-    width: max(var(--touch), 2.6 * var(--em));
-    height: max(var(--touch), 2.6 * var(--em));
+    min-width: var(--touch);
     padding: 0;
-    border: 2px solid var(--soft);
-    border-radius: 50%;
+    border: 0;
+    background: none;
+    color: var(--act);
     font-size: var(--small);
   }
-  .cut {
-    border-color: var(--fault);
+  span {
+    display: flex;
+    align-items: center;
+    gap: 0.25em;
+    padding: 0.1em 0.4em;
+    border: 1px solid;
+    border-radius: 0.25em;
+    background: var(--card);
+    white-space: nowrap;
+  }
+  button:hover span {
+    text-decoration: underline;
+  }
+  svg {
+    width: 1em;
+    height: 1em;
+    fill: none;
+    stroke: currentColor;
+    stroke-width: 1.5;
+    stroke-linecap: round;
+  }
+  .cut span {
     background: var(--fault-paper);
     color: var(--fault);
   }

@@ -88,14 +88,14 @@ for (const [viewport, colorScheme] of [
 test("a visitor who ignores the guide is followed by it, and axe finds nothing @long", async ({ openPage }) => {
   const page = await openPage("#/try");
   await expectCarts(page, "emma", "emma", "emma");
-  await button(page, "Cut the link between A and B").click();
+  await button(page, "Cut link between A and B").click();
   await expect(heading(page)).toHaveText("One cut is not enough");
   const flight = page.waitForFunction(() => document.querySelector("[data-flight=AC]") !== null);
   await button(page, "Add Walden at A").click();
   await flight;
   await expectCarts(page, "emma walden", "emma walden", "emma walden");
 
-  await button(page, "Cut the link between A and C").click();
+  await button(page, "Cut link between A and C").click();
   await expect(page.getByRole("region", { name: "Node A" })).toContainText("Cut off");
   await button(page, "Remove Walden at B").click();
   await expect(heading(page)).toHaveText("A still has Walden");
@@ -104,7 +104,7 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
   await expect(page.getByRole("region", { name: "Node A" })).toContainText("Hints for B, C");
   await assertAccessible(page);
 
-  await button(page, "Heal the link between A and B").click();
+  await button(page, "Heal link between A and B").click();
   await expect(page.locator("[data-version]")).toHaveCount(6);
   await expect(page.locator("[data-node=A] [data-version] code")).toHaveText([/B:1/, /^\[A:\d\]$/]);
   await assertNoViolations(page, "conflict");
@@ -114,7 +114,7 @@ test("a visitor who ignores the guide is followed by it, and axe finds nothing @
 
   await button(page, "Start over").click();
   await expectCarts(page, "emma", "emma", "emma");
-  await expect(button(page, "Cut the link between A and C")).toBeVisible();
+  await expect(button(page, "Cut link between A and C")).toBeVisible();
 });
 
 test("the Enter key alone follows the guide to its end, which opens the shop in a real tab", async ({ openPage }) => {
