@@ -1,4 +1,4 @@
-/** Tests Firefox and Chromium in one cluster. The test is only defined if Firefox is installed. */
+/** Tests the shop in Firefox, alone and with Chromium. The tests are only defined if Firefox is installed. */
 
 import { expect, test } from "../../playwright/index.ts";
 import { inviteLink } from "../../src/open/invite.ts";
@@ -16,9 +16,14 @@ const valuesOf = (tab: FirefoxTab) =>
     return values.map((value) => new TextDecoder().decode(value)).sort();
   });
 
+const byId = (id: string, book?: string): string =>
+  `[data-testid=${id}]${book === undefined ? "" : `[data-book="${book}"]`}`;
+const expectCount = (tab: FirefoxTab, selector: string, count: number) =>
+  expect.poll(() => tab.count(selector), { ...LONG, message: selector }).toBe(count);
+
 const path = FIREFOX;
 if (path === undefined) console.log("Firefox is not installed, so it is not tested. FIREFOX_PATH can name one.");
-else
+else {
   test("the shop in Firefox joins tabs of Chromium by WebRTC, shares a conflict and keeps its copy @full", async ({
     tabring,
   }) => {
@@ -54,3 +59,42 @@ else
       console.log(`Firefox ${firefox.version} was one of three members.`);
     });
   });
+
+  test("in two tabs of Firefox, a book removed during a cut comes back with the union @full", async ({ tabring }) => {
+    const shop = `${inviteLink(tabring.server.invite, `${tabring.server.address.href}#/shop`).href}&cart=story`;
+    await withFirefox(path, async (here) => {
+      await here.goto(shop);
+      await expect.poll(() => here.count(byId("book")), LONG).toBeGreaterThan(1);
+      const [removed, added] = await here.evaluate(() =>
+        [...document.querySelectorAll<HTMLElement>("[data-testid=book]")].map(({ dataset }) => dataset["book"]),
+      );
+      await here.click(`${byId("book", removed)} ${byId("add-to-cart")}`);
+      await expectCount(here, byId("cart-item", removed), 1);
+
+      const there = await here.openTab();
+      await there.goto(shop);
+      await expectCount(there, byId("cart-item", removed), 1);
+      for (const tab of [here, there])
+        await expect.poll(() => statusOf(tab), LONG).toMatchObject({ state: "online", reachable: 2 });
+
+      await there.click(byId("fault-cut-off"));
+      await expectCount(there, byId("status-cuts"), 1);
+      await there.click(`${byId("cart-item", removed)} ${byId("cart-remove")}`);
+      await expectCount(there, byId("cart-item"), 0);
+      await here.click(`${byId("book", added)} ${byId("add-to-cart")}`);
+      await expectCount(here, byId("cart-item"), 2);
+      for (const tab of [here, there]) await expectCount(tab, `${byId("cart")}[data-kept=one]`, 1);
+      await here.screenshot("test-results/shop/firefox-other-cut-off.png");
+      await there.screenshot("test-results/shop/firefox-this-cut-off.png");
+
+      await there.click(byId("fault-heal"));
+      for (const tab of [here, there]) await expectCount(tab, byId("sibling"), 2);
+      await there.click(byId("reconcile-union"));
+      await expectCount(there, `${byId("cart-item", removed)} ${byId("came-back")}`, 1);
+      for (const tab of [here, there]) {
+        await expectCount(tab, byId("siblings"), 0);
+        for (const book of [removed, added]) await expectCount(tab, byId("cart-item", book), 1);
+      }
+    });
+  });
+}

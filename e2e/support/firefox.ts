@@ -2,9 +2,9 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { WebSocket } from "ws";
 import { findFirefox } from "./browser.ts";
 import { waitUntil } from "./tabs.ts";
@@ -19,13 +19,23 @@ const PREFERENCES = {
   "media.peerconnection.ice.obfuscate_host_addresses": false,
 };
 
-/** The browser's only tab. */
+/** A tab. Calls must not overlap, even on different tabs. */
 export interface FirefoxTab {
   readonly version: string;
   goto(url: string): Promise<void>;
   /** Runs `work` in the page. It cannot use the test's variables, and its result is serialized as JSON. */
   evaluate<Result>(work: () => Result | Promise<Result>): Promise<Result>;
+  /** Opens another tab of the same browser. */
+  openTab(): Promise<FirefoxTab>;
+  /** The number of elements that match a CSS selector. */
+  count(selector: string): Promise<number>;
+  /** Activates the tab, waits until the first match is enabled and uncovered, and clicks it with the mouse. */
+  click(selector: string): Promise<void>;
+  /** Saves the viewport as a PNG file. */
+  screenshot(path: string): Promise<void>;
 }
+
+type Call = <Result>(method: string, params: object) => Promise<Result>;
 
 export async function withFirefox(path: string, use: (tab: FirefoxTab) => Promise<void>): Promise<void> {
   const profile = await mkdtemp(join(tmpdir(), "tabring-firefox-"));
@@ -59,15 +69,54 @@ async function tabAt(address: string): Promise<FirefoxTab> {
     return result;
   };
   const session = await call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
+  return openTab(call, session.capabilities.browserVersion);
+}
+
+async function openTab(call: Call, version: string): Promise<FirefoxTab> {
   const { context } = await call<{ context: string }>("browsingContext.create", { type: "tab" });
+  const evaluate = async <Result>(work: (text: string) => Result | Promise<Result>, text = ""): Promise<Result> => {
+    const invocation = `(${String(work)})(${JSON.stringify(text)})`;
+    const expression = `Promise.resolve(${invocation}).then((value) => JSON.stringify({ value }))`;
+    const params = { expression, target: { context }, awaitPromise: true };
+    const { result } = await call<{ result: { value: string } }>("script.evaluate", params);
+    return (JSON.parse(result.value) as { value: Result }).value;
+  };
   return {
-    version: session.capabilities.browserVersion,
+    version,
     goto: (url) => call("browsingContext.navigate", { context, url, wait: "complete" }),
-    evaluate: async <Result>(work: () => Result | Promise<Result>) => {
-      const expression = `Promise.resolve((${String(work)})()).then((value) => JSON.stringify({ value }))`;
-      const params = { expression, target: { context }, awaitPromise: true };
-      const { result } = await call<{ result: { value: string } }>("script.evaluate", params);
-      return (JSON.parse(result.value) as { value: Result }).value;
+    evaluate,
+    openTab: () => openTab(call, version),
+    count: (selector) => evaluate((all) => document.querySelectorAll(all).length, selector),
+    click: async (selector) => {
+      await call("browsingContext.activate", { context });
+      let point: Point | undefined;
+      const isClickable = async () => (point = await evaluate(clickablePoint, selector)) !== undefined;
+      await waitUntil(isClickable, { what: `${selector} can be clicked`, timeoutMs: 60_000 });
+      const actions = [
+        { type: "pointerMove", ...point },
+        { type: "pointerDown", button: 0 },
+        { type: "pointerUp", button: 0 },
+      ];
+      await call("input.performActions", { context, actions: [{ type: "pointer", id: "mouse", actions }] });
+    },
+    screenshot: async (path) => {
+      await call("browsingContext.activate", { context });
+      const { data } = await call<{ data: string }>("browsingContext.captureScreenshot", { context });
+      await mkdir(dirname(path), { recursive: true });
+      await writeFile(path, data, "base64");
     },
   };
+}
+
+type Point = { readonly x: number; readonly y: number };
+
+/** Runs in the page. Returns the element's centre if the element is still there two frames later. */
+async function clickablePoint(selector: string): Promise<Point | undefined> {
+  const element = document.querySelector(selector);
+  if (element === null || element.matches(":disabled, [aria-disabled=true]")) return undefined;
+  element.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
+  const { left, top, width, height } = element.getBoundingClientRect();
+  const [x, y] = [Math.round(left + width / 2), Math.round(top + height / 2)];
+  for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+  return element.contains(document.elementFromPoint(x, y)) ? { x, y } : undefined;
 }
