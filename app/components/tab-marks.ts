@@ -3,9 +3,10 @@
  *
  * Tabs are "a", "b", "c" in order of arrival, and "a2" follows "z". Servers are "s", "s2". A node with no recorded
  * arrival, such as a light client, gets a name like "k7m" from its id. The browser keeps a copy of the order in
- * localStorage, for the lab, which has no store, and for a tab that reloads while it cannot read the record.
+ * IndexedDB, for the lab, which has no store, and for a tab that reloads while it cannot read the record.
  */
 
+import { openDB } from "idb";
 import { createSubscriber } from "svelte/reactivity";
 import * as v from "valibot";
 import type { Store } from "../../src/api.ts";
@@ -41,12 +42,19 @@ const subscribe = createSubscriber((update) => void (redraw = update));
 
 /** Call this before a page shows the tabs of a cluster. */
 export function markTabsOf(cluster: string): void {
-  storageKey = `tabring-arrivals-${cluster}`;
+  // Older builds keep another format under the name of the cluster.
+  storageKey = `arrivals/${cluster}`;
   arrivals = [];
   marks.clear();
   unrecorded.clear();
-  learn([]);
-  addEventListener("storage", onStorage);
+  void syncTabMarks();
+}
+
+/** Merges this page's order with the browser's copy. If storage is blocked or full, the page keeps its own order. */
+export async function syncTabMarks(): Promise<void> {
+  const key = storageKey;
+  const copy = await mergeIntoCopy(key, arrivals).catch(() => []);
+  if (key === storageKey) learn(copy);
 }
 
 /** Records this tab's arrival in the cluster, and keeps the names current until the signal is aborted. */
@@ -80,32 +88,27 @@ function markFromId(id: string): TabMark {
   }
 }
 
-function onStorage({ key }: StorageEvent): void {
-  if (key === storageKey) learn([]);
-}
-
 function learn(more: Arrivals): Arrivals {
-  const merged = mergeArrivals(arrivals, readCopy(), more);
-  const text = JSON.stringify(merged);
-  if (text === JSON.stringify(arrivals)) return arrivals;
+  const merged = mergeArrivals(arrivals, more);
+  if (JSON.stringify(merged) === JSON.stringify(arrivals)) return arrivals;
   arrivals = merged;
   assignMarks();
-  // `markTabsOf` runs during rendering, when Svelte allows no change of state.
-  queueMicrotask(() => redraw?.());
-  try {
-    localStorage.setItem(storageKey, text);
-  } catch {
-    // Storage is blocked or full. The shop still gets the order from the cluster.
-  }
+  redraw?.();
+  void syncTabMarks();
   return arrivals;
 }
 
-function readCopy(): Arrivals {
-  try {
-    return v.parse(arrivalsSchema, JSON.parse(localStorage.getItem(storageKey) ?? "[]"));
-  } catch {
-    return []; // storage is blocked, or the copy is corrupt
-  }
+/** Uses one transaction, so that concurrent pages do not overwrite each other's entries. */
+async function mergeIntoCopy(key: string, known: Arrivals): Promise<Arrivals> {
+  const database = await openDB("tabring-marks", 1, { upgrade: (fresh) => fresh.createObjectStore("met") });
+  const { store, done } = database.transaction("met", "readwrite");
+  database.close();
+  const extended = store.get(key).then(async (before: unknown) => {
+    const merged = mergeArrivals(known, v.is(arrivalsSchema, before) ? before : []);
+    if (JSON.stringify(merged) !== JSON.stringify(before ?? [])) await store.put(merged, key);
+    return merged;
+  });
+  return (await Promise.all([extended, done]))[0];
 }
 
 function assignMarks(): void {
