@@ -87,7 +87,7 @@ test("four tabs without a server share data through a conflict, a killed tab and
   for (const tab of [...browser.tabs]) await browser.closeTab(tab);
   const start = await browser.openTab(files.address);
   await expect(start.page.locator("[data-cluster]")).toContainText("this browser only");
-  await start.page.getByRole("button", { name: /^Open / }).click();
+  await start.page.getByRole("button", { name: /^Open shop-/ }).click();
   for (let i = 0; i < 3; i++) await browser.openTab(invite);
   await browser.settled({ members: 4 });
   expect(await idsOf(browser.tabs)).toEqual(ids);
