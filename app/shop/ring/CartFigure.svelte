@@ -1,5 +1,6 @@
 <!-- The real nodes on the ring, each with its copy of the cart and its hints, and the messages of one happening. -->
 <script lang="ts">
+  import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
   import type { FigureMessage, FigureNode, Tag } from "../../cluster/cluster-picture.ts";
   import ClusterFigure from "../../cluster/ClusterFigure.svelte";
   import { count, isServer, listed } from "../../shared/words.ts";
@@ -89,7 +90,7 @@
     return tags;
   }
 
-  function asButton(node: string): FigureNode["attributes"] {
+  function asButton(node: NodeId): FigureNode["attributes"] {
     const isCut = cluster.isCut(node);
     const toggle = () => (isCut ? cluster.healNode(node) : cluster.cutNode(node));
     return {
@@ -136,7 +137,7 @@
     };
   }
 
-  function drawnClient(id: string): FigureNode {
+  function drawnClient(id: NodeId): FigureNode {
     const attributes = { ...asButton(id), "data-testid": "ring-client" };
     const group = Number(cluster.cuts === "all");
     return { id, letter: labelOf(id), name: "you", colour: "var(--soft)", shape: "client", group, attributes };

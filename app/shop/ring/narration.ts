@@ -45,12 +45,14 @@ export interface Setting {
 
 export function narrate(happening: Happening | undefined, setting: Setting): Narration {
   const { labelOf, owners, shareOf, arrivalsOf } = setting;
-  switch (happening?.kind) {
-    case undefined:
-      return {
-        sentence: `Your cart’s key has a place on the ring, which makes ${listed(owners.map(labelOf))} keep its copies.`,
-        lesson: "partitioning",
-      };
+  if (happening === undefined) {
+    const names = listed(owners.map(labelOf));
+    return {
+      sentence: `Your cart’s place on the ring decides who keeps its copies: ${names}.`,
+      lesson: "partitioning",
+    };
+  }
+  switch (happening.kind) {
     case "write":
       return narrateWrite(happening, setting);
     case "read":
@@ -94,15 +96,16 @@ export function narrate(happening: Happening | undefined, setting: Setting): Nar
     }
     case "stale": {
       const [returned, missed] = [happening.returned, happening.missed].map((clock) => clockText(clock, labelOf));
+      const holder = labelOf(happening.node);
       return {
-        sentence: `Your read was stale: its ${returned} lacked an earlier write, which is in ${missed} at ${labelOf(happening.node)}.`,
+        sentence: `Your read was stale: its ${returned} lacked an earlier write, which is in ${missed} at ${holder}.`,
         lesson: "stale-read",
         isFailure: true,
       };
     }
     default: {
-      const name = labelOf(happening!.node);
-      const percent = Math.round(100 * shareOf(happening!.node));
+      const name = labelOf(happening.node);
+      const percent = Math.round(100 * shareOf(happening.node));
       const narrations: Record<typeof happening.kind, Narration> = {
         joined: { sentence: `${name} joined, and has ${percent}% of the ring.`, lesson: "partitioning" },
         "anti-entropy": { sentence: `${name} caught up by comparing data with another node.`, lesson: "merkle-trees" },
@@ -113,7 +116,7 @@ export function narrate(happening: Happening | undefined, setting: Setting): Nar
           lesson: "gossip",
         },
       };
-      return narrations[happening!.kind];
+      return narrations[happening.kind];
     }
   }
 }
