@@ -33,6 +33,11 @@
 
   const rows = $derived([...(cart?.items ?? [])]);
   const error = $derived(cart?.refusal ?? cart?.progress?.error);
+  const whyUnread = $derived(
+    (cart?.quorums.r ?? 1) > 1 && errorCode(cart!.readFault) === "quorum"
+      ? "fewer than R nodes answer"
+      : unreadWords(cart?.readFault),
+  );
   const cameBack = $derived(cart?.notice?.kind === "reconciled" ? cart.notice.broughtBack : []);
   const isOwn = $derived(cart === undefined || cart.id === own);
   const unreadable = $derived((cart?.versions.length ?? 0) - (cart?.readable.length ?? 0));
@@ -99,13 +104,13 @@
   {:else}
     {#if !cart.known}
       <p class="small heed card" role="status" data-testid="cart-unread">
-        What is in this cart cannot be read right now: {unreadWords(cart.readFault)}. {rows.length > 0
+        What is in this cart cannot be read right now: {whyUnread}. {rows.length > 0
           ? "This is what this device knows of it."
           : "It may well have books."} You can still change it.
       </p>
     {:else if cart.readFault !== undefined}
       <p class="small soft" role="status" data-testid="cart-stale">
-        This is the cart as it was last read: {unreadWords(cart.readFault)} right now.
+        This is the cart as it was last read: {whyUnread} right now.
       </p>
     {/if}
     {#if cart.conflicted}

@@ -114,6 +114,10 @@
     height: 0.75rem;
     accent-color: var(--act);
   }
+  /* A warning must not push the books out of sight. */
+  .heed {
+    order: 1;
+  }
   header {
     align-items: center;
   }

@@ -46,7 +46,6 @@ export function keptWord({ kept, nodes }: Progress, self: string | undefined): s
 export function unreadWords(error: unknown): string {
   if (error instanceof QuorumError && error.refused.length > 0)
     return "the tabs that have this data report disk errors";
-  if (error instanceof QuorumError && error.answered.length > 0) return "fewer than R nodes answer";
   if (error instanceof TabringError && error.code === "storage") return "this tab’s storage is not responding";
   return "no tab that has this data answers";
 }

@@ -49,7 +49,7 @@ test("a light client sees another tab's write, its hint at the fallback, and the
   expect(reports.hintsAt(stores.map(idOf))).toEqual([{ holder: fallback, target: away }]);
   stores[2].faults.heal();
   await pass(10_000);
-  expect(told).toContainEqual({ kind: "handoff", from: fallback, to: away });
+  expect(told).toContainEqual({ kind: "handoff", ways: [{ from: fallback, to: away }] });
   expect(reports.hintsAt(stores.map(idOf))).toEqual([]);
 });
 

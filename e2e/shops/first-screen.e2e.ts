@@ -115,6 +115,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   const guide = ({ page }: Tab): Locator => page.getByTestId("guide");
   await expect(guide(first)).toContainText("Open a new tab");
   const second = await follow(cluster, first, "Open a new tab");
+  await expect(second.page.getByTestId("ring-sentence")).toContainText("joined, and has", PATIENT);
   await expect(inCart(second, removed)).toBeVisible(PATIENT);
   await cluster.settled({ members: 3 });
   const [here, there] = [await first.node(), await second.node()];

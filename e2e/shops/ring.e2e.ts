@@ -38,7 +38,7 @@ async function recordSentences(tab: Tab): Promise<(text: string) => Promise<void
     new MutationObserver(() => texts.push(element.textContent)).observe(element, changes);
     return texts;
   });
-  return (text) => expect.poll(() => shown.jsonValue()).toContainEqual(expect.stringContaining(text));
+  return (text) => expect.poll(() => shown.jsonValue()).toContainEqual(expect.stringMatching(text));
 }
 
 async function preferenceList(): Promise<Tab[]> {
@@ -116,7 +116,7 @@ function compareWith(count: number): void {
 
     await writer.page.bringToFront();
     await onRing(writer, absent).press("Enter");
-    await writerHasSaid(`handed ${letterOf(absent)} the write`);
+    await writerHasSaid(`handed .*${letterOf(absent)}.* the write`);
     await tabring.converged();
     for (const tab of [writer, absent]) await expectTrue(tab);
   });

@@ -34,18 +34,23 @@
   /** A server that only introduces the tabs to each other is not on the ring. */
   const servers = $derived(cluster.nodes.filter((node) => isServer(node) && node.capacity > 0).length);
   const ring = $derived(cartRing(cluster, cartKey));
-  const clocks = $derived(cart?.versions.map(({ operation }) => watch.reports?.clockOf(operation)) ?? []);
   const narration = $derived(
-    narrate(
-      watch.story.isResting && clocks.length > 1 ? { kind: "siblings", clocks } : watch.story.current?.happening,
-      {
-        ...ring,
-        self: cluster.status?.node ?? "",
-        labelOf,
-        arrivalsOf: (operation) => watch.reports?.arrivalsOf(operation, cluster.invite.grant !== undefined) ?? [],
-      },
-    ),
+    narrate(watch.story.current?.happening, {
+      ...ring,
+      self: cluster.status?.node ?? "",
+      labelOf,
+      arrivalsOf: (operation) => watch.reports?.arrivalsOf(operation, cluster.invite.grant !== undefined) ?? [],
+    }),
   );
+
+  // A conflict lasts, so its sentence returns whenever nothing else is happening.
+  $effect(() => {
+    const { story, reports } = watch;
+    const clocks = cart?.versions.map(({ operation }) => reports?.clockOf(operation)) ?? [];
+    const siblings = { kind: "siblings", clocks } as const;
+    const isTold = JSON.stringify(story.current?.happening) === JSON.stringify(siblings);
+    if (clocks.length > 1 && story.isResting && !isTold) story.tell(siblings);
+  });
 </script>
 
 <section id="ring-panel" tabindex="-1" aria-label="The cluster" data-testid="ring-panel" data-tone={tone}>

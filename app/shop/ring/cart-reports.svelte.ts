@@ -61,7 +61,7 @@ export class CartReports {
   }
 
   #onEvent(node: string, event: KeyEvent, report: KeyReport): void {
-    if (event.what === "hint-delivered") this.#tell({ kind: "handoff", from: node, to: event.target });
+    if (event.what === "hint-delivered") this.#tell({ kind: "handoff", ways: [{ from: node, to: event.target }] });
     else if (event.what === "read-repair") this.#repairers.set(event.to, { from: node, atMs: Date.now() });
     else if (event.what === "merged" && event.purpose === "repair") this.#onRepaired(node);
     else if (event.what !== "merged" || event.purpose === "write") this.#onArrival(node, report);

@@ -44,11 +44,20 @@ export class CartWatch {
     };
   }
 
+  #isNewcomer(): boolean {
+    const { id, view } = this.#cluster.store?.inspector.view ?? {};
+    const isFirstStart = view?.members.find(({ node }) => node === id)?.incarnation === 1;
+    return isFirstStart && this.#cluster.nodes.some((node) => !node.self && !isServer(node));
+  }
+
   #tellChanges(nodes: () => readonly string[], entered: "joined" | "dormant" | "cut", left?: "healed"): void {
     let before: readonly string[] | undefined;
     $effect(() => {
       const now = this.#cluster.ready ? nodes() : undefined;
       untrack(() => {
+        // A visitor who has opened this tab is looking at it, and not at the tabs that saw it join.
+        if (entered === "joined" && this.#isNewcomer())
+          before ??= now?.filter((it) => it !== this.#cluster.status!.node);
         if (now === undefined || before === undefined) return;
         for (const node of now) if (!before.includes(node)) this.story.tell({ kind: entered, node });
         if (left) for (const node of before) if (!now.includes(node)) this.story.tell({ kind: left, node });

@@ -19,7 +19,8 @@ export type OwnRequest =
 export type Happening =
   | OwnRequest
   | { readonly kind: "other-write"; readonly operation: string; readonly coordinator: string }
-  | { readonly kind: "handoff" | "read-repair"; readonly from: string; readonly to: string }
+  | { readonly kind: "handoff"; readonly ways: readonly { readonly from: string; readonly to: string }[] }
+  | { readonly kind: "read-repair"; readonly from: string; readonly to: string }
   | { readonly kind: "stale"; readonly returned: Clock; readonly missed: Clock; readonly node: string }
   | { readonly kind: "siblings"; readonly clocks: readonly (Clock | undefined)[] }
   | { readonly kind: "joined" | "anti-entropy" | "cut" | "healed" | "dormant"; readonly node: string };

@@ -67,13 +67,17 @@ export function narrate(happening: Happening | undefined, setting: Setting): Nar
         notes: new Map([[coordinator, "coordinator"]]),
       };
     }
-    case "handoff":
+    case "handoff": {
+      const ways = [...new Map(happening.ways.map((way) => [way.from + way.to, way])).values()];
+      const namesOf = (end: "from" | "to") => listed([...new Set(ways.map((way) => labelOf(way[end])))].sort());
+      const what = ways.length === 1 ? "the write that waited as a hint" : "the writes that waited as hints";
       return {
-        sentence: `${labelOf(happening.from)} handed ${labelOf(happening.to)} the write that it had kept as a hint.`,
+        sentence: `${namesOf("from")} handed ${namesOf("to")} ${what}.`,
         lesson: "hinted-handoff",
-        legs: [{ ...happening, kind: "hint", phase: 0 }],
-        notes: new Map([[happening.to, "handoff"]]),
+        legs: ways.map((way) => ({ ...way, kind: "hint", phase: 0 })),
+        notes: new Map(ways.map(({ to }) => [to, "handoff"])),
       };
+    }
     case "read-repair": {
       const { from, to } = happening;
       const copy = from === to ? "its own copy" : `${labelOf(to)}’s copy`;

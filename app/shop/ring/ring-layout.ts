@@ -14,13 +14,13 @@ const SLOTS_IN_DEGREES = [
   [65, 245],
   [50, 135, 245],
   [45, 130, 220, 290],
-  [35, 90, 145, 220, 285],
-  [35, 90, 145, 208, 258, 302],
-  [24, 72, 108, 156, 208, 258, 302],
+  [28, 90, 152, 220, 285],
+  [28, 90, 152, 208, 258, 302],
+  [28, 90, 152, 200, 241, 277, 313],
 ];
 export const SHOWN_MAX = SLOTS_IN_DEGREES.length - 1;
 /** How far the last node's partition reaches beyond that node. */
-const TAIL = 0.045;
+const TAIL = 0.04;
 /** In em: the width of a node's labels, and the room for half a node and the key's name. */
 export const LABEL_WIDTH = 8.2;
 const [SIDE, TOP, BOTTOM] = [2.2, 2.6, 1.9];

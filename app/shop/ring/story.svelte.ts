@@ -31,6 +31,13 @@ export class Story {
     const text = JSON.stringify(happening);
     const pending = this.#timer === undefined ? [] : this.entries.filter(({ number }) => number >= this.#shown);
     if (!isVisitors(happening) && pending.some((entry) => JSON.stringify(entry.happening) === text)) return;
+    const handoff = pending.find((entry) => entry.happening.kind === "handoff");
+    // Healing delivers several hints at once, and they share a picture.
+    if (happening.kind === "handoff" && handoff?.happening.kind === "handoff") {
+      const joined = { ...handoff, happening: { ...happening, ways: [...handoff.happening.ways, ...happening.ways] } };
+      this.entries = this.entries.map((entry) => (entry === handoff ? joined : entry));
+      return;
+    }
     const number = (this.entries.at(-1)?.number ?? 0) + 1;
     this.entries = [...this.entries, { number, happening }].slice(-ENTRIES_MAX);
     if (this.#timer === undefined || isVisitors(happening)) this.#show(number);
