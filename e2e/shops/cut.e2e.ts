@@ -3,6 +3,8 @@
  * storage, and that a partition neither changes the membership nor loses a write.
  */
 
+import { fragmentOf, guestInvite } from "../../app/shared/invite.ts";
+import { PUPIL, pupilRole } from "../../app/shared/roles.ts";
 import { type Tabring, expect, test } from "../../playwright/index.ts";
 import { SHOP, openDevice } from "../support/devices.ts";
 import { serveStaticFiles } from "../support/static-files.ts";
@@ -142,6 +144,28 @@ test.describe(() => {
     await press(bela, "node-reopen");
     await shows(bela, [first, second]);
     expect([await bela.node(), await cutOf(bela), await cutOf(copy)]).toEqual([node, "all", "none"]);
+  });
+
+  test("two tabs of one guest share nothing while one is cut off @long", async ({ tabring }) => {
+    const [first, second, third] = (await shopping(await openDevice(tabring), 1)).books;
+    const { store, invite } = tabring.server;
+    await store.setRole(PUPIL, pupilRole(false));
+    const { grant } = await store.grant({ role: PUPIL, expiresMs: 3_600_000 });
+    const phone = await openDevice(tabring, {
+      link: new URL(fragmentOf(guestInvite(invite, grant)), tabring.link).href,
+    });
+    const ada = phone.tabs[0]!;
+    await add(ada, first);
+    const bela = await phone.openTab();
+    await shows(bela, [first]);
+    await press(bela, "fault-cut-off");
+    await add(bela, third);
+    await kept(bela, "device");
+    await add(ada, second);
+    await Promise.all([ada.reload(), bela.reload()]);
+    await shows(ada, [first, second]);
+    await shows(bela, [first, third]);
+    await healsIntoSiblings(phone);
   });
 
   for (const role of ["member", "light"])
