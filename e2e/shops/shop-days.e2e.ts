@@ -106,7 +106,8 @@ test("a phone has its own cart, and each Add counts once after any interruption 
   await portray(guest, "guest-offline");
   await phone.closeTab(guest);
   guest = await phone.openTab(link);
-  await kept(guest, "confirmed");
+  // The new tab takes the write over once the closed tab's cut has ended.
+  await expect(inCart(guest, offline)).toHaveAttribute("data-quantity", "1", PATIENT);
   await expect(inCart(second, offline)).toHaveAttribute("data-quantity", "1", PATIENT);
 
   for (const tab of laptop.tabs) await delay(tab, 150);
