@@ -131,3 +131,18 @@ test.each([1, 6])("tab %i alone takes over the votes of every partition, and ope
   expect(opened).toEqual([...new Set(opened)]);
   expect((await cluster.run(store.table("seats").scan())).items).toHaveLength(80);
 });
+
+test("a tab without the log keeps a spare that a voter has asked for, although it knows other voters", async () => {
+  const { clock } = await TableCluster.bare(1);
+  const [server, spare] = [1, 2].map((n) => ({ node: nodeId(n), votes: 1 }));
+  const views = [{ role: "away", needed: 1, reached: [server], missing: [] }];
+  const host = { parts: () => ({ clock }), driver: () => ({ tables: { views }, table: async () => undefined }) };
+  let isOpen = true;
+  const close = async () => void (isOpen = false);
+  const seats = new SpareSeats(host as never, async () => ({ node: spare!.node, isWanted: async () => false, close }));
+  await seats.open({ needed: 2, reached: [server!], missing: [spare!] });
+  await clock.pass(5_000);
+  expect(isOpen).toBe(true);
+  await clock.pass(15_000);
+  expect(isOpen).toBe(false);
+});

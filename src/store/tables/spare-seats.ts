@@ -20,7 +20,7 @@ const POLL_MS: Millis = 250;
 /** Limits the rate of searches: each search opens every free database, and calls may fail many times a second. */
 const SEARCH_AGAIN_MS: Millis = 2_000;
 const ASK_MS: Millis = 2_000;
-/** How long to keep spare nodes that were opened to look for tables, if no tables are found. */
+/** How long to keep spare nodes if this node has found no tables, or may not know all their voters. */
 const UNUSED_MS: Millis = 15_000;
 
 export interface Spare {
@@ -111,7 +111,9 @@ export class SpareSeats implements Spares {
 
   #isNeeded(node: NodeId): boolean {
     const groups = this.#host.driver().tables?.views ?? [];
-    if (groups.length === 0) return this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS;
+    // A node without the log knows nothing of an unfinished change of voters, which may need the spare's vote.
+    const isUnsure = groups.length === 0 || groups.some(({ role }) => role === "away");
+    if (isUnsure && this.#host.parts().clock.now() < this.#neededAt + UNUSED_MS) return true;
     const isVoter = groups.some(({ reached, missing }) => [...reached, ...missing].some((seat) => seat.node === node));
     return isVoter || groups.some((group) => group.oldSeats !== undefined || !isEnough(group));
   }
