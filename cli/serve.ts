@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import { serveAccessCalls } from "../src/bindings/access-relay.ts";
-import { emitHintUpdates } from "../src/bindings/hint-news.ts";
+import { serveKeyReports } from "../src/bindings/key-reports.ts";
 import { inviteLink } from "../src/open/invite.ts";
 import { dynamoDbLines } from "../signaling/dynamodb-lines.ts";
 import { withoutSecret } from "./invite-file.ts";
@@ -105,7 +105,7 @@ export async function serve(args: readonly string[]): Promise<void> {
   if (server.dynamodb !== undefined) shown.push(...(await dynamoDbLines(server.dynamodb, data, settings.hideSecret)));
   for (const line of shown) say(line);
   if (pages !== undefined && isDemo(pages)) {
-    emitHintUpdates(store, "carts/");
+    serveKeyReports(store, "carts/");
     serveAccessCalls(store);
   }
   if (invite === undefined && store.status.parameters !== undefined) return;

@@ -41,3 +41,14 @@ test("members of an older build are recorded in order, even when the clock goes 
   await cluster.pass(1_000);
   expect(last()).toEqual(ids());
 });
+
+test("a page that arrives after two concurrent versions is recorded too", async () => {
+  const { cluster, open, ids } = await pages(2);
+  for (const [stamp, store] of cluster.stores.entries()) {
+    const version = JSON.stringify([{ id: ids()[0], stamp, isServer: false }]);
+    await store.put("tabs/arrivals", new TextEncoder().encode(version));
+  }
+  const order = open(1);
+  await cluster.pass(3_000);
+  expect(order()).toEqual(ids());
+});

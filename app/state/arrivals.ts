@@ -40,7 +40,10 @@ export async function followArrivals(
   signal: AbortSignal,
   learn: (arrivals: Arrivals) => Arrivals,
 ): Promise<void> {
-  const bucket = store.bucket("tabs", { codec: jsonOf<Arrivals>("list of tabs", arrivalsSchema) });
+  const bucket = store.bucket("tabs", {
+    codec: jsonOf<Arrivals>("list of tabs", arrivalsSchema),
+    reconcile: (versions) => mergeArrivals(...versions),
+  });
   const rereader = new Rereader();
   const watch = async (): Promise<void> => {
     for await (const { values } of bucket.watch(KEY, { r: 1, intervalMs: POLL_MS, signal })) learn(values.flat());

@@ -11,7 +11,7 @@ import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/protocol/effect.ts";
 import { MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
 import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
-import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
+import { serveKeyReports } from "../../src/bindings/key-reports.ts";
 import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";
@@ -264,7 +264,7 @@ export class ClusterState {
       signal,
     });
     if (store.status.role === "member") {
-      emitHintUpdates(store, "carts/");
+      serveKeyReports(store, "carts/");
       serveAccessCalls(store);
     }
     this.#take(store);

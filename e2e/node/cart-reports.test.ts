@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { CartReports } from "../../app/shop/ring/cart-reports.svelte.ts";
 import type { Happening } from "../../app/shop/ring/happenings.ts";
 import type { Store } from "../../src/api.ts";
-import { emitHintUpdates, followKey } from "../../src/bindings/hint-news.ts";
+import { serveKeyReports, followKey } from "../../src/bindings/key-reports.ts";
 import { testCluster } from "../../src/testing.ts";
 
 const KEY = "carts/ours";
@@ -16,7 +16,7 @@ async function setUp() {
   const stores = cluster.stores[0]!.preferenceList(KEY).map(({ node }) =>
     cluster.stores.find((it) => idOf(it) === node),
   );
-  for (const store of cluster.stores) emitHintUpdates(store, "carts/");
+  for (const store of cluster.stores) serveKeyReports(store, "carts/");
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   onTestFinished(() => (vi.useRealTimers(), cluster.close()));
   const pass = async (ms: number) => {

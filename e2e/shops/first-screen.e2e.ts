@@ -4,7 +4,7 @@
  */
 
 import { type Locator, expect, test } from "@playwright/test";
-import { emitHintUpdates } from "../../src/bindings/hint-news.ts";
+import { serveKeyReports } from "../../src/bindings/key-reports.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import type { Tab, Tabs } from "../support/tabs.ts";
 import { assertAccessible } from "../support/lab-page.ts";
@@ -24,7 +24,7 @@ let first: Tab;
 test.describe.configure({ mode: "serial" });
 test.beforeAll(async ({ browser }) => {
   tabring = await openShared(browser, { ...SHOP, capacity: 1, tableVotes: "shared" });
-  emitHintUpdates(tabring.server.store, "carts/");
+  serveKeyReports(tabring.server.store, "carts/");
   cluster = await openDevice(tabring, { context: { viewport: LAPTOP } });
   first = cluster.tabs[0]!;
   await first.stocked();

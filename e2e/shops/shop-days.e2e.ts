@@ -59,7 +59,7 @@ async function addAndReload({ page }: Tab, book: string): Promise<void> {
   }
 }
 
-test("the three steps of the README bring a removed book back @full", async () => {
+test("the steps of the manual bring a removed book back @full", async () => {
   const first = await laptop.openTab();
   const [removed, added] = await booksOf(first);
   await portray(first, "empty");

@@ -121,7 +121,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     modules: [
       "src/index.ts",
       "src/bindings/access-relay.ts",
-      "src/bindings/hint-news.ts",
+      "src/bindings/key-reports.ts",
       "src/driver/device-disk.ts",
       "src/store.ts",
       "src/api.ts",
@@ -183,7 +183,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/store/buckets/value-cipher.ts",
       "src/values/version-order.ts",
       "src/bindings/access-relay.ts",
-      "src/bindings/hint-news.ts",
+      "src/bindings/key-reports.ts",
     ],
     types: ["src/store/parts.ts"],
   })),

@@ -1,6 +1,6 @@
 /** What the nodes have reported about one cart, and the happenings that follow from their reports. */
 
-import type { KeyEvent, KeyReport, Outline } from "../../../src/bindings/hint-news.ts";
+import type { KeyEvent, KeyReport, Outline } from "../../../src/bindings/key-reports.ts";
 import type { Clock, Dot } from "../../../src/core/replica/dvvset.ts";
 import type { Arrival, Happening, OwnRequest } from "./happenings.ts";
 

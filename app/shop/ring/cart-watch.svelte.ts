@@ -2,7 +2,7 @@
 
 import { untrack } from "svelte";
 import type { Store } from "../../../src/api.ts";
-import { followKey } from "../../../src/bindings/hint-news.ts";
+import { followKey } from "../../../src/bindings/key-reports.ts";
 import { isServer } from "../../shared/words.ts";
 import type { ClusterState } from "../../state/cluster.svelte.ts";
 import { CartReports, type KeptHint } from "./cart-reports.svelte.ts";
@@ -22,7 +22,10 @@ export class CartWatch {
     const everybody = () => [...new Set([...idsOf(cluster.nodes), cluster.status!.node])];
     this.#tellChanges(() => idsOf(cluster.nodes.filter((it) => it.tokens > 0 && !isServer(it))), "joined");
     this.#tellChanges(() => idsOf(cluster.dormant), "dormant");
-    this.#tellChanges(() => everybody().filter((node) => cluster.isCut(node)), "cut", "healed");
+    const cut = () => everybody().filter((node) => cluster.isCut(node));
+    const isAlone = (node: string) => node === cluster.status!.node || cluster.cutOffTabs.includes(node);
+    this.#tellChanges(() => cut().filter(isAlone), "cut", "healed");
+    this.#tellChanges(() => cut().filter((node) => !isAlone(node)), "link-cut", "healed");
   }
 
   /** The hints at the nodes that this tab hears. */
@@ -50,7 +53,11 @@ export class CartWatch {
     return isFirstStart && this.#cluster.nodes.some((node) => !node.self && !isServer(node));
   }
 
-  #tellChanges(nodes: () => readonly string[], entered: "joined" | "dormant" | "cut", left?: "healed"): void {
+  #tellChanges(
+    nodes: () => readonly string[],
+    entered: "joined" | "dormant" | "cut" | "link-cut",
+    left?: "healed",
+  ): void {
     let before: readonly string[] | undefined;
     $effect(() => {
       const now = this.#cluster.ready ? nodes() : undefined;

@@ -23,7 +23,7 @@ export type Happening =
   | { readonly kind: "read-repair"; readonly from: string; readonly to: string }
   | { readonly kind: "stale"; readonly returned: Clock; readonly missed: Clock; readonly node: string }
   | { readonly kind: "siblings"; readonly clocks: readonly (Clock | undefined)[] }
-  | { readonly kind: "joined" | "anti-entropy" | "cut" | "healed" | "dormant"; readonly node: string };
+  | { readonly kind: "joined" | "anti-entropy" | "cut" | "link-cut" | "healed" | "dormant"; readonly node: string };
 
 /** A node has received a write from its coordinator, as a copy or as hints for other nodes. */
 export interface Arrival {

@@ -114,6 +114,10 @@ export function narrate(happening: Happening | undefined, setting: Setting): Nar
         joined: { sentence: `${name} joined, and has ${percent}% of the ring.`, lesson: "partitioning" },
         "anti-entropy": { sentence: `${name} caught up by comparing data with another node.`, lesson: "merkle-trees" },
         cut: { sentence: `${name} is cut off, but keeps its place on the ring.`, lesson: "hinted-handoff" },
+        "link-cut": {
+          sentence: `This tab’s link to ${name} is cut, so only a node that reaches both could pass a write on.`,
+          lesson: "hinted-handoff",
+        },
         healed: { sentence: `The cut around ${name} has ended.`, lesson: "hinted-handoff" },
         dormant: {
           sentence: `${name} has stayed away and is now dormant: the others have its share until it returns.`,

@@ -13,7 +13,7 @@ interface Entry {
 }
 
 const isVisitors = ({ kind }: Happening): boolean =>
-  ["write", "other-write", "read", "stale", "cut", "healed"].includes(kind);
+  ["write", "other-write", "read", "stale", "cut", "link-cut", "healed"].includes(kind);
 
 export class Story {
   entries: readonly Entry[] = $state.raw([]);

@@ -97,7 +97,7 @@ function onEvents(store: Store, isWanted: (key: string) => boolean, take: (repor
 }
 
 /** Reports on the keys with the prefix, until the store closes. */
-export function emitHintUpdates(store: Store, prefix: string): void {
+export function serveKeyReports(store: Store, prefix: string): void {
   const channel = store.channel<Message>(CHANNEL);
   const watched = new LatestMap<string, string>(WATCHERS_MAX);
   const watchersOf = (key: string) => [...watched].flatMap(([node, each]) => (each === key ? node : []));
