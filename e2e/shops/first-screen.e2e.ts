@@ -59,7 +59,7 @@ async function tabsTo(target: Locator): Promise<number> {
   return Infinity;
 }
 
-test("the ring, a whole book and the controls are in sight at first, and the ring stays there at the cart", async () => {
+test("the ring, a whole book and the controls are in sight, and the ring stays in sight at the cart", async () => {
   const { page } = first;
   await expect(page.getByTestId("book")).toHaveCount(8);
   await portray(first, "first-screen");
