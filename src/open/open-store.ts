@@ -33,7 +33,7 @@ import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
 import { newCluster, parseSecret, random } from "../store/access/secret.ts";
 import { SharedStores } from "./shared-stores.ts";
 import { untilAborted } from "../driver/until-aborted.ts";
-import { announce } from "./store-observers.ts";
+import { announce, announceOpening } from "./store-observers.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { TabringStore } from "../store.ts";
 
@@ -73,6 +73,10 @@ export function openStore(options: OpenStoreOptions): Promise<TabringStore>;
 export async function openStore(
   options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions,
 ): Promise<TabringStore> {
+  return await announceOpening(openAnyRole(options));
+}
+
+async function openAnyRole(options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions): Promise<TabringStore> {
   const own = openOptions(options);
   if ("grant" in own) return openGuest(own);
   const { cluster, light = false, signal } = own;

@@ -11,8 +11,10 @@ import { EXTENSION_HOST, type ExtensionHost } from "../store/extension-host.ts";
  * an injected script, which cannot import this module, and because a page may contain several copies of the package.
  */
 const OBSERVERS = Symbol.for("tabring.observers");
+/** Set by `tabring/playwright`, which must tell a page that opens no store from one whose store fails to open. */
+const OPENING = Symbol.for("tabring.opening");
 
-const page = globalThis as { [OBSERVERS]?: ((store: Store) => void)[] };
+const page = globalThis as { [OBSERVERS]?: ((store: Store) => void)[]; [OPENING]?: (store: Promise<Store>) => void };
 
 /** The open stores of this copy of the package, for a tool that loads after them. */
 const opened = new Set<Store>();
@@ -21,6 +23,12 @@ const opened = new Set<Store>();
 export function observeStores(observer: (store: Store) => void): void {
   (page[OBSERVERS] ??= []).push(observer);
   for (const store of opened) observer(store);
+}
+
+/** Reports a call of `openStore`, whether or not it will succeed. */
+export function announceOpening<Opened extends Store>(store: Promise<Opened>): Promise<Opened> {
+  page[OPENING]?.(store);
+  return store;
 }
 
 /** Calls the observers with a store that `openStore` has opened. A shared store is reported once. */
