@@ -24,9 +24,18 @@ export class DeviceLine {
     received: { waiting: [], freeAt: 0 },
   };
   #speed: Throttle | null = null;
+  #stalled: readonly Direction[] = [];
+  readonly #held: ((isDelivered: boolean) => void)[] = [];
 
+  /** Whether the pages must pass their messages through `carry`. */
   get isThrottled(): boolean {
-    return this.#speed !== null;
+    return this.#speed !== null || this.#stalled.length > 0;
+  }
+
+  /** Holds all messages in these directions from now on, and delivers or drops those that were held so far. */
+  stall(directions: readonly Direction[], held: "deliver" | "drop"): void {
+    this.#stalled = directions;
+    for (const release of this.#held.splice(0)) release(held === "deliver");
   }
 
   /** The new speed also applies to the messages that are queued. */
@@ -38,13 +47,15 @@ export class DeviceLine {
     }
   }
 
-  /** Resolves when a message of this size has crossed the line. */
-  async carry(direction: Direction, bytes: number): Promise<void> {
-    if (!this.isThrottled) return;
+  /** Resolves when a message of this size has crossed the line, or with false if it was dropped. */
+  async carry(direction: Direction, bytes: number): Promise<boolean> {
+    if (this.#stalled.includes(direction) && !(await new Promise((release) => this.#held.push(release)))) return false;
+    if (this.#speed === null) return true;
     await new Promise<void>((arrive) => {
       if (this.#queues[direction].waiting.push({ bytes, queuedAt: performance.now(), arrive }) === 1)
         this.#drain(direction);
     });
+    return true;
   }
 
   #drain(direction: Direction): void {

@@ -18,15 +18,25 @@ export interface TabringOptions extends Omit<
   /**
    * Starts your application's server instead of the fixture's. It is called in the test's process, for each test and
    * each restart. Devices then open their page without the secret. It excludes the options of `startServer`.
+   *
+   * The server's address is the `baseURL` of each device, so relative URLs work.
    */
   readonly app?: StartApp;
+  /**
+   * The data folder of a stopped server, or a snapshot, relative to Playwright's configuration file. Each test's server
+   * starts on its own copy, and contacts no other server. The original is never changed.
+   */
+  readonly dataFrom?: string;
   /** Signs a new device in, once its first tab has loaded. `user` is {@link DeviceOptions.user}. */
   readonly signIn?: (page: Page, user: string) => Promise<unknown>;
   /**
-   * Whether HTTP requests fail too, including those of page loads and service workers: all requests of an offline
-   * device, and requests to the server across a partition. The default is true with `app`, and otherwise false.
+   * Whether a cut also ends the device's other connections: all of them if it is offline, and those to the server
+   * across a partition. That covers page loads, workers, WebSockets, event streams, `page.request` and `route.fetch`,
+   * whatever routes the test has. The default is true with `app`, and otherwise false.
    *
-   * The browser's HTTP cache is off meanwhile. Older versions of Playwright, such as 1.49, cannot cut a service worker.
+   * The device connects through a local proxy for this. That is not possible with Playwright's `proxy` or
+   * `connectOptions`, or with `--proxy-*` or `--host-*` among the browser's arguments. Then only those HTTP requests of
+   * the browser fail that the test's routes do not handle, and the first cut prints a warning.
    */
   readonly cutHttp?: boolean;
   /**
@@ -49,7 +59,7 @@ export interface TabringOptions extends Omit<
 export interface AppSetup {
   /** Listens on a free loopback port, the same after a restart. Add your routes to it. The fixture closes it. */
   readonly http: Server;
-  /** Empty when the test begins, and kept across restarts. Your own files, such as sessions, may go here too. */
+  /** Empty at first, or a copy of `dataFrom`. It is kept across restarts, and your own files may go here too. */
   readonly dataFolder: string;
 }
 
@@ -107,7 +117,7 @@ export type Party = Device | TestServer;
  * The fixture `tabring`: one test's server, devices and network.
  *
  * It controls only the stores in its devices' pages: not those in workers, or in Playwright's own `page`. Network
- * faults affect Tabring's data channels, WebSockets whose path ends in `/signal`, and with `cutHttp` HTTP requests.
+ * faults affect Tabring's data channels, WebSockets whose path ends in `/signal`, and what `cutHttp` adds.
  */
 export interface Tabring {
   /** The test's own server. It has a free port, a temporary data folder and a new cluster. */
@@ -127,6 +137,10 @@ export interface Tabring {
    * Waits until every tab of these parties has a store that serves requests and reaches all members among them. The
    * default is all devices with an open tab, and the server if it is running. Rejects with a `NotReadyError` that lists
    * what is missing.
+   *
+   * The default leaves out a tab without a store if its device is signed out: it has `user: null`, its store or login
+   * has reported that, or a cookie or `localStorage` item has gone since its store opened. A device counts again as
+   * soon as it calls `openStore`, so a store that fails to open is reported.
    */
   online(parties?: readonly Party[], options?: WaitOptions): Promise<void>;
   /**
@@ -146,6 +160,11 @@ export interface Tabring {
   partition(...groups: readonly (readonly Party[])[]): Promise<void>;
   /** Ends the partition, and brings offline devices back online. Throttled devices stay throttled. */
   heal(): Promise<void>;
+  /**
+   * Runs random actions on the devices under random faults, two at a time. Then it heals the network, waits until the
+   * devices have converged, and calls `check`. Any failure lists the schedule of the faults and how to repeat the run.
+   */
+  randomFaults(options: RandomFaultsOptions): Promise<RandomFaultsReport>;
 }
 
 /** A browser context with its own storage. Its tabs share that storage, as the tabs of one browser do. */
@@ -223,4 +242,112 @@ export interface TestServer {
   start(): Promise<void>;
   /** Stops the server and starts it again. */
   restart(): Promise<void>;
+}
+
+/**
+ * The built-in faults of {@link Tabring.randomFaults}.
+ *
+ * - "offline": as {@link Device.setOffline}.
+ * - "partition": separates some devices from the server and the other devices.
+ * - "silent link": a device's Tabring connections stay open, but their messages wait until the fault ends.
+ * - "lost replies": a device's Tabring messages leave, but none arrive. Connections that lost a message then close.
+ * - "reload": reloads a device's tabs.
+ * - "crash": as {@link Device.crash}. The tabs later reopen at the same addresses.
+ * - "server restart": stops the server in an orderly way, and later starts it.
+ */
+export type FaultName =
+  | "offline"
+  | "partition"
+  | "silent link"
+  | "lost replies"
+  | "reload"
+  | "crash"
+  | "server restart";
+
+/** The options of {@link Tabring.randomFaults}. */
+export interface RandomFaultsOptions {
+  /** A non-negative integer. It fixes the order of the faults and of each device's actions, but not their timing. */
+  readonly seed: number;
+  /**
+   * What users do, by name. Each device runs one random action after another, also while it is cut off. An error fails
+   * the run, unless it comes from a page that a fault has ended during that action.
+   */
+  readonly actions: Readonly<Record<string, (device: Device, context: ActionContext) => Promise<unknown>>>;
+  /** The final assertion. It runs once the faults have ended and the devices have converged, and throws to fail. */
+  readonly check: (report: RandomFaultsReport) => void | Promise<void>;
+  /** The devices that act and have faults; by default, all that have an open tab. */
+  readonly devices?: readonly Device[];
+  /** For how long new faults begin; 10,000 by default. The run goes on until each kind of fault has occurred. */
+  readonly durationMs?: number;
+  /** A fault lasts between a quarter of this time and all of it; 4,000 by default. */
+  readonly faultMsMax?: number;
+  /** The built-in faults to inject; all by default. */
+  readonly faults?: readonly FaultName[];
+  /**
+   * Your own faults, by name. Each gets a random device, and must undo its effect before it resolves. They take turns
+   * with reloads, crashes and server restarts.
+   */
+  readonly customFaults?: Readonly<Record<string, (device: Device, context: FaultContext) => Promise<unknown>>>;
+}
+
+/** The second argument of an action. */
+export interface ActionContext {
+  /** Unique within the run, such as "ada-7". It makes a good name for what the action creates. */
+  readonly id: string;
+  /** Aborts when a fault is about to end the device's pages. */
+  readonly signal: AbortSignal;
+  /** Like `Math.random`, but determined by the seed. */
+  readonly random: () => number;
+}
+
+/** The second argument of a custom fault. */
+export interface FaultContext {
+  /** Waits for as long as the fault should last. */
+  readonly hold: () => Promise<void>;
+  /** Call this before ending the device's pages. It interrupts the device's action, and defers the next one. */
+  readonly interrupt: () => void;
+  /** Like `Math.random`, but determined by the seed. */
+  readonly random: () => number;
+}
+
+/** What happened during {@link Tabring.randomFaults}. Times count from the start of the run. */
+export interface RandomFaultsReport {
+  /** The seed of the run. */
+  readonly seed: number;
+  /** The faults, in the order in which they began. */
+  readonly faults: readonly FaultRecord[];
+  /** The actions, in the order in which they ended. */
+  readonly actions: readonly ActionRecord[];
+}
+
+/** One fault in a {@link RandomFaultsReport}. */
+export interface FaultRecord {
+  /** A {@link FaultName}, or the name of a custom fault. */
+  readonly name: string;
+  /** Whom the fault affected, such as "ada". */
+  readonly target: string;
+  /** When the fault began. */
+  readonly startMs: number;
+  /** When the fault ended; undefined while it is active. */
+  readonly endMs: number | undefined;
+}
+
+/** One action in a {@link RandomFaultsReport}. */
+export interface ActionRecord {
+  /** The same as {@link ActionContext.id}. */
+  readonly id: string;
+  /** The action's name in {@link RandomFaultsOptions.actions}. */
+  readonly name: string;
+  /** The device on which the action ran. */
+  readonly device: Device;
+  /** "interrupted" if a fault ended the device's pages meanwhile. Such an action may or may not have taken effect. */
+  readonly outcome: "completed" | "interrupted";
+  /** What the action returned. */
+  readonly result: unknown;
+  /** What an interrupted action threw, if anything. */
+  readonly error: unknown;
+  /** When the action began. */
+  readonly startMs: number;
+  /** When the action ended. */
+  readonly endMs: number;
 }

@@ -6,11 +6,23 @@ import { inviteLink } from "../src/open/invite.ts";
 import { startServer } from "../signaling/store-server.ts";
 import { type Sample, obstaclesToOnline, replicaDifferences, unfinishedWork, unobservedMembers } from "./agreement.ts";
 import { startApp } from "./app-server.ts";
+import { DeviceProxy } from "./device-proxy.ts";
+import type { FaultName, RandomFaultsOptions, RandomFaultsReport } from "./fixture-api.ts";
 import type { Device, DeviceOptions, Party, Tabring, TabringOptions, WaitOptions } from "./fixture-api.ts";
 import { type DeviceHost, FixtureDevice, NOTHING_CHANGED } from "./fixture-device.ts";
-import { DEVICE_NAME, LINK, NO_DEVICE, deviceOptionsOf, waitOptionsOf } from "./fixture-options.ts";
+import { FAULTS } from "./fixture-faults.ts";
+import {
+  DEVICE_NAME,
+  LINK,
+  NOTHING_RUN,
+  NO_DEVICE,
+  deviceOptionsOf,
+  faultPlanOf,
+  waitOptionsOf,
+} from "./fixture-options.ts";
 import { FixtureServer, type Start } from "./fixture-server.ts";
 import { Network } from "./network.ts";
+import { RandomFaults } from "./random-faults.ts";
 import { type Outcome, TraceFile } from "./trace-file.ts";
 import { Waits } from "./waits.ts";
 
@@ -24,6 +36,8 @@ type OwnParty = FixtureDevice | FixtureServer;
 export interface Surroundings {
   readonly browser: Browser;
   readonly baseURL: string | undefined;
+  /** Whether the browser is remote, or has network settings that a proxy of the fixture would override. */
+  readonly hasOwnNetwork?: boolean;
   step<Result>(title: string, body: () => Promise<Result>): Promise<Result>;
 }
 
@@ -35,6 +49,8 @@ export class FixtureCluster implements Tabring {
   /** Also has the names of devices that are still being created. */
   readonly #names = new Set<string>();
   readonly #host: DeviceHost;
+  readonly #proxies: DeviceProxy[] = [];
+  #faultRun: RandomFaults | undefined;
 
   private constructor(options: TabringOptions, surroundings: Surroundings) {
     this.#options = options;
@@ -54,10 +70,10 @@ export class FixtureCluster implements Tabring {
 
   static async open(options: TabringOptions, surroundings: Surroundings): Promise<FixtureCluster> {
     const cluster = new FixtureCluster(options, surroundings);
-    const { app, signIn: _in, cutHttp: _cut, path: _path, timeoutMs: _ms, trace: _trace, ...forServer } = options;
+    const { app, dataFrom, signIn: _in, cutHttp: _cut, path: _path, timeoutMs: _ms, trace: _t, ...forServer } = options;
     const start: Start = (port, dataFolder) =>
       app === undefined ? startServer({ ...forServer, port, dataFolder }) : startApp(app, port, dataFolder);
-    cluster.#server = await FixtureServer.open(start, cluster.#host);
+    cluster.#server = await FixtureServer.open(start, cluster.#host, dataFrom);
     return cluster;
   }
 
@@ -76,7 +92,7 @@ export class FixtureCluster implements Tabring {
   async device(name: string, options?: DeviceOptions): Promise<Device> {
     parseArgument("The name of a device", name, DEVICE_NAME, NO_DEVICE);
     const { user, link, light = false, context, throttle = null } = deviceOptionsOf(options);
-    const { signIn } = this.#options;
+    const { app, staticFolder, signIn } = this.#options;
     if (typeof user === "string" && signIn === undefined)
       throw new InvalidArgumentError(
         `The fixture does not know how to sign ${user} in. ${NO_DEVICE} Set \`tabringOptions.signIn\`.`,
@@ -91,12 +107,24 @@ export class FixtureCluster implements Tabring {
       );
     const address = link === undefined ? this.#entryTo(this.#knownPage(), light) : this.#resolve(link);
     this.#names.add(name);
-    const browserContext = await this.#surroundings.browser.newContext(context).catch((cause: unknown) => {
+    const { browser, baseURL, hasOwnNetwork = false } = this.#surroundings;
+    const proxy = this.#host.cutsHttp && !hasOwnNetwork && !context?.proxy ? await DeviceProxy.open() : undefined;
+    if (proxy !== undefined) this.#proxies.push(proxy);
+    // With `staticFolder`, a configured `baseURL` may name another server, such as the application's API.
+    const isBase = app !== undefined || (staticFolder !== undefined && baseURL === undefined);
+    const settings = {
+      ...(isBase && { baseURL: this.#server.address.href }),
+      ...context,
+      // Chromium would otherwise connect to localhost directly.
+      ...(proxy && { proxy: { server: proxy.address, bypass: "<-loopback>" } }),
+    };
+    const browserContext = await browser.newContext(settings).catch((cause: unknown) => {
       this.#names.delete(name);
       if (context === undefined) throw cause;
       throw new InvalidArgumentError(`Playwright rejected \`context\`. ${NO_DEVICE} ${String(cause)}`);
     });
-    const device = await FixtureDevice.attach(name, browserContext, address, this.#host);
+    const setup = { name, context: browserContext, link: address, proxy, isSignedOut: user === null };
+    const device = await FixtureDevice.attach(setup, this.#host);
     this.#devices.push(device);
     this.#host.network.add(name);
     this.#host.network.throttle(name, throttle);
@@ -149,9 +177,27 @@ export class FixtureCluster implements Tabring {
     });
   }
 
-  /** Ends the waits, and returns an error if one was still running. */
+  async randomFaults(options: RandomFaultsOptions): Promise<RandomFaultsReport> {
+    const plan = faultPlanOf(options, Object.keys(FAULTS) as FaultName[]);
+    const open = this.#devices.filter(({ tabs }) => tabs.length > 0);
+    if (open.length === 0)
+      throw new InvalidArgumentError(`randomFaults has no open device. ${NOTHING_RUN} Call \`tabring.device\` first.`);
+    if (this.#faultRun !== undefined)
+      throw new InvalidArgumentError(`randomFaults is running already. ${NOTHING_RUN} Await the earlier call.`);
+    const some = kind(
+      "a non-empty array of this test's open devices, each listed once",
+      (list) => Array.isArray(list) && list.length > 0 && list.length === open.filter((d) => list.includes(d)).length,
+    );
+    const what = "The option `devices` of randomFaults";
+    const devices = parseArgument<FixtureDevice[]>(what, plan.devices ?? open, some, NOTHING_RUN);
+    this.#faultRun = new RandomFaults(this, [...devices], plan, this.#host);
+    return this.#faultRun.run().finally(() => (this.#faultRun = undefined));
+  }
+
+  /** Ends the waits and the random faults, and returns an error if one was still running. */
   endWaits(): Error | undefined {
-    return this.#host.waits.end();
+    const unfinished = this.#host.waits.end();
+    return this.#faultRun?.abandon(unfinished) ?? unfinished;
   }
 
   /** Returns undefined if nothing was recorded. */
@@ -168,6 +214,7 @@ export class FixtureCluster implements Tabring {
     try {
       await Promise.all(this.#devices.map((device) => device.dispose()));
     } finally {
+      for (const proxy of this.#proxies) proxy.close();
       await this.#server.dispose();
     }
   }
@@ -219,13 +266,15 @@ export class FixtureCluster implements Tabring {
   ): Promise<void> {
     const listed = given === undefined ? undefined : this.#partiesIn(`The first argument of ${call}`, given);
     const { timeoutMs = this.#host.timeoutMs } = waitOptionsOf(call, options);
+    // A device that the test names is expected to have a store.
+    const excusesSince = listed === undefined ? performance.now() : undefined;
     const running = (): OwnParty[] => [
       ...this.#devices.filter(({ tabs }) => tabs.length > 0),
       ...(this.#server.isRunning ? [this.#server] : []),
     ];
     const obstacles = async (): Promise<string[]> => {
       const parties = listed === undefined ? running() : [...new Set(listed)];
-      const found = (await Promise.all(parties.map(async (party) => party.sample()))).flat();
+      const found = (await Promise.all(parties.map(async (party) => party.sample(excusesSince)))).flat();
       const samples = this.#relevant(found.filter((each) => typeof each !== "string"));
       return [
         ...this.#separations(parties),

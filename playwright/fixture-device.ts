@@ -5,6 +5,9 @@ import type { Store } from "../src/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
 import { FLAG, FUNCTION, kind, parseArgument } from "../src/driver/arguments.ts";
 import type { Sample } from "./agreement.ts";
+import type { Direction } from "./device-line.ts";
+import { DeviceLogin } from "./device-login.ts";
+import type { DeviceProxy } from "./device-proxy.ts";
 import type { Device, Throttle, Traffic } from "./fixture-api.ts";
 import { throttleOf } from "./fixture-options.ts";
 import type { ServerHost } from "./fixture-server.ts";
@@ -31,33 +34,45 @@ export interface DeviceHost extends ServerHost {
   announceNetwork(): Promise<void>;
 }
 
+interface DeviceSetup {
+  readonly name: string;
+  readonly context: BrowserContext;
+  readonly link: string;
+  readonly proxy: DeviceProxy | undefined;
+  readonly isSignedOut: boolean;
+}
+
 export class FixtureDevice implements Device {
   readonly name: string;
   readonly context: BrowserContext;
   readonly errors: Error[] = [];
   readonly #host: DeviceHost;
   readonly #link: string;
+  readonly #login: DeviceLogin;
   readonly #http: HttpGate | undefined;
   /** The tabs that the test has opened. Unlike a popup, each of them is expected to open a store. */
   readonly #own = new WeakSet<Page>();
   #paused: PausedPage[] | undefined;
 
-  private constructor(name: string, context: BrowserContext, link: string, host: DeviceHost) {
+  private constructor({ name, context, link, proxy, isSignedOut }: DeviceSetup, host: DeviceHost) {
     this.name = name;
     this.context = context;
     this.#link = link;
     this.#host = host;
-    this.#http = host.cutsHttp ? new HttpGate(context, host.serverPort()) : undefined;
+    this.#http = host.cutsHttp ? new HttpGate(context, host.serverPort(), proxy) : undefined;
+    this.#login = new DeviceLogin(context, isSignedOut);
   }
 
-  static async attach(name: string, context: BrowserContext, link: string, host: DeviceHost): Promise<FixtureDevice> {
-    const device = new FixtureDevice(name, context, link, host);
+  static async attach(setup: DeviceSetup, host: DeviceHost): Promise<FixtureDevice> {
+    const device = new FixtureDevice(setup, host);
+    const { name, context } = setup;
     const { network, trace } = host;
     const calls: AgentHost = {
       reach: async () => network.reachOf(name),
       claim: async (fingerprint) => network.claim(fingerprint, name),
       ownerOf: async (fingerprint) => network.ownerOf(fingerprint),
       carry: (direction, bytes) => network.lineOf(name).carry(direction, bytes),
+      login: async (event) => device.#login.onEvent(event),
       trace: async (lines) => trace?.add(lines),
     };
     await context.exposeFunction(BINDING, (call: keyof AgentHost, first: never, second: never) =>
@@ -113,7 +128,7 @@ export class FixtureDevice implements Device {
         } catch {
           // The frame is navigating or was removed.
         }
-      return [noStore(this.name, tab)];
+      return [noStore(this.name, tab, this.#login.failure)];
     });
     return store!;
   }
@@ -147,8 +162,27 @@ export class FixtureDevice implements Device {
     });
   }
 
+  /** Holds Tabring's messages in these directions. The pages get no event, as in a tunnel. */
+  stall(directions: readonly Direction[]): Promise<void> {
+    return this.#host.act(`Hold the messages ${directions.join(" and ")} by ${this.name}`, () => {
+      this.#host.network.stall(this.name, directions, "deliver");
+      return this.announceNetwork();
+    });
+  }
+
+  endStall(held: "deliver" | "drop"): Promise<void> {
+    return this.#host.act(`${held === "drop" ? "Drop" : "Deliver"} the held messages of ${this.name}`, () => {
+      this.#host.network.stall(this.name, [], held);
+      return this.announceNetwork();
+    });
+  }
+
+  async reload(): Promise<void> {
+    await this.#host.act(`Reload ${this.name}`, () => Promise.all(this.tabs.map((tab) => tab.reload())));
+  }
+
   async freeze(): Promise<void> {
-    this.#assertChromiumTabs("freeze");
+    this.assertChromiumTabs("freeze");
     if (this.isFrozen) return;
     await this.#host.act(`Freeze ${this.name}`, async () => {
       await this.flushTrace();
@@ -163,7 +197,7 @@ export class FixtureDevice implements Device {
   }
 
   async crash(): Promise<void> {
-    this.#assertChromiumTabs("crash");
+    this.assertChromiumTabs("crash");
     await this.#host.act(`Crash ${this.name}`, async () => {
       await this.flushTrace();
       await crashPages(this.tabs);
@@ -197,15 +231,20 @@ export class FixtureDevice implements Device {
     else await Promise.allSettled(this.#frames.map((frame) => frame.evaluate(script)));
   }
 
-  /** Returns the state of each store, and a reason for each tab that should have a store but has none. */
-  async sample(): Promise<(Sample | string)[]> {
+  /**
+   * Returns the state of each store, and a reason for each tab that should have a store but has none. A wait that
+   * excuses signed-out tabs passes the time at which it began.
+   */
+  async sample(excusesSince?: number): Promise<(Sample | string)[]> {
     const { name, tabs } = this;
     if (tabs.length === 0) return [`${name} has no open tab.`];
     if (this.isFrozen) return [`${name} is frozen.`];
     const ofTab = async (tab: Page, i: number): Promise<(Sample | string)[]> => {
       const label = tabs.length === 1 ? name : `${name} (tab ${i + 1})`;
       const samples = (await Promise.all(tab.frames().map((frame) => samplesOf(frame, label)))).flat();
-      return samples.length === 0 && this.#own.has(tab) ? [noStore(label, tab)] : samples;
+      if (samples.length > 0 || !this.#own.has(tab)) return samples;
+      const isExcused = excusesSince !== undefined && (await this.#login.isSignedOut(tab, excusesSince));
+      return isExcused ? [] : [noStore(label, tab, this.#login.failure)];
     };
     return (await Promise.all(tabs.map(ofTab))).flat();
   }
@@ -249,7 +288,7 @@ export class FixtureDevice implements Device {
     if (this.isFrozen) throw new NotReadyError(`The device ${this.name} is frozen. Call \`thaw\` first.`);
   }
 
-  #assertChromiumTabs(call: string): void {
+  assertChromiumTabs(call: string): void {
     const browser = this.page.context().browser()?.browserType().name();
     if (browser !== "chromium")
       throw new NotReadyError(
@@ -260,8 +299,9 @@ export class FixtureDevice implements Device {
 }
 
 /** Omits the address's fragment, which holds the secret. */
-function noStore(name: string, tab: Page): string {
-  return `${name} has no open store. Its page is ${tab.url().split("#")[0]}`;
+function noStore(name: string, tab: Page, failure: string | undefined): string {
+  const why = failure === undefined ? "" : `, and \`openStore\` failed with ${failure}`;
+  return `${name} has no open store. Its page is ${tab.url().split("#")[0]}${why}`;
 }
 
 async function samplesOf(frame: Frame, name: string): Promise<Sample[]> {

@@ -18,7 +18,14 @@ import {
 } from "../src/driver/arguments.ts";
 import { NOTHING_STARTED } from "../signaling/option-kinds.ts";
 import { SERVER_OPTIONS } from "../signaling/server-options.ts";
-import type { DeviceOptions, TabringOptions, Throttle, WaitOptions } from "./fixture-api.ts";
+import type {
+  DeviceOptions,
+  FaultName,
+  RandomFaultsOptions,
+  TabringOptions,
+  Throttle,
+  WaitOptions,
+} from "./fixture-api.ts";
 import { SERVER } from "./network.ts";
 
 const SET_BY_FIXTURE = ["port", "host", "http", "https", "address", "dataFolder"];
@@ -44,12 +51,13 @@ export const DEVICE_NAME = kind(
 const USER = kind("a string, or null for nobody", (given) => typeof given === "string" || given === null);
 export const NO_DEVICE = "No device was created.";
 
-/** `root` is the folder that `staticFolder` is relative to. `startServer` validates the server's options. */
+/** `root` is the folder that `staticFolder` and `dataFrom` are relative to. `startServer` validates its options. */
 export function tabringOptionsOf(given: unknown, root: string): TabringOptions {
   const forServer = Object.keys(SERVER_OPTIONS).filter((name) => !SET_BY_FIXTURE.includes(name));
   const kinds = {
     ...Object.fromEntries(forServer.map((name) => [name, ANY])),
     staticFolder: TEXT,
+    dataFrom: kind("the path of a folder", (path) => typeof path === "string" && path !== ""),
     app: FUNCTION,
     signIn: FUNCTION,
     cutHttp: FLAG,
@@ -58,14 +66,18 @@ export function tabringOptionsOf(given: unknown, root: string): TabringOptions {
     trace: oneOf("on", "off", "retain-on-failure"),
   } as Kinds<TabringOptions>;
   const options = parseOptions("tabringOptions", given, kinds, NOTHING_STARTED, "refused");
-  const { app, staticFolder } = options;
+  const { app, staticFolder, dataFrom } = options;
   const ignored = forServer.find((name) => Reflect.get(options, name) !== undefined);
   if (app !== undefined && ignored !== undefined)
     throw new InvalidArgumentError(
       `With \`app\`, the fixture starts no server of its own, so \`${ignored}\` would have no effect. ` +
         `${NOTHING_STARTED} Remove it from \`tabringOptions\`, and configure the server in \`app\`.`,
     );
-  return staticFolder === undefined ? options : { ...options, staticFolder: resolve(root, staticFolder) };
+  return {
+    ...options,
+    ...(staticFolder !== undefined && { staticFolder: resolve(root, staticFolder) }),
+    ...(dataFrom !== undefined && { dataFrom: resolve(root, dataFrom) }),
+  };
 }
 
 export function deviceOptionsOf(given: unknown): DeviceOptions {
@@ -84,6 +96,35 @@ export function deviceOptionsOf(given: unknown): DeviceOptions {
 export function throttleOf(given: unknown, nothing: string): Throttle {
   parseArgument("The speed of throttle", given, SPEED, nothing);
   return parseOptions<Throttle>("throttle", given, { kbps: RATE, latencyMs: LATENCY }, nothing, "refused");
+}
+
+export const NOTHING_RUN = "No action or fault was run.";
+export type FaultPlan = Required<Omit<RandomFaultsOptions, "devices">> & Pick<RandomFaultsOptions, "devices">;
+
+/** `builtIn` has the names of all built-in faults. The caller validates `devices`. */
+export function faultPlanOf(given: unknown, builtIn: readonly FaultName[]): FaultPlan {
+  const isBuiltIn = (name: unknown): boolean => builtIn.includes(name as FaultName);
+  const areFunctions = (all: unknown): all is object =>
+    isPlain(all) && Object.values(all).every((each) => typeof each === "function");
+  const kinds: Kinds<RandomFaultsOptions> = {
+    seed: kind("a non-negative safe integer", (seed) => Number.isSafeInteger(seed) && (seed as number) >= 0),
+    actions: kind("an object of one or more functions", (all) => areFunctions(all) && Object.keys(all).length > 0),
+    check: FUNCTION,
+    devices: ANY,
+    durationMs: TIMEOUT,
+    faultMsMax: TIMEOUT,
+    faults: kind(`an array of ${oneOf(...builtIn).wanted}`, (all) => Array.isArray(all) && all.every(isBuiltIn)),
+    customFaults: kind(
+      "an object of functions, none of which has the name of a built-in fault",
+      (all) => areFunctions(all) && !Object.keys(all).some(isBuiltIn),
+    ),
+  };
+  const options = parseOptions<RandomFaultsOptions>("randomFaults", given, kinds, NOTHING_RUN, "refused");
+  for (const name of ["seed", "actions", "check"] as const)
+    parseArgument(`The option \`${name}\` of randomFaults`, options[name], kinds[name], NOTHING_RUN);
+  const plan = { durationMs: 10_000, faultMsMax: 4_000, faults: builtIn, customFaults: {}, ...options };
+  if (plan.faults.length + Object.keys(plan.customFaults).length > 0) return plan;
+  throw new InvalidArgumentError(`randomFaults has no fault to inject. ${NOTHING_RUN} Omit \`faults\`, or name one.`);
 }
 
 export function waitOptionsOf(call: string, given: unknown): WaitOptions {

@@ -12,6 +12,7 @@ import type { Sample } from "./agreement.ts";
 import type { Started } from "./app-server.ts";
 import type { TestServer } from "./fixture-api.ts";
 import { SERVER } from "./network.ts";
+import { startOnCopy } from "./prepared-data.ts";
 import { probeOf } from "./store-probe.ts";
 import { recordStore } from "./store-recorder.ts";
 import type { TraceFile } from "./trace-file.ts";
@@ -35,6 +36,7 @@ export class FixtureServer implements TestServer {
   /** The latest start. It still knows the address and the invite after it has stopped. */
   #latest: Started;
   #isRunning = true;
+  #isDisposed = false;
   /** Starts and stops run one after another, because only one server can use the port and the folder. */
   #turn: Promise<unknown> = Promise.resolve();
   #flush: (() => void) | undefined;
@@ -46,11 +48,13 @@ export class FixtureServer implements TestServer {
     this.#latest = first;
   }
 
-  static async open(start: Start, host: ServerHost): Promise<FixtureServer> {
+  static async open(start: Start, host: ServerHost, dataFrom?: string): Promise<FixtureServer> {
     const dataFolder = await mkdtemp(join(tmpdir(), "tabring-test-"));
     let server: FixtureServer | undefined;
     try {
-      server = new FixtureServer(await start(0, dataFolder), start, dataFolder, host);
+      const first = () => start(0, dataFolder);
+      const started = await (dataFrom === undefined ? first() : startOnCopy(dataFrom, dataFolder, first));
+      server = new FixtureServer(started, start, dataFolder, host);
       server.#record(await server.#earlierRecords());
       return server;
     } catch (error) {
@@ -84,7 +88,8 @@ export class FixtureServer implements TestServer {
   start(): Promise<void> {
     return this.#host.act("Start the server", () =>
       this.#inTurn(async () => {
-        if (this.#isRunning) return;
+        // A random fault may still be undoing itself after its test has timed out.
+        if (this.#isRunning || this.#isDisposed) return;
         this.#latest = await this.#start(Number(this.address.port), this.dataFolder);
         this.#isRunning = true;
         this.#record();
@@ -109,6 +114,7 @@ export class FixtureServer implements TestServer {
   }
 
   async dispose(): Promise<void> {
+    this.#isDisposed = true;
     try {
       await this.#stop();
     } finally {

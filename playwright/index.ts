@@ -48,12 +48,14 @@ export const test: TestType<
 > = base.extend<TabringFixtures>({
   tabringOptions: [{}, { option: true }],
 
-  tabring: async ({ browser, baseURL, tabringOptions }, use, testInfo) => {
+  tabring: async ({ browser, baseURL, proxy, launchOptions, connectOptions, tabringOptions }, use, testInfo) => {
     const { configFile } = testInfo.config;
     const options = tabringOptionsOf(tabringOptions, configFile ? dirname(configFile) : process.cwd());
+    const networkFlag = launchOptions.args?.find((flag) => /^--(proxy|host)-/.test(flag));
     const cluster = await FixtureCluster.open(options, {
       browser,
       baseURL,
+      hasOwnNetwork: (proxy ?? launchOptions.proxy ?? connectOptions ?? networkFlag) !== undefined,
       step: (title, body) => base.step(title, body, { box: true }),
     });
     await use(cluster);

@@ -7,7 +7,7 @@
  */
 
 import { BoundedMap } from "../src/base/bounded-map.ts";
-import { DeviceLine } from "./device-line.ts";
+import { DeviceLine, type Direction } from "./device-line.ts";
 import type { Throttle } from "./fixture-api.ts";
 import type { Reach } from "./page-gate.ts";
 
@@ -35,6 +35,11 @@ export class Network {
 
   throttle(device: string, speed: Throttle | null): void {
     this.lineOf(device).throttle(speed);
+    this.#version++;
+  }
+
+  stall(device: string, directions: readonly Direction[], held: "deliver" | "drop"): void {
+    this.lineOf(device).stall(directions, held);
     this.#version++;
   }
 

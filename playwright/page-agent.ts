@@ -12,7 +12,14 @@ import { recordStore } from "./store-recorder.ts";
 /** The name of the Playwright binding through which a page calls its {@link AgentHost}. */
 export const BINDING = "__tabringHost";
 
+/** What a page reports about its stores, for `device-login.ts`. `items` are the keys of its `localStorage`. */
+export type LoginEvent =
+  | { readonly type: "opening" | "signed-out" }
+  | { readonly type: "opened"; readonly items: readonly string[] }
+  | { readonly type: "failed"; readonly error: string };
+
 export interface AgentHost extends GateHost {
+  login(event: LoginEvent): Promise<void>;
   trace(lines: string): Promise<void>;
 }
 
@@ -68,8 +75,14 @@ function installAgent(
     for (const each of opened.values()) each?.();
     return sent;
   };
+  const report = (event: LoginEvent): void => void call("login", event).catch(() => {});
   const stores = (): Store[] => {
-    for (const store of opened.keys()) if (store.status.state === "closed") opened.delete(store);
+    for (const store of opened.keys()) {
+      const { state, signedOut } = store.status;
+      if (state !== "closed") continue;
+      opened.delete(store);
+      if (signedOut) report({ type: "signed-out" });
+    }
     return [...opened.keys()];
   };
 
@@ -80,8 +93,26 @@ function installAgent(
     // The call fails only while the page is closing.
     const write = (lines: string): void => void (sent = call("trace", lines).catch(() => {}));
     opened.set(store, record?.(store, device, write));
+    store.on("status", ({ signedOut }) => void (signedOut && stores()));
   });
-  addEventListener("pagehide", () => void flush());
+  Reflect.set(page, Symbol.for("tabring.opening"), (opening: Promise<Store>) => {
+    stores();
+    report({ type: "opening" });
+    opening
+      .then(
+        // The fixture compares the items with those of the top frame.
+        // oxlint-disable-next-line no-restricted-globals -- Only the names of the application's own items are read.
+        () => report({ type: "opened", items: window === top ? Object.keys(localStorage) : [] }),
+        (error: unknown) => {
+          if (String(error).includes("The login reported that nobody is signed in.")) report({ type: "signed-out" });
+          else if ((error as Error | undefined)?.name !== "AbortError")
+            report({ type: "failed", error: String(error) });
+        },
+      )
+      // The browser may deny access to `localStorage`.
+      .catch(() => {});
+  });
+  addEventListener("pagehide", () => void (flush(), stores()));
   const agent: PageAgent = {
     update,
     stores,

@@ -10,7 +10,8 @@ import type { Direction } from "./device-line.ts";
 export interface PageLine {
   /** While false, messages pass at once, unless earlier ones are still held. */
   isSlow(): boolean;
-  carry(direction: Direction, bytes: number): Promise<void>;
+  /** Resolves with false if the line has dropped the message. */
+  carry(direction: Direction, bytes: number): Promise<boolean>;
 }
 
 /** Must be called before the store adds its listeners. Returns a function that closes the connection abruptly. */
@@ -20,15 +21,24 @@ export function slowDown(connection: WebSocket | RTCDataChannel, line: PageLine)
   const held = { sent: 0, received: 0 };
   const last = { sent: Promise.resolve(), received: Promise.resolve() };
   let isCut = false;
+  const cut = (): void => {
+    isCut = true;
+    close();
+  };
 
   const isOpen = (): boolean => connection.readyState === WebSocket.OPEN || connection.readyState === "open";
   const mustHold = (direction: Direction): boolean => !isCut && (held[direction] > 0 || line.isSlow());
   const hold = (direction: Direction, data: unknown, pass: () => void): void => {
     held[direction]++;
     // The call fails only while the page is closing.
-    const crossed = line.carry(direction, new Blob([(data ?? "") as BlobPart]).size).catch(() => {});
+    const crossed = line.carry(direction, new Blob([(data ?? "") as BlobPart]).size).catch(() => true);
     last[direction] = Promise.all([last[direction], crossed])
-      .then(() => (held[direction]--, pass()))
+      .then(([, hasCrossed]) => {
+        held[direction]--;
+        // A reliable connection cannot continue after a gap.
+        if (!hasCrossed) cut();
+        pass();
+      })
       .catch(reportError);
   };
 
@@ -54,8 +64,5 @@ export function slowDown(connection: WebSocket | RTCDataChannel, line: PageLine)
     hold("received", data, () => void (isCut || connection.dispatchEvent(new MessageEvent("message", { data }))));
   });
 
-  return () => {
-    isCut = true;
-    close();
-  };
+  return cut;
 }

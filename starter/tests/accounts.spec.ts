@@ -22,7 +22,7 @@ test("a session survives a restart of the server, and signing out offline ends i
   await press(phone, "Sign out");
   for (const tab of [page, second]) await expect(tab.getByLabel("Password")).toBeVisible();
   await phone.setOffline(false);
-  expect((await page.request.post(new URL("/api/grant", page.url()).href)).status()).toBe(401);
+  expect((await page.request.post("/api/grant")).status()).toBe(401);
 
   await sendCredentials(phone, "Create account", "Ada", "another password");
   await expect(page.getByRole("alert")).toHaveText("That name is taken.");

@@ -29,7 +29,7 @@ test("a group shares expenses and receipts, until a member is removed", async ({
     await expect(put({ payer: "ada" })).rejects.toThrow("only your own expenses");
     await expect(put({ cents: -100 })).rejects.toThrow("cents");
     await expect(bob.evaluate((store) => store.bucket("sessions").list())).rejects.toThrow("may not");
-    const removal = await bob.page.request.post(new URL("/api/groups/remove", invitation).href, {
+    const removal = await bob.page.request.post("/api/groups/remove", {
       data: { id: group, member: "ada" },
     });
     expect(removal.status()).toBe(403);

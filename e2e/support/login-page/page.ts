@@ -9,7 +9,7 @@ if (document.cookie.includes("user=")) {
   const store = await openStore({
     cluster: await fetchText("/cluster"),
     seeds: [`ws://${location.host}/signal`],
-    grant: () => fetchText("/grant"),
+    grant: async () => (await fetchText("/grant")) || null,
   });
   const notes = store.bucket<string>("notes");
   const input = document.querySelector<HTMLInputElement>("#note")!;
