@@ -11,11 +11,11 @@
  * machine.
  */
 
+import type { FaultRunner } from "../../playwright/fault-runner.ts";
 import { Prng } from "../../src/base/prng.ts";
 import type { Tab } from "../support/tabs.ts";
 import { Caller, type CallerHost } from "./caller.ts";
-import { FaultRounds } from "./fault-rounds.ts";
-import type { Fault } from "./faults.ts";
+import { type Fault, chaosRunner, lanesOf } from "./faults.ts";
 import { HistoryLog } from "./history.ts";
 import { type Read, type Violation, contradictions, checkReads } from "./judge.ts";
 import { Stage } from "./stage.ts";
@@ -102,11 +102,11 @@ class Run implements CallerHost {
   }
 
   async play(): Promise<ChaosResult> {
-    const { minutes, say } = this.#options;
+    const { minutes, seed, say } = this.#options;
     await this.#stage.open();
     say(`${this.#stage.tabs.length} tabs in ${this.#stage.browsers.length} browsers form a cluster.`);
     const callers = Array.from({ length: CALLERS }, (_, n) => new Caller(`caller-${n}`, this, this.#prng.fork()));
-    const faults = new FaultRounds(this.#stage, this.log, minutes);
+    const faults = chaosRunner(seed, minutes, this.log);
     for (let round = 1; !faults.isOver; round++) {
       // No disk is wiped before the last wiped one has been repaired.
       if (round > 1) await this.#stage.repaired(this.log.keys());
@@ -121,12 +121,12 @@ class Run implements CallerHost {
     return this.#result(faults);
   }
 
-  async #round(round: number, callers: readonly Caller[], faults: FaultRounds): Promise<void> {
+  async #round(round: number, callers: readonly Caller[], faults: FaultRunner): Promise<void> {
     const older = this.#prng.shuffled(this.log.keys()).slice(0, OLDER_KEYS);
     const keys = [...older, ...Array.from({ length: KEYS_A_ROUND }, (_, n) => `chaos/${round}-${n}`)];
     const isVisited = this.#options.visitors === true && round % 2 === 1;
     const disks: Fault[] = isVisited ? ["visitor"] : round > 1 ? ["wiped disk"] : [];
-    await faults.round(disks, this.#prng, (stop) => callers.map((caller) => caller.run(keys, stop)));
+    await faults.run(lanesOf(this.#stage, disks), (stop) => callers.map((caller) => caller.run(keys, stop)), 1);
   }
 
   async #check(by: "one" | "all"): Promise<void> {
@@ -148,7 +148,7 @@ class Run implements CallerHost {
     }
   }
 
-  #result(faults: FaultRounds): ChaosResult {
+  #result(faults: FaultRunner): ChaosResult {
     const { minutes, seed, logPath } = this.#options;
     const violations = [...this.#violations.values()];
     const count = (kind: Violation["kind"]): number => violations.filter((each) => each.kind === kind).length;

@@ -1,50 +1,67 @@
-/** The faults of a chaos run. Each fault ends by itself, and `inject` resolves when it has ended. */
+/** The faults of a chaos run, for the runner of `tabring/playwright`. They act on whole processes and disks. */
 
 import { setTimeout as pause } from "node:timers/promises";
+import { FaultRunner, type Injection, type Lane, type NamedFault } from "../../playwright/fault-runner.ts";
 import { unreachable } from "../../src/base/assert.ts";
-import type { Prng } from "../../src/base/prng.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { Tab } from "../support/tabs.ts";
+import type { LogFile } from "./history.ts";
 import type { Stage } from "./stage.ts";
 
 /** Process faults, which are injected one at a time. */
-export const PROCESS_FAULTS = ["closed tab", "crashed tab", "killed browser", "sleeping browser"] as const;
+const PROCESS_FAULTS = ["closed tab", "crashed tab", "killed browser", "sleeping browser"] as const;
 /** Link, disk and timing faults, which are injected concurrently with the process faults. */
-export const OTHER_FAULTS = ["frozen tab", "partition", "full disk", "server restart"] as const;
+const OTHER_FAULTS = ["frozen tab", "partition", "full disk", "server restart"] as const;
 export type Fault = (typeof PROCESS_FAULTS)[number] | (typeof OTHER_FAULTS)[number] | "wiped disk" | "visitor";
 
 /** Long enough to stand out from a browser's normal delays, and for a store to try another node. */
 const FREEZE_MS = 1_500;
 const FREEZES = 4;
 
-export async function inject(fault: Fault, stage: Stage, prng: Prng): Promise<void> {
+/** After each fault, the next one in its lane waits for `recovery`. */
+export function chaosRunner(seed: number, minutes: number, log: LogFile, recovery?: () => Promise<void>): FaultRunner {
+  return new FaultRunner({
+    seed,
+    durationMs: minutes * 60_000,
+    faultMs: (prng) => prng.between(2_000, 6_000),
+    onBegin: ({ name }) => log.note("fault", { fault: name }),
+    onEnd: () => recovery?.(),
+  });
+}
+
+/** The `first` faults come before the other process faults. */
+export function lanesOf(stage: Stage, first: readonly Fault[]): Lane[] {
+  const named = (fault: Fault): NamedFault => [fault, (injection) => inject(fault, stage, injection)];
+  return [{ first: first.map(named), faults: PROCESS_FAULTS.map(named) }, { faults: OTHER_FAULTS.map(named) }];
+}
+
+async function inject(fault: Fault, stage: Stage, { prng, hold }: Injection): Promise<void> {
   const tab = prng.pick(stage.tabs)!;
   const browser = stage.browserOf(tab);
-  const forMs = prng.between(2_000, 6_000);
   switch (fault) {
     case "closed tab":
       stage.leave([tab]);
       await browser.closeTab(tab);
-      await pause(forMs);
+      await hold();
       return stage.fill();
     case "crashed tab":
       stage.leave([tab]);
       await browser.crashTab(tab);
-      await pause(forMs);
+      await hold();
       return stage.fill();
     case "killed browser":
       stage.leave(browser.tabs);
       await browser.kill();
-      await pause(forMs);
+      await hold();
       return stage.fill();
     case "sleeping browser":
       browser.sleep();
-      await pause(forMs);
+      await hold();
       return browser.wake();
     case "wiped disk":
       return stage.wipe(tab);
     case "visitor":
-      return stage.visit(forMs);
+      return stage.visit(hold);
     case "frozen tab":
       for (let i = 0; i < FREEZES; i++) {
         await whileOpen(stage, [tab], () => freeze(tab));
@@ -60,16 +77,16 @@ export async function inject(fault: Fault, stage: Stage, prng: Prng): Promise<vo
       await whileOpen(stage, tabs, async (each) => void ids.set(each, await each.node()));
       await whileOpen(stage, left, (each) => each.cut(idsOf(right)));
       await whileOpen(stage, right, (each) => each.cut(idsOf(left)));
-      await pause(forMs);
+      await hold();
       return whileOpen(stage, tabs, (each) => each.heal());
     }
     case "full disk":
       await whileOpen(stage, [tab], (each) => fillDisk(each, true));
-      await pause(forMs);
+      await hold();
       return whileOpen(stage, [tab], (each) => fillDisk(each, false));
     case "server restart":
       await stage.stopServer();
-      await pause(forMs);
+      await hold();
       return stage.startServer(prng.chance(0.5));
     default:
       return unreachable(fault);

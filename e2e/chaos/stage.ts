@@ -96,13 +96,13 @@ export class Stage {
     }
   }
 
-  /** A new browser joins, serves callers for this long, and is killed. It never returns. */
-  async visit(forMs: number): Promise<void> {
+  /** A new browser joins, serves callers until `hold` resolves, and is killed. It never returns. */
+  async visit(hold: () => Promise<void>): Promise<void> {
     const visitor = (this.#visitor = new BrowserProcess(join(this.#folder, `visitor-${++this.#visitors}`)));
     await visitor.start();
     await this.#openTab(visitor, "&brief");
     await visitor.tabs[0]!.page.evaluate(() => window.tabring!.store.ready());
-    await pause(forMs);
+    await hold();
     this.leave(visitor.tabs);
     await visitor.kill();
   }

@@ -6,11 +6,12 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import type { FaultRunner } from "../../../playwright/fault-runner.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import type { Tab } from "../../support/tabs.ts";
 import { answerOf } from "../caller.ts";
 import { BROWSERS, type ChaosOptions, type ChaosResult, TABS_EACH, playAndClose } from "../chaos.ts";
-import { FaultRounds } from "../fault-rounds.ts";
+import { chaosRunner, lanesOf } from "../faults.ts";
 import { LogFile } from "../history.ts";
 import { Stage, until } from "../stage.ts";
 import { type BankViolation, Ledger, type TransferOutcome } from "./ledger.ts";
@@ -61,12 +62,13 @@ class Run implements TellerHost {
     await stage.tabs[0]!.page.evaluate((names) => window.bank.openAccounts(names), BRANCHES.flat());
     await this.#settle();
     say(`${stage.tabs.length} tabs in ${stage.browsers.length} browsers hold ${BRANCHES.flat().length} accounts.`);
-    const faults = new FaultRounds(stage, this.log, minutes, () => this.#awaitTransfers());
+    const faults = chaosRunner(seed, minutes, this.log, () => this.#awaitTransfers());
     for (let round = 1; !faults.isOver; round++) {
-      await faults.round(round > 1 ? ["wiped disk"] : [], prng, (stop) => [
+      const work = (stop: AbortSignal) => [
         this.#allowSplits(faults, prng.fork(), stop),
         ...Array.from({ length: TELLERS }, () => runTeller(this, prng.fork(), stop)),
-      ]);
+      ];
+      await faults.run(lanesOf(stage, round > 1 ? ["wiped disk"] : []), work, 1);
       await this.#settle();
       await this.#audit(prng.pick(stage.tabs)!);
       const transfers = `${ledger.count("acknowledged")} transfers acknowledged`;
@@ -83,7 +85,7 @@ class Run implements TellerHost {
     while (this.ledger.count("acknowledged") < wanted && performance.now() < endsAt) await pause(POLL_MS);
   }
 
-  async #allowSplits(faults: FaultRounds, prng: Prng, stop: AbortSignal): Promise<void> {
+  async #allowSplits(faults: FaultRunner, prng: Prng, stop: AbortSignal): Promise<void> {
     const splits = Math.min(PARTITIONS_MAX - 1, SPLITS_PER_MINUTE_MAX * this.#options.minutes);
     while (!stop.aborted) {
       await pause(POLL_MS);
@@ -137,7 +139,7 @@ class Run implements TellerHost {
     this.#violations.set(violation.detail, violation);
   }
 
-  #conclude(faults: FaultRounds): BankResult {
+  #conclude(faults: FaultRunner): BankResult {
     const [{ seed, minutes, logPath }, { ledger, counts }] = [this.#options, this];
     const needed = { split: this.#splits, "commit across groups": counts.acrossGroups, sum: counts.sums };
     for (const [what, count] of Object.entries(needed))

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { setTimeout as pass } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type Page, expect } from "@playwright/test";
+import { type Fault, FaultRunner, type Lane } from "../../../playwright/fault-runner.ts";
 import { ChildServer } from "../../../signaling/testing/child-server.ts";
 import type { GuestInvite, Invite } from "../../../src/api.ts";
 import { Prng } from "../../../src/base/prng.ts";
@@ -14,11 +15,10 @@ import { HEALTHY, type Link, SILENT } from "../bad-link.ts";
 import { EditingBrowser } from "./editing-browser.ts";
 
 const SERVER = fileURLToPath(new URL("server.ts", import.meta.url));
+const SEED = 1;
 const ACTS_PER_ROUND = 40;
 const PAUSES_MS = [0, 0, 20, 100, 300, 600];
 const PATIENT = { timeout: 120_000, intervals: [100] };
-
-type Fault = (ms: number) => Promise<void>;
 
 export class EditingRun {
   readonly browsers: EditingBrowser[] = [];
@@ -27,7 +27,7 @@ export class EditingRun {
   readonly #role: "guest" | "member";
   readonly #folder: string;
   readonly #pageAddress: string;
-  readonly #prng = Prng.fromNumber(1);
+  readonly #prng = Prng.fromNumber(SEED);
   readonly #notes: Logged[] = [];
   readonly #keys = new Set<string>();
   readonly #startedAt = Date.now();
@@ -37,24 +37,25 @@ export class EditingRun {
     | undefined;
 
   readonly #faultsOf = (browser: EditingBrowser): Record<string, Fault> => ({
-    "silent link": (ms) => this.#cut(browser, SILENT, () => pass(ms)),
-    "lost replies and a reload": (ms) =>
-      this.#cut(browser, { sendMs: 0, receiveMs: null }, () => pass(ms).then(() => this.#reload(browser))),
+    "silent link": ({ hold }) => this.#cut(browser, SILENT, hold),
+    "lost replies and a reload": ({ hold }) =>
+      this.#cut(browser, { sendMs: 0, receiveMs: null }, () => hold().then(() => this.#reload(browser))),
     "killed browser": () => browser.killAndStart(),
-    "lost replies": (ms) => this.#cut(browser, { sendMs: 0, receiveMs: null }, () => pass(ms)),
+    "lost replies": ({ hold }) => this.#cut(browser, { sendMs: 0, receiveMs: null }, hold),
     reload: () => this.#reload(browser),
-    "silent link and a reload": (ms) => this.#cut(browser, SILENT, () => pass(ms).then(() => this.#reload(browser))),
-    "slow link": async (ms) => {
+    "silent link and a reload": ({ hold }) =>
+      this.#cut(browser, SILENT, () => hold().then(() => this.#reload(browser))),
+    "slow link": async ({ hold }) => {
       await browser.setLink({ sendMs: 150, receiveMs: 150 });
-      await pass(ms);
+      await hold();
       await browser.setLink(HEALTHY);
     },
   });
 
   readonly #serverFaults: Record<string, Fault> = {
-    pause: async (ms) => {
+    pause: async ({ hold }) => {
       this.#server!.process.kill("SIGSTOP");
-      await pass(ms);
+      await hold();
       this.#server!.process.kill("SIGCONT");
     },
     kill: async () => {
@@ -78,26 +79,25 @@ export class EditingRun {
     await this.#drain();
   }
 
-  /** The server and each browser take their faults in turn. Even in the shortest run, each has two. */
+  /** The server and each browser have their own lane of faults. Even in the shortest run, each has two. */
   async editUnderFaults(durationMs: number): Promise<void> {
-    const [prng, endsAt] = [this.#prng, Date.now() + durationMs];
     // Links time out only in the longer outages.
     const outagesMs = durationMs < 60_000 ? [2_500] : [1_000, 2_500, 6_000, 15_000];
-    const strike = async (who: string, faults: [string, Fault][], first: number) => {
-      for (let turn = 0; turn < 2 || Date.now() < endsAt; turn++) {
-        const [name, fault] = faults[(first + turn) % faults.length]!;
-        await pass(prng.between(500, 2 * prng.pick(outagesMs)!));
-        this.#notes.push({ type: "note", text: `${who}: ${name} begins`, at: Date.now() });
-        await fault(prng.pick(outagesMs)!);
-        this.#notes.push({ type: "note", text: `${who}: ${name} ends`, at: Date.now() });
-      }
+    const note = (text: string) => void this.#notes.push({ type: "note", text, at: Date.now() });
+    const runner = new FaultRunner({
+      seed: SEED,
+      durationMs,
+      faultMs: (prng) => prng.pick(outagesMs)!,
+      pauseMs: (prng) => prng.between(500, 2 * prng.pick(outagesMs)!),
+      onBegin: ({ target, name }) => note(`${target}: ${name} begins`),
+      onEnd: ({ target, name }) => note(`${target}: ${name} ends`),
+    });
+    const lane = (target: string, all: Record<string, Fault>, from: number): Lane => {
+      const faults = Object.entries(all);
+      return { target, faults, first: faults.slice(from, from + 2) };
     };
-    let isOver = false;
-    const faults = Promise.all([
-      strike("server", Object.entries(this.#serverFaults), 0),
-      ...this.browsers.map((browser, i) => strike(browser.name, Object.entries(this.#faultsOf(browser)), 2 * i)),
-    ]);
-    await Promise.all([faults.finally(() => (isOver = true)), this.#editUntil(() => isOver)]);
+    const browsers = this.browsers.map((browser, i) => lane(browser.name, this.#faultsOf(browser), 2 * i));
+    await runner.run([lane("server", this.#serverFaults, 0), ...browsers], (stop) => [this.#editUntil(stop)]);
   }
 
   /** Updates each key once more, and reads the result with a store that has no cache. */
@@ -129,9 +129,9 @@ export class EditingRun {
     return this.browsers.flatMap(({ pages }) => [...pages]);
   }
 
-  async #editUntil(isOver: () => boolean): Promise<void> {
+  async #editUntil(stop: AbortSignal): Promise<void> {
     const prng = this.#prng;
-    for (let acts = 0; !isOver(); acts++) {
+    for (let acts = 0; !stop.aborted; acts++) {
       const keys = keysOfRound(Math.floor(acts / ACTS_PER_ROUND));
       const key = prng.pick(keys)!;
       this.#keys.add(key);
