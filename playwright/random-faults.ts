@@ -41,6 +41,7 @@ export class RandomFaults {
   #phase = "before the first fault";
   /** The action or fault that failed first. */
   #culprit: string | undefined;
+  #isAbandoned = false;
 
   constructor(tabring: Tabring, devices: readonly FixtureDevice[], plan: FaultPlan, host: DeviceHost) {
     this.#tabring = tabring;
@@ -69,13 +70,14 @@ export class RandomFaults {
       await check(report);
       return report;
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#isAbandoned ? error : this.#explained(error);
     }
   }
 
   /** Stops a run that has outlived its test. Playwright's own timeout would not show the schedule. */
   abandon(unfinishedWait: Error | undefined): Error {
     const advice = "The test ended during `randomFaults`. Await the call, and allow for it with `test.setTimeout`.";
+    this.#isAbandoned = true;
     this.#runner?.fail(new NotReadyError(advice));
     return this.#explained(unfinishedWait ?? new NotReadyError(advice));
   }
