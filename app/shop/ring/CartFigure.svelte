@@ -1,6 +1,7 @@
 <!-- The real nodes on the ring, each with its copy of the cart and its hints, and the messages of one happening. -->
 <script lang="ts">
   import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
+  import type { Size } from "../../cluster/cluster-layout.ts";
   import type { FigureMessage, FigureNode, Tag } from "../../cluster/cluster-picture.ts";
   import ClusterFigure from "../../cluster/ClusterFigure.svelte";
   import { count, isServer, listed } from "../../shared/words.ts";
@@ -148,11 +149,11 @@
   label="The ring has {count(all.length, 'node')}. The cart’s owners: {listed(ring.owners.map(labelOf)) || 'unknown'}."
   {nodes}
   {messages}
-  arrange={(box) => ringLayout(shown.length, box)}
+  arrange={(box: Size) => ringLayout(shown.length, box)}
   labelWidth={LABEL_WIDTH}
   data-testid="ring"
 >
-  {#snippet backdrop(box)}
+  {#snippet backdrop(box: Size)}
     <RingBand
       layout={ringLayout(shown.length, box)}
       {nodes}

@@ -64,7 +64,7 @@
         <select
           data-testid="quorum-{name}"
           disabled={cart === undefined || !usable}
-          bind:value={() => cart?.quorums[name] ?? 0, (value) => cart?.setQuorum(name, value || undefined)}
+          bind:value={() => cart?.quorums[name] ?? 0, (value: number) => cart?.setQuorum(name, value || undefined)}
         >
           <option value={0}>auto</option>
           {#each { length: n ?? 0 }, i (i)}<option value={i + 1}>{i + 1}</option>{/each}
