@@ -32,6 +32,7 @@ import {
   dotOf,
   includes,
   isConditional,
+  needsRead,
   recordOf,
   released,
   rowOf,
@@ -56,8 +57,11 @@ interface Chain {
   isUnsaved?: boolean;
 }
 
-/** A result that merges runs again only without an earlier edit that a check has refused. Only guests are checked. */
-const mayRunAgain = (row: Row): boolean => isConditional(row) || row.origin !== undefined;
+/**
+ * A result that merges runs again only without an earlier edit that a check has refused, and only guests are checked.
+ * One that includes a blind removal is released, because `StaleRows` settles no entry that is held.
+ */
+const mayRunAgain = (row: Row): boolean => isConditional(row) || (row.origin !== undefined && !needsRead(row));
 
 export class Drafts {
   readonly stale: StaleRows;
@@ -116,10 +120,10 @@ export class Drafts {
     const removes = outbox.rowsOf(key).some((old) => old.clearsUntil !== undefined && includes(row, old));
     const queued = {
       ...released(row),
-      ...(draft.terms.kind === "update" && mayRunAgain(row) && { holder: row.holder }),
       ...(removes && { clearsUntil: CLEARS_NOTHING }),
       ...(!wasSent && { since: UNSENT }),
     };
+    if (draft.terms.kind === "update" && mayRunAgain(queued)) queued.holder = row.holder;
     // A result that merges is right whatever a read would find.
     draft.isRead ||= !isConditional(row);
     try {

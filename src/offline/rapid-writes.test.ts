@@ -154,3 +154,24 @@ test("a put of a key that a live list shows as missing keeps a value that was st
   await lists(ada).put("new", ["ada"]);
   expect((await lists(server).get("new")).values.flat().sort()).toEqual(["ada", "bob"]);
 });
+
+test("a put of a key that a list showed as missing before a tunnel keeps what was written since", async () => {
+  const { cluster, server, ada, bob, enterTunnel, heal } = await sharedList();
+  await enterTunnel();
+  await lists(bob).put("new", ["bob"]);
+  await cluster.pass(1_000);
+  cluster.throttle(1, { latencyMs: 100 });
+  cluster.heal();
+  while (!ada.nodes().some(({ reachability }) => reachability === "up")) await cluster.pass(10);
+  await Promise.all([lists(ada).put("new", ["ada"]), heal()]);
+  expect((await lists(server).get("new")).values.flat().sort()).toEqual(["ada", "bob"]);
+});
+
+test("a guest's offline put of a record leaves after a delete of the same unread key", async () => {
+  const { server, ada, enterTunnel, heal } = await sharedList();
+  await enterTunnel();
+  const cards = (store: Store) => store.bucket<{ x: number }>("cards", record());
+  await Promise.all([cards(ada).delete("a"), cards(ada).put("a", { x: 1 })]);
+  await heal();
+  expect([ada.unspread.current, (await cards(server).get("a")).value]).toEqual([0, { x: 1 }]);
+});

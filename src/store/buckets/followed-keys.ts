@@ -118,6 +118,7 @@ export class FollowedKeys {
   readonly #timers = new Map<string, () => void>();
   readonly #stop = new AbortController();
   #liveSince: CompleteSince;
+  #wasLive = false;
   /** The generation in which the records were listed. Undefined until there are any. */
   #generation: Generation | undefined;
   #older = false;
@@ -223,11 +224,11 @@ export class FollowedKeys {
   }
 
   /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
-  recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean } {
+  recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean; readonly wasLive: boolean } {
     const { stored } = this.#overlaid(key);
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
-    return { set, isLive: this.state === "live" && !this.#older && !this.#isOutdated };
+    return { set, isLive: this.state === "live" && !this.#older && !this.#isOutdated, wasLive: this.#wasLive };
   }
 
   /** Whether the records may lack a delete that the members have forgotten. A new listing is then under way. */
@@ -434,6 +435,7 @@ export class FollowedKeys {
     }
     if (changed.length === 0 && state === this.state) return;
     if (state !== this.state) {
+      this.#wasLive ||= state === "live" && !this.#older;
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
       // Once the result is complete, cached records must be reconciled with it.
       for (const { address, isLocal } of this.shown.values())

@@ -26,6 +26,7 @@ interface Known {
   /** The write also replaces the versions that existed at the call, although the page had not seen them. */
   readonly replacesUnseen: boolean;
   readonly isLive: boolean;
+  readonly wasShownMissing: boolean;
   /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
   readonly isBehind: boolean;
   value?: Uint8Array | null;
@@ -131,10 +132,12 @@ export class Put<Value> implements WriteCall {
     const earlier = host.drafts.of(address).flatMap(({ row }) => (row?.state === "draft" ? row : []));
     const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
     const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
-    const isLive = wantsAll && host.followed.recordOf(address)?.isLive === true;
+    const followed = wantsAll ? host.followed.recordOf(address) : undefined;
+    const isLive = followed?.isLive === true;
+    const wasShownMissing = followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null);
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
-    return { clock, replacesUnseen: wantsAll && !isShown, isLive, isBehind };
+    return { clock, replacesUnseen: wantsAll && !isShown, isLive, wasShownMissing, isBehind };
   }
 
   /** The clock of a record that was found after the call, without the versions that may have been written since. */
@@ -153,10 +156,10 @@ export class Put<Value> implements WriteCall {
 
   #orderOf(address: Key, version: Sibling, { report }: Found): Order {
     const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
-    const { isLive, orders } = this.#known.get(address)!;
+    const { isLive, wasShownMissing, orders } = this.#known.get(address)!;
     const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
     // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
-    const hadRead = isLive && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
+    const hadRead = wasShownMissing && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
     if (hadRead && !isOwn && version.value !== null) return "after";
     const ageMs = ageIn(report, version);
     if (ageMs !== undefined && !isOwn) {
