@@ -168,8 +168,9 @@ test("a put of a key that a list showed as missing before a tunnel keeps what wa
 });
 
 test("a guest's offline put of a record leaves after a delete of the same unread key", async () => {
-  const { server, ada, enterTunnel, heal } = await sharedList();
+  const { cluster, server, enterTunnel, heal } = await sharedList();
   await enterTunnel();
+  const ada = await cluster.restart(1);
   const cards = (store: Store) => store.bucket<{ x: number }>("cards", record());
   await Promise.all([cards(ada).delete("a"), cards(ada).put("a", { x: 1 })]);
   await heal();

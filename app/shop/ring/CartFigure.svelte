@@ -141,7 +141,15 @@
   function drawnClient(id: NodeId): FigureNode {
     const attributes = { ...asButton(id), "data-testid": "ring-client" };
     const group = Number(cluster.cuts === "all");
-    return { id, letter: labelOf(id), name: "you", colour: "var(--soft)", shape: "client", group, attributes };
+    return {
+      id,
+      letter: labelOf(id),
+      tags: [{ kind: "note", words: "you" }],
+      colour: "var(--soft)",
+      shape: "client",
+      group,
+      attributes,
+    };
   }
 </script>
 
