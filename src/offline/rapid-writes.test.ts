@@ -172,7 +172,8 @@ test("a guest's offline put of a record leaves after a delete of the same unread
   await enterTunnel();
   const ada = await cluster.restart(1);
   const cards = (store: Store) => store.bucket<{ x: number }>("cards", record());
+  await cards(server).put("a", { x: 0 });
   await Promise.all([cards(ada).delete("a"), cards(ada).put("a", { x: 1 })]);
   await heal();
-  expect([ada.unspread.current, (await cards(server).get("a")).value]).toEqual([0, { x: 1 }]);
+  expect([ada.unspread.current, (await cards(server).get("a")).values.map(({ x }) => x).sort()]).toEqual([0, [0, 1]]);
 });
