@@ -62,6 +62,8 @@ async function play(steps: readonly Step[]): Promise<void> {
 test("in the end every page has each added book once, and no removed one", async () => {
   for (const [name, value] of Object.entries(fake)) if (name.startsWith("IDB")) vi.stubGlobal(name, value);
   vi.stubGlobal("sessionStorage", undefined);
+  vi.stubGlobal("navigator", {});
+  vi.stubGlobal("addEventListener", () => undefined);
   const step = fc.tuple(fc.nat(DEVICES.length - 1), fc.constantFrom(...ACTS));
   await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 50, size: "max" }), play), {
     numRuns: sample(6),

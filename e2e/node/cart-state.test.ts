@@ -19,6 +19,8 @@ beforeEach(async () => {
   for (const [name, value] of Object.entries(fake)) if (name.startsWith("IDB")) vi.stubGlobal(name, value);
   vi.stubGlobal("indexedDB", new fake.IDBFactory());
   vi.stubGlobal("sessionStorage", undefined);
+  vi.stubGlobal("navigator", {});
+  vi.stubGlobal("addEventListener", () => undefined);
   stop = new AbortController();
   cluster = await MemoryCluster.of(4);
   first = cluster.stores[0]!;
