@@ -19,6 +19,8 @@
   const isOpen = $derived(cluster.phase === "open" && !cluster.stopped);
   const usable = $derived(isOpen && cluster.ready);
   const n = $derived(cluster.status?.parameters?.n);
+  /** The store would lower a larger quorum to this number. */
+  const replicas = $derived(cluster.nodes.filter(({ capacity }) => capacity > 0).length);
 
   // Conflicting versions appear below the ring. Take the keyboard there if it is still at "Heal".
   $effect(() => {
@@ -67,7 +69,7 @@
           bind:value={() => cart?.quorums[name] ?? 0, (value: number) => cart?.setQuorum(name, value || undefined)}
         >
           <option value={0}>auto</option>
-          {#each { length: n ?? 0 }, i (i)}<option value={i + 1}>{i + 1}</option>{/each}
+          {#each { length: n ?? 0 }, i (i)}<option value={i + 1} disabled={i >= replicas}>{i + 1}</option>{/each}
         </select>
       </label>
     {/each}

@@ -24,29 +24,20 @@
   </ul>
   {#if dormant.length > 0}
     <p data-testid="ring-dormant">
-      <b>Dormant: {dormant.length > NAMED_MAX ? `${dormant.length} tabs` : listed(dormant)}.</b> A tab that stays away leaves
-      the ring, and gets no hints. Its browser keeps its data, and a new tab there brings it back.
+      <b>Dormant: {dormant.length > NAMED_MAX ? `${dormant.length} tabs` : listed(dormant)}.</b>
+      A tab that stays away leaves the ring and gets no hints. A new tab in its browser brings it back.
     </p>
   {/if}
   <details>
     <summary>Select a node to cut or heal it. What do I see?</summary>
-    <p>
-      <b>1, 2, 3</b> is the preference list: the nodes clockwise from the key. The first N keep a copy, and the others
-      are fallbacks. A server comes first, and tabs on different devices are preferred. Of the {ring.firsts.length} partitions,
-      those after the key are drawn larger.
-    </p>
-    <p>
-      <b>[A:2 B:1]</b> is a copy’s vector clock: it has seen two writes from A and one from B. Two dashed clocks are siblings.
-      A dotted label is what this tab cannot know now.
-    </p>
-    <p>
-      <b>◆</b> is a message, and <b>◇</b> its reply, both slowed down. A <b>hint</b> is a write that is kept for an absent
-      owner.
-    </p>
-    <p>
-      <b>W and R</b> are the replies that this tab’s writes and reads wait for. “auto” asks for 2, but settles for fewer.
-      Try W = 3 or R = 1 during a cut.
-    </p>
+    <p><b>1, 2, 3</b> is the preference list: the nodes clockwise from the key.</p>
+    <p>The first N keep a copy, and the others are fallbacks. Servers and separate devices are preferred.</p>
+    <p>Of the {ring.firsts.length} partitions, those after the key are drawn larger.</p>
+    <p><b>[A:2 B:1]</b> is a copy’s vector clock: it has seen two writes from A and one from B.</p>
+    <p>Two dashed clocks are siblings. A dotted label is what this tab cannot know now.</p>
+    <p><b>◆</b> is a message, and <b>◇</b> its reply. A <b>hint</b> is a write that is kept for an absent owner.</p>
+    <p><b>W and R</b> are the replies that this tab’s writes and reads wait for.</p>
+    <p>“auto” asks for 2, but settles for fewer. Try W = 3 or R = 1 during a cut.</p>
   </details>
 </div>
 
