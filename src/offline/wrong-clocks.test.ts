@@ -61,6 +61,8 @@ test("a put keeps a later write from a slow clock that another tab has cached me
   const silent = await cluster.light(linked.device);
   server.store.faults.skewClock(-HOUR_MS);
   await cluster.setOffline(silent, true, 0);
+  // A page that has just opened waits for its first link, and then looks into the shared cache.
+  await cluster.reload(silent);
   const writing = lists(silent.store).put("a", ["ada"]);
   await cluster.pass(100);
   await cluster.during(lists(server.store).put("a", ["bob"]));
