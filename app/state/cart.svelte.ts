@@ -13,7 +13,7 @@
  */
 
 import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/api.ts";
-import { NotReadyError } from "../../src/base/errors.ts";
+import { NotReadyError, QuorumError } from "../../src/base/errors.ts";
 import { SINGLE_USE } from "../../src/core/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";
 import { defaultCartStrategy, QUANTITY_MAX, type CartStrategy } from "../../src/reconcile/cart-names.ts";
@@ -265,7 +265,11 @@ export class CartState {
       const sell = () => (bought.length > 0 ? this.#pay(() => this.#sell(bought, version.operation)) : undefined);
       if (w === undefined) await Promise.all([this.#put(version, this.#context), sell()]);
       else
-        await this.#put(version, this.#context, w).then(sell, (error: unknown) => this.#undo(version, before, error));
+        await this.#put(version, this.#context, w).then(sell, (error: unknown) => {
+          this.#undo(version, before, error);
+          // A checkout that may still take effect empties the cart, so its books must count as sold.
+          return error instanceof QuorumError && error.mayTakeEffect ? sell() : undefined;
+        });
     } catch (error) {
       this.refusal = error;
     }

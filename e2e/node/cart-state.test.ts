@@ -249,3 +249,14 @@ test("changes that miss the chosen W are withdrawn, and take no saved book with 
   await add(cart, "ulysses");
   expect(await found()).toEqual([{ emma: 1, ulysses: 1 }]);
 });
+
+test("a checkout that misses the chosen W counts as a sale if it has emptied the cart anyway", async () => {
+  const cart = await page("laptop", first, cartThatIs(true, first));
+  await add(cart, "emma");
+  for (const store of cluster.stores.slice(1)) await store.close();
+  const sell = vi.spyOn(SalesRecords.prototype, "add").mockResolvedValueOnce(undefined);
+  cart.setQuorum("w", 3);
+  await cluster.clock.during(cart.checkOut());
+  await exchange(cart);
+  expect([cart.progress?.kept, cart.copies, sell.mock.calls.length]).toEqual(["refused", 0, 1]);
+});
