@@ -8,6 +8,7 @@ import { describeEvent, storyOf } from "../edits/story.ts";
 import type { Application } from "./application.ts";
 import type { Browser } from "./browser.ts";
 import { drain } from "./ending.ts";
+import { floorIn } from "./forgetting.ts";
 import type { World } from "./world.ts";
 
 const ACTS_PER_ROUND = 16;
@@ -23,11 +24,12 @@ export class Editors {
   readonly #refusals = new Map<string, Refusal[]>();
   readonly #keys = new Set<string>();
   #acts = 0;
+  #floor = 0;
 
   constructor(world: World, prng: Prng) {
     this.#world = world;
     this.#prng = prng;
-    world.history.onRemark = (text) => this.#events.push({ type: "note", text, at: world.clock.now() });
+    world.history.onRemark = (text) => this.#append({ type: "note", text });
     world.onDiscard = ({ browser, person }) => this.#log({ type: "discard", device: `${browser}/${person}` });
   }
 
@@ -67,11 +69,7 @@ export class Editors {
     await this.settle(browsers);
     const log = {
       onlyServer: plan.servers === 1 ? servers[0]!.store.status.node : undefined,
-      disallowed: [
-        ...(world.onceDenied.has("plain") ? ["access"] : []),
-        // An unanswered write may have been stored, deleted and forgotten. Repeating it could bring deleted data back.
-        ...(history.mayForget ? ["write-too-old"] : []),
-      ],
+      disallowed: world.onceDenied.has("plain") ? ["access"] : [],
       events: this.#events,
       finals: await world.wait(Promise.all(keys.map((key) => readFinal(servers[0]!.store, key)))),
       refusals: [...this.#refusals.values()].flat(),
@@ -108,10 +106,17 @@ export class Editors {
   }
 
   #log(event: EditEvent): void {
-    const { history, clock } = this.#world;
-    this.#events.push({ ...event, at: clock.now() });
+    this.#append(event);
     const address = `${BUCKET}/${"key" in event ? event.key : ""}`;
-    history.note(`${address} ${describeEvent(event)}`, { address });
+    this.#world.history.note(`${address} ${describeEvent(event)}`, { address });
+  }
+
+  #append(event: EditEvent): void {
+    const world = this.#world;
+    const [at, floor] = [world.clock.now(), world.servers.length > 0 ? floorIn(world) : 0];
+    if (floor > this.#floor) this.#events.push({ type: "forgets", at });
+    this.#floor = Math.max(floor, this.#floor);
+    this.#events.push({ ...event, at });
   }
 }
 

@@ -40,6 +40,7 @@ const SCRIPT_RUNS = 19;
 const SAVE_MS = 600;
 
 const viewOf = ({ servers }: World) => (servers[0]!.store as TabringStore)[INTERNALS][0].driver().view;
+export const floorIn = (world: World): number => floorOf(viewOf(world));
 const sharedKeys = ({ keys }: World): KeyPlan[] => keys.filter(({ owner }) => owner === undefined);
 
 function purge(world: World): Promise<void> {

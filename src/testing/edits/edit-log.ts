@@ -47,8 +47,10 @@ export type EditEvent =
   | (OfEdit & { readonly type: "rejected"; readonly code: string; readonly mayTakeEffect: boolean })
   /** The page is still open, and its `unspread` is 0. */
   | { readonly type: "drained"; readonly page: string }
-  /** The members with data that the page's `nodes()` now lists as reachable, including its own node. */
-  | { readonly type: "reaches"; readonly page: string; readonly nodes: readonly string[] }
+  /** The members with data that the page's `nodes()` now lists as reachable. `isLinked` if one is not its own node. */
+  | { readonly type: "reaches"; readonly page: string; readonly nodes: readonly string[]; readonly isLinked: boolean }
+  /** The server's floor has risen, through a purge or `forgetAfterMs`. */
+  | { readonly type: "forgets" }
   /** The user signs out with `discardUnsent`. */
   | { readonly type: "discard"; readonly device: string }
   /** A fault or another remark, for the story of a failure. */
@@ -73,7 +75,7 @@ export interface Refusal {
 export interface EditLog {
   /** The node id of the keeping server, unless there are several. */
   readonly onlyServer: string | undefined;
-  /** The error codes of writes that the operator has disallowed by changing a role, or by purging. */
+  /** The error codes of writes that the operator has disallowed by changing a role. */
   readonly disallowed: readonly string[];
   /** In the order in which they happened. */
   readonly events: readonly Logged[];

@@ -129,7 +129,8 @@ export class EditingPage {
     const nodes = this.#store.nodes().flatMap((it) => (it.capacity > 0 && it.reachability === "up" ? it.node : []));
     if (nodes.join() === this.#reachable) return;
     this.#reachable = nodes.join();
-    this.#log({ type: "reaches", page: this.#options.page, nodes });
+    const isLinked = nodes.some((node) => node !== this.#store.status.node);
+    this.#log({ type: "reaches", page: this.#options.page, nodes, isLinked });
   }
 
   #show(key: string, by: Shown["by"], values: readonly Items[], isConfirmed: boolean): void {

@@ -12,7 +12,9 @@ const call = (id: string, kind: EditKind, isLast = false): EditEvent => {
 const resolved = (id: string, reached = true, answered = reached ? ["server"] : []): EditEvent => {
   return { type: "resolved", key, id, reached, answered };
 };
-const reaches = (...nodes: string[]): EditEvent => ({ type: "reaches", page: "a", nodes });
+const reaches = (...nodes: string[]): EditEvent => {
+  return { type: "reaches", page: "a", nodes, isLinked: nodes.some((node) => node !== "a") };
+};
 const rejected = (id: string, code = "quorum", mayTakeEffect = false): EditEvent => {
   return { type: "rejected", key, id, code, mayTakeEffect };
 };
@@ -94,6 +96,48 @@ test("with one server, a pure update may fail or be refused only if the operator
   expect(found([offline("a1"), drained], "", { ...refused("a"), disallowed })).toBe("");
 });
 
+const [online, forgets] = [reaches("server"), { type: "forgets" } as const];
+const tooOld = (value: Items, ...events: Events) =>
+  found([...events, drained], "", { refusals: [{ device: "a", key, value, code: "write-too-old" }] });
+
+test("an edit may be refused as too old only if it was unanswered before its page could know of the new floor", () => {
+  expect(tooOld(["a1"], online, offline("a1"), reaches(), forgets, online)).toBe("");
+  expect(tooOld(["a1"], online, forgets, offline("a1"))).toBe("");
+  expect(tooOld(["a1"], online, offline("a1"))).toBe("no-effect a1");
+  expect(tooOld(["a1"], forgets, online, offline("a1"))).toBe("no-effect a1");
+  expect(tooOld(["a1"], online, offline("a1"), drained, forgets)).toBe("no-effect a1");
+  expect(tooOld(["a1"], online, forgets, done("a0", "delete"), offline("a1"))).toBe("no-effect a1");
+  expect(found([online, call("a1", "pure"), forgets, rejected("a1", "write-too-old")], "")).toBe("");
+  expect(found([online, call("a1", "pure"), rejected("a1", "write-too-old"), forgets], "")).toBe("no-effect a1");
+});
+
+test("an edit that was made offline, or behind an unanswered request, is not in doubt", () => {
+  expect(tooOld(["a1"], reaches("a"), offline("a1"), forgets, online)).toBe("no-effect a1");
+  expect(tooOld(["a1", "a2"], online, offline("a1"), offline("a2"), forgets)).toBe("no-effect a2");
+  expect(tooOld(["a1", "a2"], online, call("a1", "pure"), offline("a2"), resolved("a1", false), forgets)).toBe("");
+  expect(tooOld(["a1", "a2"], reaches(), offline("a1"), offline("a2"), online, forgets)).toBe("");
+});
+
+test.each(["put", "delete"] as const)("only a concurrent %s explains why an update is a sibling", (kind) => {
+  const after = (id: string) => `${kind === "put" ? `${id} ` : ""}c1|a2`;
+  expect(found([offline("b1", kind), done("a2"), done("c1")], after("b1"))).toBe("");
+  expect(found([done("b1", kind), done("a2"), done("c1")], after("b1"))).toBe("displaced a2");
+  expect(found([offline("a1", kind), done("a2"), done("c1")], after("a1"))).toBe("displaced a2");
+  const log = logOf([done("b1", kind), done("a2"), done("c1")], after("b1"));
+  expect(judge({ ...log, events: log.events.map((event) => ({ ...event, at: 0 })) }).findings).toEqual([]);
+});
+
+test("a put or delete that the final value does not descend from explains no sibling", () => {
+  expect(found([done("c1"), offline("b1", "put"), done("a1")], "c1|a1|b1")).toBe("displaced a1");
+  expect(found([done("c1"), offline("b1", "delete"), done("a1")], "c1|a1")).toBe("displaced a1");
+});
+
+test("an update that has timed out must take effect, unless a later write replaces it", () => {
+  const timedOut = [call("a1", "pure"), rejected("a1", "timed-out", true), drained];
+  expect(found([timedOut, done("b1", "put")], "b1")).toBe("");
+  expect(found([done("b1", "put"), timedOut], "b1|a1")).toBe("no-effect a1");
+});
+
 test("an update that member tabs accepted without the server explains its own conflict, and no other", () => {
   const on = (...nodes: string[]) => [call("a1", "pure"), resolved("a1", true, nodes), done("b1")];
   expect(found(on("a", "c"), "b1|a1")).toBe("");
@@ -139,6 +183,7 @@ test("the judge imports nothing of the store, and its pages import only the publ
   const importsOf = (name: string) =>
     readFileSync(new URL(name, import.meta.url), "utf8").match(/(?<=\b(from |import ?\(?)")[^"]+/g) ?? [];
   expect(importsOf("edit-log.ts")).toEqual([]);
-  expect(importsOf("judge.ts")).toEqual(["./edit-log.ts"]);
+  expect(importsOf("judge.ts")).toEqual(["./edit-log.ts", "./in-doubt.ts"]);
+  expect(importsOf("in-doubt.ts")).toEqual(["./edit-log.ts"]);
   expect(importsOf("editing-page.ts")).toEqual(["../../api.ts", "./edit-log.ts"]);
 });

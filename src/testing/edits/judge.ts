@@ -5,14 +5,16 @@
  *    can get it back from a sibling or from `refusedWrites` on the writer's device.
  * 2. A put or delete replaces only what its page had when it was called. An update replaces only what its function was
  *    given. These functions keep all of that, so an update never accounts for a missing edit.
- * 3. With one server, every allowed update with a pure function, from a page that stays open, takes effect. Only a
- *    partition can make it a conflict: member tabs without the server have accepted it, or the update that rivals it.
+ * 3. With one server, every allowed update with a pure function, from a page that stays open, takes effect. It may end
+ *    as a sibling only if the final value descends from a concurrent put or delete, or if member tabs without the
+ *    server have accepted it or its rival. It may be refused as too old only if it is in doubt (`in-doubt.ts`).
  *
  * Also, no stale result hides an acknowledged edit, no value has an item that its user never wrote, and every key stays
  * writable. A delete adds no item, so it is judged only by what it removes.
  */
 
-import type { Call, EditEvent, EditLog, FinalValue, Items } from "./edit-log.ts";
+import type { Call, EditEvent, EditLog, FinalValue, Items, Logged } from "./edit-log.ts";
+import { isInDoubt } from "./in-doubt.ts";
 
 export type Rule = "missing" | "twice" | "no-effect" | "displaced" | "never-written" | "unwritable";
 
@@ -38,14 +40,14 @@ interface Knowledge {
   hasRead: boolean;
 }
 
-interface Edit extends Call {
+interface Edit extends Logged<Call> {
   readonly position: number;
   readonly known: Knowledge;
   /** For a put or delete: the edits that were called before this position count as had, even if never shown. */
   readonly hadBefore: number;
   /** For each item that the function has produced, whether it did so before the call settled. */
   readonly items: Map<string, boolean>;
-  outcome?: Extract<EditEvent, { type: "resolved" | "rejected" }>;
+  outcome?: Logged<Extract<EditEvent, { type: "resolved" | "rejected" }>>;
   /** True if its page stayed open until it had nothing left to send. */
   isDrained?: boolean;
   isDiscarded?: boolean;
@@ -152,6 +154,7 @@ function editsOf({ events, onlyServer }: EditLog, key: string): Map<string, Edit
       case "discard":
         for (const edit of edits.values()) edit.isDiscarded ||= edit.device === event.device && !isReached(edit);
         break;
+      case "forgets":
       case "note":
         break;
     }
@@ -193,23 +196,51 @@ function brokenRule(
     return ["missing", "succeeded, but is in no value and no refused write, and no put or delete had it"];
   if (log.onlyServer === undefined || outcome === undefined || fate === "in the value") return undefined;
 
-  const isKeyOverwritten = [...edits.values()].some(mayOverwrite);
+  // A put has no condition, so any concurrent write can make it a sibling.
+  const isSibling = countIn(final.values.flat(), id) > 0;
+  if (isSibling && (edit.kind === "put" || originsOf(final, edits).some((it) => !precedes(it, edit)))) return undefined;
   if (outcome.type === "rejected") {
-    const mayBeReplaced = outcome.mayTakeEffect && fate !== "silently missing" && isKeyOverwritten;
+    const mayBeReplaced = outcome.mayTakeEffect && (fate === "replaced" || fate === "discarded by the user");
     const isPending = outcome.mayTakeEffect && edit.isDrained !== true;
-    if (edit.kind !== "pure" || log.disallowed.includes(outcome.code) || mayBeReplaced || isPending) return undefined;
+    if (edit.kind !== "pure" || mayBeReplaced || isPending || mayBeRefused(log, edit, final, edits)) return undefined;
     return ["no-effect", `was allowed, but failed with ${outcome.code}`];
   }
   if (fate !== "reported as conflicts") return undefined;
-  // An edit that has taken effect becomes a sibling if a concurrent put or delete is newer.
-  if (isKeyOverwritten && countIn(final.values.flat(), id) > 0) return undefined;
   if (rivalsOf(id, final).some((item) => edits.get(idOf(item))?.isPartitioned)) return undefined;
   if (outcome.reached) return ["displaced", "was acknowledged, but is not in the final value"];
-  const codes = refusalsOf(log, edit).map(({ code }) => code);
-  const isAllowed = !codes.some((code) => log.disallowed.includes(code));
-  if (edit.kind === "pure" && edit.isDrained === true && isAllowed)
+  if (edit.kind === "pure" && edit.isDrained === true && !mayBeRefused(log, edit, final, edits))
     return ["no-effect", "became a conflict, although its page stayed open"];
   return undefined;
+}
+
+/** Whether the edit was refused, and for a valid reason. */
+function mayBeRefused(log: EditLog, edit: Edit, final: FinalValue, edits: ReadonlyMap<string, Edit>): boolean {
+  const codesOf = (it: Edit) => [
+    ...(it.outcome?.type === "rejected" ? [it.outcome.code] : []),
+    ...refusalsOf(log, it).map(({ code }) => code),
+  ];
+  if (codesOf(edit).some((code) => log.disallowed.includes(code))) return true;
+  // A refused value also has the items that it was built on.
+  const isTooOld = (it: Edit) => codesOf(it).includes("write-too-old") && countIn(final.value, it.id) === 0;
+  const tooOld = new Set([...edits.values()].filter(isTooOld).map(({ id }) => id));
+  return tooOld.has(edit.id) && isInDoubt(log.events, edit, tooOld);
+}
+
+/** The put that the final value begins with. A delete leaves no item, so otherwise any that can have emptied the key. */
+function originsOf({ value = [] }: FinalValue, edits: ReadonlyMap<string, Edit>): Edit[] {
+  const first = edits.get(idOf(value[0] ?? ""));
+  if (first?.kind === "put") return [first];
+  const isTooLate = (removal: Edit) => first !== undefined && isAcknowledgedBefore(first, removal);
+  return [...edits.values()].filter((it) => it.kind === "delete" && mayOverwrite(it) && !isTooLate(it));
+}
+
+/** Compares times, because the log cannot order what two real tabs do in the same millisecond. */
+function isAcknowledgedBefore(earlier: Edit, later: Edit): boolean {
+  return isReached(earlier) && earlier.outcome!.at < later.at;
+}
+
+function precedes(earlier: Edit, later: Edit): boolean {
+  return earlier.page === later.page ? earlier.position < later.position : isAcknowledgedBefore(earlier, later);
 }
 
 /** For each sibling with the edit, the two items at which it and the final value diverge. */

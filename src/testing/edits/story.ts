@@ -48,6 +48,8 @@ export function describeEvent(event: EditEvent, list = (items: Items) => `[${ite
       return `  ${event.page} has nothing left to send`;
     case "reaches":
       return `  ${event.page} reaches ${event.nodes.join(" ") || "no member"}`;
+    case "forgets":
+      return "the floor has risen";
     case "discard":
       return `${event.device} discards its unsent writes`;
     case "note":
