@@ -226,7 +226,7 @@ function mayBeRefused(log: EditLog, edit: Edit, final: FinalValue, edits: Readon
   return tooOld.has(edit.id) && isInDoubt(log.events, edit, tooOld);
 }
 
-/** The put that the final value begins with. A delete leaves no item, so otherwise any that can have emptied the key. */
+/** The put that the final value begins with, or else the deletes that can have emptied the key before it. */
 function originsOf({ value = [] }: FinalValue, edits: ReadonlyMap<string, Edit>): Edit[] {
   const first = edits.get(idOf(value[0] ?? ""));
   if (first?.kind === "put") return [first];
