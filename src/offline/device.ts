@@ -35,6 +35,7 @@ import {
   withoutRivals,
 } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
+import { OvertakenReads } from "./overtaken-reads.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 import { WriteStamps } from "./write-stamps.ts";
 
@@ -83,6 +84,7 @@ export class Device {
   readonly stamps: WriteStamps;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
+  readonly #reads = new OvertakenReads();
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   /** The keys whose entries are getting new actors right now. */
   readonly #redating = new Set<Key>();
@@ -94,6 +96,7 @@ export class Device {
   /** Undefined until a node of this browser has met the cluster. */
   #strictBuckets: readonly string[] | undefined;
   #openedAt: Millis = 0;
+  #isOpening = false;
 
   constructor(contact: ClusterContact, clock: Pick<Clock, "now"> & HoldsHost) {
     this.contact = contact;
@@ -139,14 +142,18 @@ export class Device {
     this.#openedAt = this.contact.changedAt = this.#clock.now();
     if (disk === undefined) return;
     this.#disk = disk;
+    this.#isOpening = true;
     this.files.open(disk);
     this.#writer.open({
-      write: (...changes) => this.files.write(...changes),
+      write: (entries, isStrict) => {
+        this.#reads.onChange(entries);
+        return this.files.write(entries, isStrict);
+      },
       announce: (entries) => this.#announce(disk, entries),
     });
     disk.open({
       changed: (entries) => {
-        if (this.contact.playsDevice) for (const [name, value] of entries) this.#deferredIncoming.set(name, value);
+        if (this.#defersIncoming) for (const [name, value] of entries) this.#deferredIncoming.set(name, value);
         else this.#load(entries, true);
       },
       forgotten: () => {
@@ -159,14 +166,28 @@ export class Device {
     // Other tabs may have delivered outbox entries while this page was away.
     const gone = this.outbox.deletions();
     const reader = (this.#reader = new CacheReader(this.cache, disk, this.#clock, (keys) => this.#notify(keys)));
-    const loading = disk.read("", CACHED).then((entries) => {
-      this.#load([...new Map([...gone, ...entries])], false);
+    const reading = disk.read("", CACHED).then((entries) => [...new Map([...gone, ...entries])]);
+    const loaded = this.#reads.load(reading, (entries) => {
+      this.#load(entries, false);
+      this.#endOpening();
+    });
+    const loading = loaded.then(() => {
       reader.start();
       // Delivering an entry compares it with the cached record.
       const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !isStored(row)));
       return Promise.all(unsent.flatMap((key) => reader.read(key, true) ?? []));
     });
-    await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => undefined);
+    await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => this.#endOpening());
+  }
+
+  /** Until it has read the other tabs' leases, this tab would take over the entries that they announce. */
+  get #defersIncoming(): boolean {
+    return this.#isOpening || this.contact.playsDevice;
+  }
+
+  #endOpening(): void {
+    this.#isOpening = false;
+    if (!this.#defersIncoming) this.#catchUp();
   }
 
   /** A departed node deletes its copies, including the cache. The outbox is kept for this browser's next store. */
@@ -200,7 +221,7 @@ export class Device {
 
   /** Records that the cluster was met, along with the settings that a light client needs before it next connects. */
   onStatus(): void {
-    if (!this.contact.playsDevice) this.#catchUp();
+    if (!this.#defersIncoming) this.#catchUp();
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
     const names = strict?.map(({ name }) => name);
     if (names === undefined || names.join("/") === this.#strictBuckets?.join("/")) return;
@@ -419,7 +440,11 @@ export class Device {
     const reads = [cachedName(key), ...(isRun ? [] : [rowsPrefix(key)]), fileRowsPrefix(key)].map(
       async (name) => (await this.#disk?.read(name)) ?? [],
     );
-    this.#load((await Promise.all(reads).catch(() => [])).flat(), false);
+    const reading = Promise.all(reads).then(
+      (all) => all.flat(),
+      () => [],
+    );
+    await this.#reads.load(reading, (entries) => this.#load(entries, false));
   }
 
   /** Calls `changed` with the keys whose outbox entries changed, or whose records came from disk or another tab. */
@@ -440,6 +465,7 @@ export class Device {
   }
 
   #load(entries: readonly DeviceEntry[], isAnnounced: boolean): void {
+    if (isAnnounced) this.#reads.onChange(entries);
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
     const keys = this.cache.load(entries, isAnnounced);
     this.outbox.load(entries);
