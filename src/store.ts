@@ -81,6 +81,7 @@ import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/requ
 import { type Deadline, loadedWithin } from "./driver/time-limit.ts";
 import { isError } from "./driver/request-errors.ts";
 import { expiryOf, readableAt, withDeadline } from "./values/expiry.ts";
+import { onOwnClock } from "./values/call-order.ts";
 import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
 import { SIGNED_OUT } from "./values/live.ts";
@@ -217,7 +218,10 @@ export class TabringStore implements Store {
     };
     this.#assertOpen();
     assertAllowed(this.#host, "read", key);
-    return this.#driver.get(key, quorum, this.#timeLimit(options), options.signal);
+    const askedAt = this.#host.wall();
+    return this.#driver
+      .get(key, quorum, this.#timeLimit(options), options.signal)
+      .then((got) => ({ ...got, report: onOwnClock(got.report, askedAt, this.#host.wall()) }));
   }
 
   #resultOf(key: Key, { set, first, report }: Got): GetResult {

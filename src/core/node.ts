@@ -58,7 +58,7 @@ export class MemberNode {
   readonly #random: Prng;
   readonly #timers = new TimerTable();
   readonly #isFirstStart: boolean;
-  readonly #env: Environment & { now: Millis; isQuiet: boolean };
+  readonly #env: Environment & { now: Millis; wall?: Millis | undefined; isQuiet: boolean };
   readonly #parts: NodeParts;
 
   readonly #incarnation: number;
@@ -68,8 +68,6 @@ export class MemberNode {
   readonly #checks: NodeOptions["checks"];
 
   #now: Millis = 0;
-  /** The wall-clock time of the current step, if the host has provided it. */
-  #wall: Millis | undefined;
   #doubtMs: Millis = 0;
   /** The wall-clock time at which this node's own clock read 0. */
   #wallAtZero: Millis = 0;
@@ -126,7 +124,7 @@ export class MemberNode {
       isLight: false,
       checks: this.#checks,
       incarnation: this.#incarnation,
-      wall: () => this.#wall ?? this.#wallAtZero + this.#now,
+      wall: () => this.#env.wall ?? this.#wallAtZero + this.#now,
       isStarted: () => this.#phase !== "starting",
       versionWith: (peer: NodeId) => this.#parts.sender.versionWith(peer),
     };
@@ -136,7 +134,7 @@ export class MemberNode {
   /** Takes the access list and the guests' usage from the node's disk. Until this call, the node serves no guests. */
   addAccess(Access: typeof MemberAccess, saved: string | undefined, usage: ReadonlyMap<number, string>): void {
     this.#parts.access ??= new Access(this.#env, this.#parts, saved, usage, {
-      wall: () => this.#wall ?? this.#wallAtZero + this.#now,
+      wall: () => this.#env.wall ?? this.#wallAtZero + this.#now,
       doubtMs: () => this.#doubtMs,
       checks: this.#checks,
       isReady: () => this.#phase !== "starting" && this.#phase !== "waiting",
@@ -168,7 +166,7 @@ export class MemberNode {
     wall?: Millis,
     doubtMs = 0,
   ): Effect[] {
-    this.#wall = wall;
+    this.#env.wall = wall;
     this.#doubtMs = doubtMs;
     this.#env.isQuiet = isQuiet;
     this.#beginStep(at);
@@ -261,6 +259,7 @@ export class MemberNode {
       random: this.#random,
       timers: this.#timers,
       now: 0,
+      wall: undefined,
       isQuiet: false,
       get ring() {
         return ring();

@@ -18,7 +18,7 @@ import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../core/replica/dvvset.ts";
 import type { RequestHost } from "./request-host.ts";
-import { ageIn, precedesCall } from "../values/call-order.ts";
+import { writtenAt } from "../values/call-order.ts";
 import { isLiveAt, readableAt } from "../values/expiry.ts";
 import { inherit } from "./dated-rows.ts";
 import {
@@ -105,8 +105,9 @@ export class StaleRows {
     if (!isConditional(row)) {
       const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
       const isLater = (one: Sibling) => {
-        const [ageMs, calledAt] = [ageIn(report, one), row.clearsUntil!];
-        return ageMs === undefined ? one.at > calledAt : !precedesCall(one, ageMs, calledAt, Math.abs(wall - calledAt));
+        const [datedAt, calledAt] = [writtenAt(report, one), row.clearsUntil!];
+        // A call in the future shows that the clock has been set back, so nothing recent is known to precede it.
+        return datedAt === undefined ? one.at > calledAt : datedAt >= calledAt || wall < calledAt;
       };
       const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || isLater(one)));
       outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));

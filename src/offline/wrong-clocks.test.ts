@@ -6,13 +6,8 @@ import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 import { lists, sharedList } from "./testing/shared-list.ts";
 
 const HOUR_MS = 3_600_000;
-const SKEWS = [
-  [0, 0],
-  [HOUR_MS, 0],
-  [-HOUR_MS, 0],
-  [0, HOUR_MS],
-  [0, -HOUR_MS],
-] as const;
+const SKEWS_MS = [200, 1_000, 3_000, 8_000, HOUR_MS].flatMap((ms) => [ms, -ms]);
+const SKEWS = [[0, 0] as const, ...SKEWS_MS.flatMap((ms) => [[ms, 0] as const, [0, ms] as const])];
 
 describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (role) => {
   test.each(["put", "delete"] as const)("replaces only the writes from before its %s", async (call) => {
@@ -20,7 +15,7 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
     const write = (key: string) => (call === "put" ? lists(ada).put(key, ["ada"]) : lists(ada).delete(key));
     const stored = async (key: string) => (await lists(server).get(key)).values.flat().sort();
     const own = call === "put" ? ["ada"] : [];
-    cluster.throttle(1, { latencyMs: 300 });
+    cluster.throttle(1, { latencyMs: 150 });
     for (const [adaMs, bobMs] of SKEWS) {
       ada.faults.skewClock(adaMs);
       bob.faults.skewClock(bobMs);
@@ -39,13 +34,34 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
       }
     }
   });
+
+  test("replaces a slow write that has just been acknowledged, if the clocks agree", async () => {
+    const { cluster, server, ada, bob } = await sharedList({ role, follows: false });
+    // Bob's request is slow and its reply fast. For Ada it is the other way round.
+    bob.faults.addLatency(300);
+    await Promise.all([lists(bob).put("b", ["bob"]), cluster.pass(100).then(() => bob.faults.addLatency(0))]);
+    await Promise.all([lists(ada).delete("b"), cluster.pass(1).then(() => ada.faults.addLatency(300))]);
+    expect((await lists(server).get("b")).values).toEqual([]);
+  });
+
+  test("keeps a later write from a slow clock when a delete waits behind an update", async () => {
+    const { cluster, server, ada, bob } = await sharedList({ role, follows: false });
+    cluster.throttle(1, { latencyMs: 150 });
+    bob.faults.skewClock(-3_000);
+    await Promise.all([
+      lists(ada).update("b", (items = []) => [...items, "ada"]),
+      cluster.pass(10).then(() => lists(ada).delete("b")),
+      cluster.pass(30).then(() => lists(bob).put("b", ["bob"])),
+    ]);
+    expect((await lists(server).get("b")).values.flat()).toContain("bob");
+  });
 });
 
-test("a delete that a crash has interrupted keeps a later write from a slow clock", async () => {
+test.each([1_000, HOUR_MS])("a delete that a crash interrupts keeps a later write dated %i ms early", async (ms) => {
   const cluster = await OfflineCluster.withServers(1);
   const [server, phone] = [cluster.tabs[0]!, await cluster.light()];
   const votes = ({ store }: Tab) => store.bucket("votes", counter());
-  server.store.faults.skewClock(-HOUR_MS);
+  server.store.faults.skewClock(-ms);
   await cluster.setOffline(phone, true, 0);
   void Promise.allSettled([votes(phone).delete("a")]);
   await cluster.pass(100);
@@ -55,11 +71,11 @@ test("a delete that a crash has interrupted keeps a later write from a slow cloc
   expect([phone.store.unspread.current, (await cluster.during(votes(server).get("a"))).value?.total]).toEqual([0, 1]);
 });
 
-test("a put keeps a later write from a slow clock that another tab has cached meanwhile", async () => {
+test.each([1_000, HOUR_MS])("a put keeps a later write dated %i ms early that another tab has cached", async (ms) => {
   const cluster = await OfflineCluster.withServers(1);
   const [server, linked] = [cluster.tabs[0]!, await cluster.light()];
   const silent = await cluster.light(linked.device);
-  server.store.faults.skewClock(-HOUR_MS);
+  server.store.faults.skewClock(-ms);
   await cluster.setOffline(silent, true, 0);
   // A page that has just opened waits for its first link, and then looks into the shared cache.
   await cluster.reload(silent);

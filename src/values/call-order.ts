@@ -1,23 +1,38 @@
-/** Decides whether a recent version is older than a call, although the clocks of the two devices may differ. */
+/**
+ * Dates recent versions by the page's own clock, so that a call can tell which of them existed when it was made. What
+ * counts is when a version reached a node, because the date that its writer gave it may come from a wrong clock.
+ *
+ * Limit: a node's clock that is behind the page's by less than a read takes to get there passes for correct.
+ */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
-import { CLOCKS_DIFFER_MS } from "../core/replica/write-clock.ts";
 import type { Version } from "./version-order.ts";
 
-/** Undefined if the version is not recent, or no node that answered the read knows its age. */
-export function ageIn(report: RequestReport | undefined, { operation }: Version): Millis | undefined {
-  return report?.ages?.find((each) => each.operation === operation)?.ageMs;
+/** Browsers round both the wall clock and the monotonic clock, so the two can disagree about a duration by this much. */
+export const ROUNDING_MS: Millis = 4;
+
+/**
+ * Converts the arrival times in a read's report to the page's clock. An age omits the time that the reply took, so it
+ * gives only the latest possible arrival. The node's date is exact if the clocks agree, which they cannot if the node
+ * claims to have answered before it was asked.
+ */
+export function onOwnClock(report: RequestReport, askedAt: Millis, answeredAt: Millis): RequestReport {
+  const ages = report.ages?.map(({ operation, ageMs, arrivedAt }) => {
+    const isBehind = arrivedAt + ageMs + ROUNDING_MS < askedAt;
+    return { operation, ageMs, arrivedAt: Math.min(answeredAt - ageMs, isBehind ? Infinity : arrivedAt) };
+  });
+  return ages ? { ...report, ages } : report;
 }
 
 /**
- * An age omits the time that the reply took, so it can prove only that the version is older than the call. Otherwise
- * the version arrived around the call or later. Its date then decides, unless it is too early to be true.
+ * The time by which the version had been written, given a report from `onOwnClock`. Undefined if the version is not
+ * recent, or no node that answered the read knows its age.
  */
-export function precedesCall({ at }: Version, ageMs: Millis, calledAt: Millis, sinceCallMs: Millis): boolean {
-  return ageMs >= sinceCallMs || isJustBefore(at, calledAt);
-}
-
-export function isJustBefore(at: Millis, calledAt: Millis): boolean {
-  return at < calledAt && calledAt - at <= CLOCKS_DIFFER_MS;
+export function writtenAt(report: RequestReport | undefined, { operation, at }: Version): Millis | undefined {
+  const arrivals = report?.ages?.flatMap((each) => (each.operation === operation ? each.arrivedAt : [])) ?? [];
+  if (arrivals.length === 0) return undefined;
+  const first = Math.min(...arrivals);
+  // The writer's date breaks the tie with a call from the very millisecond of the arrival.
+  return at < first ? first - 1 : first;
 }

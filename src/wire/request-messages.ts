@@ -99,7 +99,11 @@ const FOUND: readonly ReplicaGetReply["outcome"][] = ["found", "missing", "faile
 const foundOf = (count: number) => choice("the outcome of a get", FOUND.slice(0, count));
 const [foundIn1, foundIn3, foundIn5] = [foundOf(4), foundOf(5), foundOf(6)];
 const foundIn = (form: number) => (form < 3 ? foundIn1 : form < 5 ? foundIn3 : foundIn5);
-const age = struct<WriteAge>({ operation: operationId, ageMs: uint("the age of a write") });
+const age = struct<WriteAge>({
+  operation: operationId,
+  ageMs: uint("the age of a write"),
+  arrivedAt: uint("the arrival of a write"),
+});
 const recentAges = fromForm(6, list("ages of writes", SIBLINGS_DECODED_MAX, OPERATION_BYTES + 1, age), []);
 
 // Every get and put sends these four messages, so they are hand-written, which is faster than `message`.

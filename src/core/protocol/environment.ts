@@ -104,6 +104,8 @@ export interface Environment {
   readonly timers: TimerTable;
   /** The time of the current event. */
   readonly now: Millis;
+  /** The wall-clock time of the current step, if the host has provided it. Unlike `now`, it can jump. */
+  readonly wall?: Millis | undefined;
   /** Undefined until the node has contacted the cluster. */
   readonly ring: Ring | undefined;
   /** Whether this node believes that it can reach `node` now, directly or through other members. True for itself. */

@@ -851,6 +851,8 @@ export interface RequestReport {
 export interface WriteAge {
   readonly operation: OperationId;
   readonly ageMs: Millis;
+  /** The arrival by that node's wall clock. A store converts it to its own clock (`values/call-order.ts`). */
+  readonly arrivedAt: Millis;
 }
 
 export type ClientResult =

@@ -10,14 +10,14 @@ const setOf = (...ids: string[]): DvvSet => ({
 
 test("a version's age counts from its own arrival, and is reported for half a minute", () => {
   const [ages, key, all] = [new WriteAges(8), "key" as Key, setOf("a", "b", "repaired")];
-  ages.onWrite(key, EMPTY, setOf("a"), 100);
-  ages.onWrite(key, setOf("a", "repaired"), all, 400);
+  ages.onWrite(key, EMPTY, setOf("a"), { now: 100, wall: 5_100 });
+  ages.onWrite(key, setOf("a", "repaired"), all, { now: 400, wall: 5_400 });
   expect(ages.of(key, all, 500.5)).toEqual([
-    { operation: "a", ageMs: 400 },
-    { operation: "b", ageMs: 100 },
+    { operation: "a", ageMs: 400, arrivedAt: 5_100 },
+    { operation: "b", ageMs: 100, arrivedAt: 5_400 },
   ]);
-  const reported = all.siblings.map(({ operation }) => ({ operation, ageMs: 200 }));
-  expect(ages.of(key, all, 500, reported).map(({ ageMs }) => ageMs)).toEqual([400, 200, 200]);
+  const reported = all.siblings.map(({ operation }) => ({ operation, ageMs: 200, arrivedAt: 7 }));
+  expect(ages.of(key, all, 500, reported).map(({ ageMs }) => ageMs)).toEqual([400, 200, 100, 200, 200]);
   expect(ages.of("other" as Key, all, 500)).toEqual([]);
-  expect(ages.of(key, all, 30_400)).toEqual([{ operation: "b", ageMs: 30_000 }]);
+  expect(ages.of(key, all, 30_400)).toEqual([{ operation: "b", ageMs: 30_000, arrivedAt: 5_400 }]);
 });

@@ -53,8 +53,8 @@ export const writeMutants = mutantsIn<Mutant>({
       trap: "A delete from a phone whose clock is ahead erases a write that was made just after it.",
       bug: "Dates alone decide which of the versions that a read finds are older than the call.",
       ...by("wrong-clocks", "replaces only the writes from before its"),
-      find: "ageIn(report, version)",
-      replace: "ageIn(undefined, version)",
+      find: "writtenAt(report, version)",
+      replace: "writtenAt(undefined, version)",
     },
     "late-put-trusts-its-clock": {
       trap: "A phone whose clock is ahead erases a write that was made while its link was silent.",

@@ -11,6 +11,7 @@ import { type Clock, covers, descends, joinClocks } from "../../core/replica/dvv
 import { rowOf } from "../../offline/outbox-row.ts";
 import { putResult } from "../../offline/waiting-calls.ts";
 import { expiring } from "../../values/expiry.ts";
+import { writtenAt } from "../../values/call-order.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { keptPut, pause } from "../../offline/kept-requests.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
@@ -150,10 +151,10 @@ async function write<Value>(
 }
 
 /** The versions of others that an update with this context, and the updates before it, have built on. */
-function givenBy(host: BucketHost, key: Key, { siblings }: Found, context: Clock): Given {
+function givenBy(host: BucketHost, key: Key, { siblings, report }: Found, context: Clock): Given {
   const { written = [], given = { clock: [], at: 0 } } = host.seen.of(key) ?? {};
   return siblings
-    .flatMap(({ dots, at }) => dots.map((dot) => ({ dot, at })))
+    .flatMap((one) => one.dots.map((dot) => ({ dot, at: writtenAt(report, one) ?? one.at })))
     .filter(({ dot }) => covers(context, dot) && !covers(written, dot))
     .reduce((all, { dot, at }) => ({ clock: joinClocks(all.clock, [dot]), at: Math.max(all.at, at) }), given);
 }

@@ -4,7 +4,7 @@ import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { parseOperation } from "../../driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
-import { ageIn, isJustBefore, precedesCall } from "../../values/call-order.ts";
+import { ROUNDING_MS, writtenAt } from "../../values/call-order.ts";
 import { clockWithout, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
@@ -161,13 +161,13 @@ export class Put<Value> implements WriteCall {
     // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
     const hadRead = wasShownMissing && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
     if (hadRead && !isOwn && version.value !== null) return "after";
-    const ageMs = ageIn(report, version);
-    if (ageMs !== undefined && !isOwn) {
-      // The monotonic clock may stop while the device sleeps.
-      const sinceCallMs = Math.max(host.now() - this.#startedAt, host.wall() - calledAt);
-      return precedesCall(version, ageMs, calledAt, sinceCallMs) ? "before" : "after";
+    const datedAt = writtenAt(report, version);
+    if (datedAt !== undefined && !isOwn) {
+      // The wall clock may have been set back since the call.
+      const sinceCallMs = host.now() - this.#startedAt - ROUNDING_MS;
+      return datedAt < Math.min(calledAt, host.wall() - sinceCallMs) ? "before" : "after";
     }
-    if (report === undefined && !isOwn && !isJustBefore(at, calledAt)) {
+    if (report === undefined && !isOwn) {
       const followed = host.device.contact.isLinked ? host.followed.recordOf(address) : undefined;
       const isPushed = followed?.set.siblings.some((one) => one.operation === operation) === true;
       const isCachedSince = host.device.cache.savedAt(address) > calledAt;

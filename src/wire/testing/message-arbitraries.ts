@@ -276,7 +276,10 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   }),
 );
 
-const ages = fc.array(record({ operation: operationId, ageMs: fc.nat() }), { minLength: 1, maxLength: 3 });
+const ages = fc.array(record({ operation: operationId, ageMs: fc.nat(), arrivedAt: fc.nat() }), {
+  minLength: 1,
+  maxLength: 3,
+});
 const reportWithAges = fc.tuple(report, ages).map(([plain, ages]) => ({ ...plain, ages }));
 
 const clientResult: fc.Arbitrary<ClientResult> = fc.oneof(
