@@ -24,7 +24,7 @@ import { endSeed } from "./ending.ts";
 import { FAULTS, upgrade } from "./faults.ts";
 import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
-import { GUESTS, PERSONS, describePlan, keyOf, samplePlan, withForgetting } from "./plan.ts";
+import { GUESTS, PERSONS, describePlan, keyOf, samplePlan, skewMsOf, withForgetting } from "./plan.ts";
 import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
 import { interruptServer } from "./server-faults.ts";
@@ -53,7 +53,7 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
   const { onLine } = options;
   const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
   const prng = Prng.fromNumber(seed);
-  const sampled = samplePlan(prng.fork(), Object.keys(FAULTS), without, seed % 5 === 2);
+  const sampled = samplePlan(prng.fork(), Object.keys(FAULTS), without, skewMsOf(seed));
   const usual = workloads.includes("edits") ? { ...sampled, onlyEdits: true, keys: [keyOf("plain", "new")] } : sampled;
   const forgets = (workloads.includes("forgetting") || [0, 6].includes(seed % 7)) && !without.includes("forgetting");
   const plan = hasLines
@@ -124,7 +124,7 @@ async function run(world: World, editors: Editors, seed: number, without: readon
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();
   }
-  if (plan.browsers[0]!.aheadMs > 0 && !onlyEdits) await deleteBeforePut(world, browsers[0]!);
+  if (plan.browsers[0]!.aheadMs > 60_000 && !onlyEdits) await deleteBeforePut(world, browsers[0]!);
   if (plan.forgets !== undefined && !onlyEdits) await forgetWhileAway(world, browsers);
   await endSeed(world, browsers, () => editors.settle(browsers));
   await editors.finish(browsers, without);

@@ -49,16 +49,17 @@ export interface Plan {
   readonly forgets?: "age" | "purge" | undefined;
 }
 
-const SKEWS_MS = [3_600_000, -3_600_000];
 const SHARED = ["plain", "sealed", "record", "counter", "set", "yjs", "file"] as const;
 
+/** How far the first browser's clock is ahead, and the second one's behind. */
+export function skewMsOf(seed: number): number {
+  if (seed % 5 === 2) return 3_600_000;
+  // Mutants are pinned to the lower seeds.
+  return seed % 5 === 4 && seed > 54 ? [1_000, 3_000, 8_000][seed % 3]! : 0;
+}
+
 /** Each seed has only some of the kinds and faults, so that those few meet often. */
-export function samplePlan(
-  prng: Prng,
-  allFaults: readonly string[],
-  without: readonly string[],
-  isSkewed: boolean,
-): Plan {
+export function samplePlan(prng: Prng, allFaults: readonly string[], without: readonly string[], skewMs: number): Plan {
   const isOn = (name: string) => !without.includes(name);
   const servers = prng.chance(1 / 3) && isOn("second-server") ? 2 : 1;
   const types = Array.from({ length: prng.between(2, 3) }, () => prng.pick(["login", "link", "light"] as const)!);
@@ -71,7 +72,7 @@ export function samplePlan(
     hasOneLink: prng.chance(1 / 4) && type !== "member",
     hasLocks: prng.chance(3 / 4) || type === "member",
     diskMs: prng.pick([1, 5, 20])!,
-    aheadMs: (isSkewed && isOn("clock-skew") && SKEWS_MS[i]) || 0,
+    aheadMs: (isOn("clock-skew") && [skewMs, -skewMs][i]) || 0,
   }));
   const drawn = prng.shuffled(SHARED).slice(0, prng.between(1, 3));
   const kinds = new Set<KindName>([...drawn.filter(isOn), ...(hasOld ? (["plain"] as const) : [])]);
