@@ -40,7 +40,8 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
     // Bob's request is slow and its reply fast. For Ada it is the other way round.
     bob.faults.addLatency(300);
     await Promise.all([lists(bob).put("b", ["bob"]), cluster.pass(100).then(() => bob.faults.addLatency(0))]);
-    await Promise.all([lists(ada).delete("b"), cluster.pass(1).then(() => ada.faults.addLatency(300))]);
+    ada.faults.addLatency(20);
+    await Promise.all([lists(ada).delete("b"), cluster.pass(10).then(() => ada.faults.addLatency(300))]);
     expect((await lists(server).get("b")).values).toEqual([]);
   });
 

@@ -9,7 +9,7 @@ import type { Millis } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
 import type { Version } from "./version-order.ts";
 
-/** Browsers round both the wall clock and the monotonic clock, so the two can disagree about a duration by this much. */
+/** Browsers round the wall clock and the monotonic clock, so they can disagree about a duration by this much. */
 export const ROUNDING_MS: Millis = 4;
 
 /**

@@ -8,14 +8,16 @@
  */
 
 import { BoundedMap } from "../../base/bounded-map.ts";
-import type { Environment } from "../protocol/environment.ts";
 import { type Key, type Millis, SIBLINGS_DECODED_MAX } from "../protocol/identifiers.ts";
 import type { WriteAge } from "../protocol/message.ts";
 import type { DvvSet } from "./dvvset.ts";
 
 const AGE_MS_MAX: Millis = 30_000;
 
-type Time = Pick<Environment, "now" | "wall">;
+interface Time {
+  readonly now: Millis;
+  readonly wall?: Millis | undefined;
+}
 
 export function withAges<Reply extends object>(reply: Reply, ages: readonly WriteAge[]): Reply {
   return ages.length > 0 ? { ...reply, ages } : reply;
