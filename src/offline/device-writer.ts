@@ -154,7 +154,12 @@ export class DeviceWriter {
       spared.map(([name]) => [name, undefined]),
       false,
     );
-    if (needed.length > 0) await disk.write(needed.map(entryOf), isStrict);
+    if (needed.length === 0) return;
+    await disk.write(needed.map(entryOf), isStrict).catch((error: unknown) => {
+      // Other tabs would go on waiting behind the deleted entries.
+      this.#announce(changes.filter((change) => !isNeeded(change)));
+      throw error;
+    });
   }
 
   #take(): [string, Change][] {

@@ -380,7 +380,7 @@ export class Drafts {
       state: "draft",
       // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
       since: isLinked ? this.#device.stamps.generation : UNSENT,
-      holder: this.#host.self(),
+      holder: this.#device.outbox.holds.name,
       heldUntil: this.#host.wall() + HELD_MS_MAX,
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),

@@ -2,7 +2,7 @@
  * Tells which outbox entries are held by a tab that is still open. A tab holds an entry while it may still replace or
  * withdraw it, and no other tab sends the entry meanwhile.
  *
- * A held entry names its tab's node, and that tab renews one lease for all its entries. Closing the store ends the
+ * A held entry names its page, and that page renews one lease for all its entries. Closing the store ends the
  * lease. If the tab crashes or freezes, the lease runs out and the other tabs take the entries over.
  */
 
@@ -25,13 +25,22 @@ export class Holds {
   readonly #host: HoldsHost;
   readonly #writer: DeviceWriter;
   readonly #own = new Set<Row>();
-  /** The end of each other tab's lease, by node. */
-  readonly #leases = new Map<NodeId, Millis>();
+  /** The end of each other tab's lease, by its name. */
+  readonly #leases = new Map<string, Millis>();
+  #name: string | undefined;
   #cancelRenewal: (() => void) | undefined;
 
   constructor(host: HoldsHost, writer: DeviceWriter) {
     this.#host = host;
     this.#writer = writer;
+  }
+
+  /**
+   * A member keeps its node id across a reload. If the id alone named the lease, the new page would seem to hold
+   * entries of the old one that it does not know, and other tabs would wait behind them for ever.
+   */
+  get name(): string {
+    return (this.#name ??= `${this.#host.self()}@${this.#host.wall()}`);
   }
 
   isOwn(row: Row): boolean {
@@ -70,34 +79,35 @@ export class Holds {
     this.#own.clear();
     this.#cancelRenewal?.();
     this.#endLease();
+    this.#name = undefined;
   }
 
-  /** Reads the leases among entries from the disk or from another tab. Returns the nodes whose leases have ended. */
-  load(entries: readonly DeviceEntry[]): NodeId[] {
-    const ended: NodeId[] = [];
+  /** Reads the leases among entries from the disk or from another tab. Returns the names of those that have ended. */
+  load(entries: readonly DeviceEntry[]): string[] {
+    const ended: string[] = [];
     for (const [name, until] of entries) {
       if (!name.startsWith(LEASE)) continue;
-      const node = name.slice(LEASE.length) as NodeId;
-      if (node === this.#host.self() && this.#cancelRenewal !== undefined) continue;
-      if (until === undefined) ended.push(node);
-      else if (node !== this.#host.self() && (until as Millis) > this.#host.wall())
-        this.#leases.set(node, until as Millis);
+      const holder = name.slice(LEASE.length);
+      if (holder === this.#name && this.#cancelRenewal !== undefined) continue;
+      if (until === undefined) ended.push(holder);
+      else if (!holder.startsWith(this.#host.self()) && (until as Millis) > this.#host.wall())
+        this.#leases.set(holder, until as Millis);
       // The tab has crashed, so nobody else would delete its lease.
       else this.#writer.set(name, {});
     }
-    for (const node of ended) this.#leases.delete(node);
+    for (const holder of ended) this.#leases.delete(holder);
     return ended;
   }
 
   #renew(): void {
     if (this.#own.size === 0) return this.#endLease();
     const until = this.#host.wall() + HELD_MS_MAX;
-    this.#writer.set(LEASE + this.#host.self(), { value: () => until, isAnnounced: true, isOptional: true });
+    this.#writer.set(LEASE + this.name, { value: () => until, isAnnounced: true, isOptional: true });
     this.#cancelRenewal = this.#host.after(RENEW_MS, () => this.#renew());
   }
 
   #endLease(): void {
-    if (this.#cancelRenewal !== undefined) this.#writer.set(LEASE + this.#host.self(), { isAnnounced: true });
+    if (this.#cancelRenewal !== undefined) this.#writer.set(LEASE + this.name, { isAnnounced: true });
     this.#cancelRenewal = undefined;
   }
 }

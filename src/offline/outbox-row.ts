@@ -12,7 +12,7 @@ import { crc32 } from "../base/crc32.ts";
 import type { AccessError } from "../base/errors.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { sinceOf } from "../core/forgetting/old-writes.ts";
-import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
+import type { Actor, Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import {
   type Clock,
@@ -91,8 +91,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
   /** When the write was made, if `at` has been lowered to rank it below another version. */
   readonly madeAt?: Millis;
-  /** The node whose tab may still replace or withdraw the entry; see `holds.ts`. */
-  readonly holder?: NodeId | undefined;
+  /** The page that may still replace or withdraw the entry; see `holds.ts`. */
+  readonly holder?: string | undefined;
   /** Tabs of 0.3.0 know no leases, and do not send a draft before this time. */
   readonly heldUntil?: Millis | undefined;
   /**

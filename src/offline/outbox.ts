@@ -307,8 +307,8 @@ export class Outbox {
   load(entries: readonly DeviceEntry[]): void {
     // The entries of a tab whose lease has ended can be sent now.
     const keys = new Set<Key>();
-    for (const node of this.holds.load(entries))
-      for (const { key, holder } of this.#rows.values()) if (holder === node) keys.add(key);
+    for (const ended of this.holds.load(entries))
+      for (const { key, holder } of this.#rows.values()) if (holder === ended) keys.add(key);
     const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, SavedRow | undefined][];
     const rows = saved.map(([name, row]) => [name, row && fromDisk(row)] as const);
     for (const [name, row] of rows.sort((a, b) => (a[1]?.order ?? 0) - (b[1]?.order ?? 0))) {

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { MemoryDevice } from "../driver/device-disk.ts";
+import { DeviceWriter } from "./device-writer.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists } from "./testing/shared-list.ts";
 
@@ -51,4 +52,16 @@ test("a tab that opens slowly leaves another tab's update to that tab", async ()
   await opening;
   await cluster.setOffline(first, false);
   expect(await stored()).toEqual([["bread", "jam", "eggs", "tea"]]);
+});
+
+test("other tabs hear of a removal although a full disk has rejected the rest of its transaction", async () => {
+  const [device, heard] = [new MemoryDevice(), [] as unknown[]];
+  device.disk().open({ changed: (entries) => heard.push(...entries), forgotten: () => undefined });
+  device.isFull = true;
+  const writer = new DeviceWriter({ after: () => () => undefined }, () => undefined);
+  writer.open(device.disk());
+  writer.set("delivered", { isAnnounced: true });
+  writer.set("new", { value: () => 1, isAnnounced: true });
+  await expect(writer.flush()).rejects.toThrow("full");
+  expect(heard).toEqual([["delivered", undefined]]);
 });
