@@ -22,6 +22,7 @@ import { credentialsOf, requiringSignature } from "./dynamodb/signature.ts";
 import { historyFolder } from "./table-history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
+import { originOf } from "./storage/restored-folder.ts";
 import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
 import { type Health, healthOf } from "./http/health.ts";
@@ -139,6 +140,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
+    const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0);
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);
@@ -196,6 +198,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       history: own.history,
       reapAfterMs: own.reapAfterMs,
       forgetAfterMs: own.forgetAfterMs,
+      startsFrom,
       removeAfterMs: own.removeAfterMs,
       dormantAfterMs: own.dormantAfterMs,
       label: own.label,
@@ -246,6 +249,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     for (const other of others) rooms.visit(other);
     if (others.length > 0) await remember();
     await leftStarting(store, () => storage.trouble === "failing");
+    await onStarted(notice);
     const credentials = credentialsOf(cluster, secretBytes);
     endpoint?.open(new Gateway(store, savedWrites), requiringSignature(credentials, own.address));
     if (own.leave === true) {

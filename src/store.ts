@@ -288,7 +288,7 @@ export class TabringStore implements Store {
     const { prefer, signal, isCallersId = false } = options;
     const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
     const { device, operations } = this.#buckets;
-    return operations.send(put, isCallersId, (sent) => {
+    const sending = operations.send(put, isCallersId, (sent) => {
       const attempt = (final: ClientWrite) => this.#driver.put(key, final, sent.prefer, sent.timeoutMs, signal);
       return device.stamps.send(
         key,
@@ -297,6 +297,8 @@ export class TabringStore implements Store {
         (stamped) => withCheckedContext(this.#buckets, key, stamped, options)?.then(attempt) ?? attempt(stamped),
       );
     });
+    device.keepReceipt(key, write, sending);
+    return sending;
   }
 
   #timeLimit({ timeoutMs, endsAt }: SendOptions): Deadline | number | undefined {

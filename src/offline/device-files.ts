@@ -68,12 +68,19 @@ export class DeviceFiles {
   readonly #wall: () => Millis;
   readonly #generation: () => Generation;
   readonly #isInOutbox: IsInOutbox;
+  readonly #dropReceipts: () => Promise<void>;
   #disk: DeviceDisk | undefined;
   #admitting: Promise<unknown> = Promise.resolve();
   #makingRoom: Promise<undefined> | undefined;
   #fullAt = -Infinity;
 
-  constructor(wall: () => Millis, generation: () => Generation, isInOutbox: IsInOutbox) {
+  constructor(
+    wall: () => Millis,
+    generation: () => Generation,
+    isInOutbox: IsInOutbox,
+    dropReceipts = () => Promise.resolve(),
+  ) {
+    this.#dropReceipts = dropReceipts;
     this.#wall = wall;
     this.#generation = generation;
     this.#isInOutbox = isInOutbox;
@@ -103,10 +110,10 @@ export class DeviceFiles {
     }
   }
 
-  /** Drops the cached files. Never rejects. */
-  onFullDisk(): Promise<void> {
+  /** Drops the cached files and the receipts. Never rejects. */
+  async onFullDisk(): Promise<void> {
     this.#fullAt = this.#wall();
-    return this.drop("", () => true);
+    await Promise.allSettled([this.drop("", () => true), this.#dropReceipts()]);
   }
 
   /** Evicts other files until this one fits. Resolves with the room in bytes, which unsent files can make too small. */

@@ -36,6 +36,7 @@ import {
 } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { OvertakenReads } from "./overtaken-reads.ts";
+import { Receipts } from "./receipts.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 import { WriteStamps } from "./write-stamps.ts";
 
@@ -80,6 +81,7 @@ export class Device {
   readonly cache: RecordCache;
   readonly outbox: Outbox;
   readonly files: DeviceFiles;
+  readonly receipts: Receipts;
   readonly contact: ClusterContact;
   readonly stamps: WriteStamps;
   readonly #clock: Pick<Clock, "now" | "after">;
@@ -88,6 +90,8 @@ export class Device {
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   /** The keys whose entries are getting new actors right now. */
   readonly #redating = new Set<Key>();
+  /** The keys whose cached records have outlasted a complete reply, until the search for lost writes is over. */
+  readonly #spared = new Set<Key>();
   /** Announcements to and from other tabs, deferred while `ClusterContact.playsDevice`. Keeps the latest per name. */
   readonly #deferredOutgoing = new Map<string, unknown>();
   readonly #deferredIncoming = new Map<string, unknown>();
@@ -108,13 +112,19 @@ export class Device {
       floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
       grown: () => this.#reader?.onGrowth(),
-      changed: (...change) => this.files.onChange(...change),
+      changed: (key, before, after) => {
+        // If a server has lost the file, these chunks may be the last copy.
+        const mayBeLost = this.receipts.reviewed && !descends(after.clock, before.clock) && !this.cache.isOutdated(key);
+        if (!mayBeLost) this.files.onChange(key, before, after);
+      },
     });
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
+    this.receipts = new Receipts(clock, contact, this.#writer, () => this.#disk);
     this.files = new DeviceFiles(
       () => clock.wall(),
       () => this.stamps.generation,
       (file, mayFlush) => this.#needsChunks(file, mayFlush),
+      () => this.receipts.dropAll(),
     );
   }
 
@@ -170,6 +180,7 @@ export class Device {
     const loaded = this.#reads.load(reading, (entries) => {
       this.#load(entries, false);
       this.#endOpening();
+      this.receipts.load(entries);
     });
     const loading = loaded.then(() => {
       reader.start();
@@ -222,6 +233,7 @@ export class Device {
   /** Records that the cluster was met, along with the settings that a light client needs before it next connects. */
   onStatus(): void {
     if (!this.#defersIncoming) this.#catchUp();
+    this.receipts.begin();
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
     const names = strict?.map(({ name }) => name);
     if (names === undefined || names.join("/") === this.#strictBuckets?.join("/")) return;
@@ -248,7 +260,8 @@ export class Device {
     const [cached, isOutdated] = [pruned(cache.get(key), floor), cache.isOutdated(key)];
     const isNewer = since !== undefined && !isOutdated && cache.isConfirmedSince(key, since);
     const isOmitted = isListed && contact.isLight && received === EMPTY && isDeleted(cached) && !isOutdated;
-    const replaces = since !== undefined && !isNewer && !isOmitted && contact.trustsAbsence;
+    const mayBeLost = !isOutdated && this.#mayBeLost(key, received, cached);
+    const replaces = since !== undefined && !isNewer && !isOmitted && contact.trustsAbsence && !mayBeLost;
     const supersedes = isOutdated && isAnswered && generation >= floor && contact.knowsPast(key);
     // A reply that includes all that is cached needs no merge. It can have a version that the cache counts as replaced,
     // if a guest's write has overtaken that version, because members lower a guest's context to the dots they know.
@@ -264,6 +277,20 @@ export class Device {
     const set = this.shownOver(key, known);
     const confirmed = isNewer ? known : received;
     return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
+  }
+
+  /** Until a lost write is back in the outbox, only the cache keeps it on the page and in the base of an update. */
+  #mayBeLost(key: Key, received: DvvSet, cached: DvvSet): boolean {
+    if (!this.receipts.isUnchecked(key) || descends(received.clock, cached.clock)) return false;
+    this.#spared.add(key);
+    return !this.outbox.rowsOf(key).some(({ lost }) => lost);
+  }
+
+  /** The search for lost writes is over, so live values drop what only the cache has. */
+  onChecked(): void {
+    const keys = [...this.#spared];
+    this.#spared.clear();
+    if (keys.length > 0) this.#notify(keys);
   }
 
   /**
@@ -396,6 +423,16 @@ export class Device {
     // A guess must not be cached without the real value beside it, or the next offline update would build on it.
     const isPartial = known.siblings.length < siblings && record.siblings.some(isCommon);
     cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow, since });
+  }
+
+  /** Keeps a receipt of the write once it is acknowledged. */
+  keepReceipt(key: Key, write: ClientWrite, sending: Promise<Pick<DvvSet, "clock">>): void {
+    if (!this.receipts.keeps(key) || write.siblingsMax === 0) return;
+    const [row, since] = [this.outbox.find(key, write.operation), write.since ?? this.stamps.generation];
+    sending.then(
+      ({ clock }) => this.receipts.add(key, { ...write, since }, clock, row),
+      () => undefined,
+    );
   }
 
   /** Returns the keys with this prefix that are in the cache or the outbox. */

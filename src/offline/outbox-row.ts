@@ -110,6 +110,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly file?: Omit<DeviceFile, "key"> & {
     readonly record: { readonly key: Key; readonly value: Uint8Array } | undefined;
   };
+  /** Set if a restored server has lost the write (`lost-writes.ts`): the entries of its clock that the server lacks. */
+  readonly lost?: Clock;
   /** Set if a guest wrote the entry. */
   readonly origin?: Origin;
   /** Set once members have refused the entry. */
@@ -218,7 +220,8 @@ export const isConditional = (row: Row): boolean =>
   row.spared !== undefined || (row.guess !== undefined && row.guess !== "conflict");
 
 /** Whether `later` replaces or includes the write of `earlier`. */
-export const includes = (later: Row, earlier: Row): boolean => descends(later.clock, earlier.clock);
+export const includes = (later: Pick<Row, "clock">, earlier: Pick<Row, "clock">): boolean =>
+  descends(later.clock, earlier.clock);
 
 /** An entry on disk. Released builds share it, so its state is spelled with their flags. */
 export interface SavedRow extends Omit<Row, "state" | "order"> {

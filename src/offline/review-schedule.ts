@@ -1,32 +1,69 @@
-/** Starts a review of the cache (`cache-review.ts`) once for each floor, and loads its code only then. */
+/**
+ * Starts the reviews of what a device keeps, and loads their code only then: a search for lost writes after each
+ * restart of a server, a review of the cache for each floor, and the trimming of receipts.
+ */
 
-import type { Millis } from "../core/protocol/identifiers.ts";
+import { latestStartOf } from "../core/membership/server-starts.ts";
+import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { onDemand } from "../driver/on-demand.ts";
 import { pause } from "./kept-requests.ts";
-import type { RequestHost } from "./request-host.ts";
 import type { NodeHost } from "./node-host.ts";
 import type { Device } from "./device.ts";
+import type { LostWrites } from "./lost-writes.ts";
+import type { ReportingHost } from "./stale-rows.ts";
 
 /** The page's own first reads go first, and confirm their records. */
 const START_MS: Millis = 300;
-const RETRY_MS: Millis = 30_000;
+const RETRY_MS = { search: 3_000, review: 30_000 };
 
-const reviewCode = onDemand("reviewing the cache", () => import("./cache-review.ts"));
+const reviewCode = onDemand("reviewing the cache", () => import("./reviews.ts"));
 
 /** Returns the function to call when the store's status may have changed. */
-export function scheduleReviews(host: RequestHost, store: NodeHost, device: Device): () => void {
-  let [reviewed, isRunning] = [0, false];
-  const isDue = () => device.isOpen && device.stamps.floor > reviewed && device.contact.reachesRing;
-  const review = async (): Promise<boolean> => new (await reviewCode()).CacheReview(host, store, device).run();
-  const run = async (): Promise<void> => {
-    isRunning = true;
-    await pause(host, START_MS, host.closed);
-    while (isDue()) {
-      const { floor } = device.stamps;
-      if (await review().catch(() => false)) reviewed = floor;
-      else await pause(host, RETRY_MS, host.closed);
-    }
-    isRunning = false;
+export function scheduleReviews(host: ReportingHost, store: NodeHost, device: Device): () => void {
+  const { receipts, contact, stamps } = device;
+  /** Returns a function that runs `work` while it is due. `work` rejects or returns false to be retried. */
+  const job = (isDue: () => boolean, work: () => Promise<boolean>, retryMs: Millis, startMs = 0) => {
+    let isRunning = false;
+    const canRun = () => device.isOpen && !host.closed.aborted && isDue() && contact.reachesRing;
+    const run = async (): Promise<void> => {
+      isRunning = true;
+      await pause(host, startMs, host.closed);
+      while (canRun()) if (!(await work().catch(() => false))) await pause(host, retryMs, host.closed);
+      isRunning = false;
+    };
+    return () => void (!isRunning && canRun() && run());
   };
-  return () => void (!isRunning && isDue() && run());
+
+  let lost: LostWrites | undefined;
+  const lostWrites = async (): Promise<LostWrites> => {
+    const code = await reviewCode();
+    if (lost?.starts.latest !== latestStartOf(contact.view)) lost = new code.LostWrites(host, device);
+    return lost;
+  };
+  const search = async (): Promise<boolean> => {
+    await (await lostWrites()).run();
+    device.onChecked();
+    wake();
+    return true;
+  };
+
+  let reviewed = 0;
+  const review = async (): Promise<boolean> => {
+    const [{ floor }, code] = [stamps, await reviewCode()];
+    if (floor > reviewed && !(await new code.CacheReview(host, store, device).run())) return false;
+    if (receipts.isTrimDue || floor > (receipts.reviewed?.floor ?? Infinity))
+      await code.trimReceipts(device, floor, host.wall());
+    reviewed = floor;
+    return true;
+  };
+
+  const isReviewDue = () => !receipts.isCheckDue && (stamps.floor > reviewed || receipts.isTrimDue);
+  const jobs = [
+    job(() => receipts.isCheckDue, search, RETRY_MS.search),
+    job(isReviewDue, review, RETRY_MS.review, START_MS),
+  ];
+  const wake = (): void => jobs.forEach((start) => start());
+  const check = async (key: Key): Promise<void> => void (await (await lostWrites()).check(key));
+  receipts.reviewer = { wake, check: (key) => check(key).catch(() => undefined) };
+  return wake;
 }

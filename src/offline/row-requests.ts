@@ -12,6 +12,7 @@ import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { covers, descends, joinClocks } from "../core/replica/dvvset.ts";
+import { withWitnesses } from "../core/replica/witnesses.ts";
 import { within } from "../driver/time-limit.ts";
 import { type Kept, endOf, keptPut } from "./kept-requests.ts";
 import type { Acknowledged, RequestHost, SendOptions } from "./request-host.ts";
@@ -88,8 +89,10 @@ export class RowRequests {
     const plan = draft?.caller && draft.plan;
     const isCreation = draft?.terms.kind === "create";
     const arbiter = spared ? contact.arbiterOfUpdate(key) : isCreation ? contact.arbiterOf(key) : undefined;
+    const lost = host.guest() ? rows.flatMap((row) => row.lost ?? []) : [];
     const write: ClientWrite = {
       ...last.write!,
+      context: withWitnesses(last.write!.context, lost),
       ...{ operation, at, w: contact.writersOf(key, last.w), pw, dw, since: stampOf(last) },
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
       policy: plan === undefined ? "siblings" : plan.policy,

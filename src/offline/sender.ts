@@ -91,7 +91,11 @@ export class Sender {
     }
     const batch = { rows: [row], last: row, drafts: [], draft: undefined, waitMs: 0 };
     await this.lanes.aside(row.key, (lane) =>
-      this.#send(lane, batch).catch((error: unknown) => {
+      this.#send(lane, batch).catch(async (error: unknown) => {
+        if (error instanceof TooManySiblingsError && row.lost) {
+          await this.#read(row.key, true);
+          if (outbox.find(row.key, row.operation) !== row) return;
+        }
         if (error instanceof WriteTooOldError) this.requests.onTooOld(row, error);
         if (!lane.request.signal.aborted) throw error;
       }),
@@ -102,6 +106,8 @@ export class Sender {
     const [device, { key }] = [this.#device, lane];
     if (device.cache.unread.has(key)) await device.loading(key, true);
     if (this.calls.of(key).length > 0) await this.#awaitOthers(key);
+    if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
+      await this.requests.briefly(device.receipts.reviewer!.check(key));
     await this.#inTurnOfTabs(key, async () => {
       let batch: Batch | undefined;
       try {

@@ -17,6 +17,7 @@ import { AccessError, KeyExistsError, UnseenValueError } from "../base/errors.ts
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../core/replica/dvvset.ts";
+import { isWitnessed } from "../core/replica/witnesses.ts";
 import type { RequestHost } from "./request-host.ts";
 import { writtenAt } from "../values/call-order.ts";
 import { isLiveAt, readableAt } from "../values/expiry.ts";
@@ -102,6 +103,9 @@ export class StaleRows {
     if (covers(real.clock, dotOf(row)))
       return outbox.amend(row, row.guess && real.siblings.length > 1 ? { ...plain, guess: "conflict" } : plain);
     const unseen = unseenBy(row.clock, real.siblings);
+    const beside = { ...plain, spared: unseen.map(({ operation }) => operation) };
+    // A write that was acknowledged once keeps its rank, unless another device's returning write had replaced it.
+    if (row.lost) return isWitnessed(real.clock, dotOf(row)) ? outbox.remove(row) : outbox.amend(row, beside);
     if (!isConditional(row)) {
       const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
       const isLater = (one: Sibling) => {
@@ -117,8 +121,7 @@ export class StaleRows {
     const counts = (one: Sibling) => (row.guess === "change" ? isLiveAt(wall, one) : !isExpiry(readableAt(wall, one)));
     if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
     // The key still shows the value that the update was given, and has only gained conflicts.
-    if (row.guess === undefined && !unseen.includes(newestOf(real.siblings)))
-      return outbox.amend(row, { ...plain, spared: unseen.map(({ operation }) => operation) });
+    if (row.guess === undefined && !unseen.includes(newestOf(real.siblings))) return outbox.amend(row, beside);
     const others = outbox.rowsOf(row.key).filter((other) => other !== row);
     const later = others.filter((other) => includes(other, row));
     // A put or delete of this device replaces the entry, and is sent in its place.

@@ -40,6 +40,7 @@ const CONFIGURABLE = [
   "durability",
   "reapAfterMs",
   "forgetAfterMs",
+  "startsFrom",
   "removeAfterMs",
   "dormantAfterMs",
   "dormantMax",

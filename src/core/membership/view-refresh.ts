@@ -18,7 +18,7 @@ import { parametersDifference } from "../protocol/config.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import { REST_STEP_MS } from "./idle-pace.ts";
 import type { Millis, NodeId, RequestId, RingDigest } from "../protocol/identifiers.ts";
-import { mergeView, newest } from "./membership.ts";
+import { isKeeper, mergeView, newest } from "./membership.ts";
 import type { ViewReply } from "../protocol/message.ts";
 import { Ring } from "../ring/ring.ts";
 import { versionsOf } from "./view-server.ts";
@@ -78,6 +78,7 @@ export class ViewRefresh {
   readonly #contained = new Set<RingDigest>();
   /** The older view that the latest consecutive replies showed, with the number of replies and their senders. */
   #older: { readonly digest: RingDigest; readonly answers: number; readonly by: ReadonlySet<NodeId> } | undefined;
+  readonly #lostServers = new Set<NodeId>();
   #refreshes = 0;
   #changes = 0;
   #toldStale = 0;
@@ -117,6 +118,7 @@ export class ViewRefresh {
       confirmedAt: this.#confirmedAt,
       contained: [...this.#contained],
       older: this.#older,
+      lostServers: [...this.#lostServers],
       metrics: this.metrics,
     };
   }
@@ -128,10 +130,16 @@ export class ViewRefresh {
   }
 
   onPeerUp(peer: NodeId): void {
-    if (this.#ring === undefined) this.#requestSoon(peer);
+    // A server may have restarted from a backup, which the device should know before it gets that server's records.
+    const isBack = this.#lostServers.delete(peer);
+    this.#behind ||= isBack;
+    if (isBack) this.#env.timers.clear("view-again");
+    if (this.#ring === undefined || isBack) this.#requestSoon(peer);
   }
 
   onPeerDown(peer: NodeId): void {
+    if (this.#ring?.view.members.some((member) => member.node === peer && isKeeper(member)))
+      this.#lostServers.add(peer);
     if (this.#asking?.peer === peer) this.#onFailure();
   }
 

@@ -204,6 +204,8 @@ export interface Config {
    * creates the cluster. Undefined leaves the cluster's setting as it is.
    */
   readonly forgetAfterMs?: Millis | "if-new" | undefined;
+  /** Set if a keeping server knows that its disk is an older copy. After a "rollback", devices send no write again. */
+  readonly startsFrom?: "backup" | "rollback" | undefined;
   /**
    * Reaping and forgetting shorten a clock that has more than this many entries covering only overwritten versions.
    * Both cost a write on every replica, so a few such entries are tolerated.

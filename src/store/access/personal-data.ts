@@ -12,6 +12,7 @@ import { StorageError, UnsentWritesError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { FLAG, type Kinds, parseOptions } from "../../driver/arguments.ts";
 import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
+import { RECEIPT } from "../../offline/receipts.ts";
 import { namesOfFiles } from "../../offline/device-files.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW, type SavedRow } from "../../offline/outbox-row.ts";
@@ -124,7 +125,7 @@ export class PersonalData {
       const names =
         leaving?.isCaller === false ? [...this.#written].filter((name) => name !== MET) : await namesOfFiles(read);
       // A departed member has only its cached files left to delete.
-      if (leaving?.isCaller) names.push(...(await read("")).map(([name]) => name));
+      if (leaving?.isCaller) for (const [name] of [...(await read("")), ...(await read(RECEIPT))]) names.push(name);
       const rows = new Map((await read(ROW)) as [string, SavedRow][]);
       const unsentFiles = [...rows.values()].flatMap(({ file, isOnServer }) =>
         file && !isOnServer ? file.prefix : [],

@@ -133,7 +133,7 @@ export function bucketHost(
     drafts,
     sender,
   );
-  const reviewCache = scheduleReviews(requests, storeHost, device);
+  const reviewCache = scheduleReviews(writing, storeHost, device);
   // A guest's delivery must see the outbox's progress from the start, even if no call has been made.
   device.watch(guest);
   showRefusedWrites(storeHost, device, () => guest()?.outbox, refusedWrites.emptyOnSignOut(closed, []));

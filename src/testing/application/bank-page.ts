@@ -65,6 +65,13 @@ export class BankPage {
     }
   }
 
+  /** Deletes one of this page's own notes and saves another. A restore must undo neither. */
+  async moveNote(from: string, to: string): Promise<void> {
+    const notes = this.#store.bucket<number>("notes");
+    await notes.put(`${to}-${this.name}`, 0);
+    await notes.delete(`${from}-${this.name}`);
+  }
+
   follow(): void {
     const store = this.#store;
     const queries = QUERIED.map((id) => liveQuery<Account>(store, "accounts", id));

@@ -1,6 +1,6 @@
 /**
  * The last act of some seeds: a server is killed during writes and restored from an earlier backup, while some pages
- * sleep. A restore loses acknowledged writes, which the model of the other acts forbids, so this act has its own data
+ * sleep. A restore loses writes to tables, which the model of the other acts forbids, so this act has its own data
  * (`bank-page.ts`) and its own checker (`checkers/restores.ts`).
  */
 
@@ -8,7 +8,7 @@ import { backupOf } from "../disk-backup.ts";
 import type { Application } from "./application.ts";
 import { ACCOUNTS, BANK_ROLE, BankPage } from "./bank-page.ts";
 import type { Browser } from "./browser.ts";
-import { checkPages, checkTransfers } from "./checkers/restores.ts";
+import { checkNotes, checkPages, checkTransfers } from "./checkers/restores.ts";
 import { GUESTS } from "./plan.ts";
 import type { World } from "./world.ts";
 
@@ -28,8 +28,10 @@ export async function restoreServer(world: World, browsers: readonly Browser[]):
   };
   const n = prng.below(servers.length);
   await write([...pages, ...atServers()], prng.between(0, 10));
+  await world.wait(Promise.all(pages.map((page) => page.moveNote("none", "early"))));
   history.note(`server ${n + 1} is backed up`);
   const backup = backupOf(world.machines[n]!.disk);
+  await world.wait(Promise.all(pages.map((page) => page.moveNote("early", "late"))));
   await write([...pages, ...atServers()], prng.between(1, 25));
   const sleepers = browsers.filter(({ plan }) => plan.type !== "member" && prng.chance(0.7));
   for (const { line } of sleepers) network.setSilence(line, "both");
@@ -49,6 +51,7 @@ export async function restoreServer(world: World, browsers: readonly Browser[]):
   await clock.pass(SETTLE_MS);
   await checkTransfers(world);
   await checkPages(world, pages);
+  await checkNotes(world, pages);
 }
 
 async function openBank(world: World, browsers: readonly Browser[]): Promise<BankPage[]> {

@@ -43,3 +43,18 @@ export async function checkPages(world: World, pages: readonly BankPage[]): Prom
   };
   await world.expect(isEqual, "convergence", () => found!);
 }
+
+/** What each page has saved or deleted after the backup is saved or deleted again. */
+export async function checkNotes(world: World, pages: readonly BankPage[]): Promise<void> {
+  const notes = world.servers[0]!.store.bucket<number>("notes");
+  for (const { name } of pages)
+    for (const [key, expected] of [
+      [`early-${name}`, 0],
+      [`late-${name}`, 1],
+    ] as const) {
+      const { length } = (await world.wait(notes.get(key))).values;
+      if (length !== expected)
+        world.history.fail("convergence", `after the restore, ${key} has ${length} values instead of ${expected}`);
+    }
+  world.history.throwIfFailed();
+}

@@ -1,0 +1,60 @@
+/**
+ * A reserved entry of the view tells devices that a keeping server has restarted. A server cannot always tell that its
+ * disk is an older copy, so after every restart the devices check that it has their writes (`offline/receipts.ts`).
+ */
+
+import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../forgetting/settings.ts";
+import type { Config } from "../protocol/config.ts";
+import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import { BUCKET_VERSION_MAX, type BucketEntry, bucketNamed, reservedEntry } from "./buckets.ts";
+import type { View } from "./membership.ts";
+
+const NAME = "$tabring-started";
+/** A policy is the only text in a bucket entry. */
+const POLICY_PREFIX = "merge:";
+const SECONDS_MAX = 2 ** 32 - 2 ** 24;
+
+/** A start is numbered by its wall-clock time in seconds, so that a restored server does not reuse a number. */
+export interface Starts {
+  /** The latest restart, the latest one from a known backup, and the latest rollback. Each is 0 if there was none. */
+  readonly latest: number;
+  readonly restored: number;
+  readonly rolledBack: number;
+  /** The shortest time after which a server has ever reaped tombstones. */
+  readonly reapAfterMs: Millis;
+}
+
+export const latestStartOf = (view: Pick<View, "buckets"> | undefined): number =>
+  bucketNamed(view?.buckets ?? [], NAME)?.version ?? 0;
+
+/** The buckets that can have settings in a cluster that forgets. This entry takes the place of one. */
+export const bucketsMaxOf = (view: Pick<View, "buckets">): number =>
+  BUCKETS_BESIDE_HORIZON_MAX - Math.sign(latestStartOf(view));
+
+export function startsOf(view: View | undefined): Starts {
+  const text = bucketNamed(view?.buckets ?? [], NAME)?.properties.policy.slice(POLICY_PREFIX.length);
+  const [restored = 0, rolledBack = 0, reapAfter = SECONDS_MAX] = text?.split("-").map(Number) ?? [];
+  return { latest: latestStartOf(view), restored, rolledBack, reapAfterMs: 1_000 * reapAfter };
+}
+
+/** The entries that announce this start of a keeping server. */
+export function startEntries(
+  view: View,
+  { startsFrom, writesProtocol, reapAfterMs }: Config,
+  { self, wall, isFirst }: { readonly self: NodeId; readonly wall: Millis; readonly isFirst: boolean },
+): BucketEntry[] {
+  const before = startsOf(view);
+  // Builds before protocol 5 would list the entry as a bucket, and a cluster that stays readable for them has none.
+  if (writesProtocol < 5) return [];
+  if (isFirst && reapAfterMs >= before.reapAfterMs) return [];
+  // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
+  if (before.latest === 0 && userBucketsIn(view.buckets) >= BUCKETS_BESIDE_HORIZON_MAX) return [];
+  const seconds = Math.min(SECONDS_MAX, Math.floor(wall / 1_000));
+  const latest = Math.min(BUCKET_VERSION_MAX, Math.max(before.latest + 1, seconds));
+  const numbers = [
+    startsFrom === "backup" && !isFirst ? latest : before.restored,
+    startsFrom === "rollback" && !isFirst ? latest : before.rolledBack,
+    Math.floor(Math.min(reapAfterMs, before.reapAfterMs) / 1_000),
+  ];
+  return [reservedEntry(NAME, latest, self, `${POLICY_PREFIX}${numbers.join("-")}`)];
+}

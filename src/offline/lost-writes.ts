@@ -1,0 +1,196 @@
+/**
+ * After a server has restarted, compares the device's receipts (`receipts.ts`) with the cluster, and puts the writes
+ * that it has lost back into the outbox. Such an entry keeps its dot, date and stamp, so it is a retry like any other:
+ * it takes effect once, passes today's roles and checks, and replaces nothing that was written since.
+ *
+ * A restore loses all writes after some moment, so a few reads of the latest ones show whether to look at the rest.
+ */
+
+import { utf8Decode } from "../base/bytes.ts";
+import { AccessError, WriteTooOldError } from "../base/errors.ts";
+import { withoutMarkers } from "../core/forgetting/markers.ts";
+import { type Starts, startsOf } from "../core/membership/server-starts.ts";
+import type { Key } from "../core/protocol/identifiers.ts";
+import { type DvvSet, EMPTY, counterOf, covers, isDeleted } from "../core/replica/dvvset.ts";
+import { isWitnessed } from "../core/replica/witnesses.ts";
+import { generationOf } from "../values/document-keys.ts";
+import { unseenBy } from "../values/version-order.ts";
+import type { Device } from "./device.ts";
+import { keptGet } from "./kept-requests.ts";
+import { type Row, includes } from "./outbox-row.ts";
+import type { Receipt } from "./receipts.ts";
+import type { ReportingHost } from "./stale-rows.ts";
+
+/** The newest connections may already be to the restored server, if their writes were faster than their view. */
+const PROBED = { links: 4, writesOfLink: 8 };
+const READS_MAX = 8;
+const DOCUMENTS = "$yjs/";
+const DELETING = /deleting@\d+$/;
+const MANIFEST = /^$|^{"format":1,.*"chunkBytes":/s;
+
+/**
+ * - "stored": the key has the write.
+ * - "replaced": a later write, such as a delete or a rewind, has replaced it.
+ * - "lost": the key has no trace of it, and cannot have forgotten it.
+ * - "unknown": it may have been lost or deleted and forgotten, or the guest may not read the key.
+ */
+type Fate = "stored" | "replaced" | "lost" | "unknown";
+
+export class LostWrites {
+  readonly starts: Starts;
+  readonly #host: ReportingHost;
+  readonly #device: Device;
+  readonly #checking = new Map<Key, Promise<Fate[]>>();
+  /** The markers of the documents that this device has deleted. */
+  #deletions: Key[] = [];
+
+  constructor(host: ReportingHost, device: Device) {
+    this.starts = startsOf(device.contact.view);
+    this.#host = host;
+    this.#device = device;
+  }
+
+  /** Rejects if a key cannot be read or the outbox is full. */
+  async run(): Promise<void> {
+    const { receipts, outbox } = this.#device;
+    const saved = await receipts.read();
+    const all = this.#earlier(saved);
+    this.#deletions = [...outbox.keys(), ...saved.map(({ key }) => key)].filter((key) => DELETING.test(key));
+    await this.#probe(all);
+    const keys = this.#hasLoss ? [...new Set(all.map(({ key }) => key))] : [];
+    while (keys.length > 0) await Promise.all(keys.splice(0, READS_MAX).map((key) => this.check(key)));
+    receipts.note({ start: this.starts.latest, hasLoss: false });
+  }
+
+  check(key: Key): Promise<Fate[]> {
+    const checking = this.#checking.get(key) ?? this.#check(key).finally(() => this.#checking.delete(key));
+    this.#checking.set(key, checking);
+    return checking;
+  }
+
+  get #hasLoss(): boolean {
+    const { hasLoss, start } = this.#device.receipts.reviewed!;
+    return hasLoss || this.starts.restored > start;
+  }
+
+  /** The receipts from before this start. Drops those that the operator has rolled back. */
+  #earlier(all: readonly Receipt[]): Receipt[] {
+    const { latest, rolledBack } = this.starts;
+    for (const receipt of all) if (receipt.start < rolledBack) this.#device.receipts.replace(receipt);
+    return all.filter(({ start }) => start >= rolledBack && start !== latest);
+  }
+
+  async #probe(all: readonly Receipt[]): Promise<void> {
+    const newest = [...all].reverse();
+    for (const link of [...new Set(newest.map(({ link }) => link))].slice(0, PROBED.links))
+      for (const { key } of newest.filter((each) => each.link === link).slice(0, PROBED.writesOfLink))
+        if (this.#hasLoss || (await this.check(key)).at(-1) === "stored") break;
+  }
+
+  async #check(key: Key): Promise<Fate[]> {
+    const device = this.#device;
+    const { receipts, cache } = device;
+    await device.loading(key, true);
+    const saved = await receipts.read(key);
+    const isReplaced = (old: Receipt) => saved.some((other) => other !== old && includes(other, old));
+    const own = this.#earlier(saved).filter((receipt) => !isReplaced(receipt));
+    const [cached, tick] = [cache.isOutdated(key) ? EMPTY : cache.get(key), cache.tick];
+    const got = own.length > 0 ? await this.#read(key) : undefined;
+    const fates = own.map((receipt) => this.#fateOf(receipt, got?.set));
+    if (fates.includes("lost") && !this.#hasLoss) receipts.note({ hasLoss: true });
+    for (const [at, receipt] of own.entries()) {
+      if (fates[at] !== "lost" && !(fates[at] === "unknown" && this.#hasLoss)) continue;
+      if (!isWitnessed(got?.set.clock ?? [], dotOf(receipt)) && this.#isWanted(receipt, cached))
+        await this.#bringBack(receipt, got?.set, fates[at]);
+      for (const old of saved) if (includes(receipt, old)) receipts.replace(old);
+    }
+    receipts.checked.add(key);
+    if (got?.reached === true) device.over(key, got.set, tick);
+    return fates;
+  }
+
+  /** Undefined if the guest may not read the key. */
+  #read(key: Key) {
+    return keptGet(this.#host, key, {}, true).catch((error: unknown) => {
+      if (error instanceof AccessError && error.reason === "rights") return undefined;
+      throw error;
+    });
+  }
+
+  #fateOf(receipt: Receipt, real: DvvSet | undefined): Fate {
+    if (real === undefined) return "unknown";
+    if (real.siblings.some(({ operation }) => operation === receipt.operation)) return "stored";
+    if (covers(real.clock, dotOf(receipt))) return "replaced";
+    // A value that the write replaces would be gone if the cluster had merely forgotten the write.
+    const values = real.siblings.filter(({ value }) => value !== null);
+    if (unseenBy(receipt.clock, values).length < values.length) return "lost";
+    return this.#mayBeForgotten(receipt) ? "unknown" : "lost";
+  }
+
+  #mayBeForgotten({ since, order }: Receipt): boolean {
+    // Half of the time leaves a margin for clocks that run at different speeds.
+    return since < this.#device.stamps.floor || Math.abs(this.#host.wall() - order) >= this.starts.reapAfterMs / 2;
+  }
+
+  #isWanted(receipt: Receipt, cached: DvvSet): boolean {
+    const { key, value } = receipt;
+    // This device has seen somebody delete the value, such as the server's own code, which keeps no receipts.
+    if (!key.startsWith(DOCUMENTS))
+      return value === null || !isDeleted(cached) || !covers(cached.clock, dotOf(receipt));
+    if (value !== null) return true;
+    // A compaction deletes pieces too, and the piece that took their place may be on a device that never returns.
+    return this.#deletions.some(
+      (marker) => key.startsWith(marker.replace(DELETING, "")) && generationOf(key) < generationOf(marker),
+    );
+  }
+
+  async #bringBack(receipt: Receipt, real: DvvSet | undefined, fate: Fate): Promise<void> {
+    const { outbox } = this.#device;
+    const [{ key, value }, row] = [receipt, entryOf(receipt, real)];
+    const isDoubtful = fate === "unknown" && this.#mayBeForgotten(receipt);
+    // The key has nothing left that this delete would remove.
+    if (isDoubtful && value === null && real !== undefined) return;
+    // A piece of a document is harmless however old it is; see `RowRequests.onTooOld`.
+    const tooOld = isDoubtful && !key.startsWith(DOCUMENTS) ? new WriteTooOldError(key) : undefined;
+    const error = (await this.#hasChunks(receipt)) ? tooOld : lostFileError(key);
+    if (outbox.has(row)) return;
+    if (error === undefined) return outbox.queue(row, true);
+    outbox.refuse(row, error);
+    this.#host.undeliverable(key, error);
+  }
+
+  async #hasChunks({ key, value, file }: Receipt): Promise<boolean> {
+    // A file that was too large for the device has bypassed the outbox. A sealed value may be such a manifest.
+    if (file === undefined) return !value || !/^[^/]*\/files\//.test(key) || !MANIFEST.test(utf8Decode(value) ?? "");
+    for (let index = 0; index < file.count; index++)
+      if ((await this.#device.files.get({ ...file, key }, index)) === undefined) return false;
+    return true;
+  }
+}
+
+function lostFileError(key: Key): AccessError {
+  return new AccessError(
+    `A restored server has lost the file ${JSON.stringify(key)}, and this device no longer has its content. ` +
+      "Its name has the content from the backup, if any. Put the file again, and discard this entry.",
+    { reason: "limit", action: "write", target: key },
+  );
+}
+
+const dotOf = ({ actor, clock }: Receipt) => ({ actor, counter: counterOf(clock, actor) });
+
+function entryOf(receipt: Receipt, real: DvvSet | undefined): Row {
+  const { key, operation, at, order, since, actor, value, file, origin } = receipt;
+  // The markers are from the history that was lost.
+  const clock = withoutMarkers(receipt.clock);
+  const context = clock
+    .map((dot) => (dot.actor === actor ? { actor, counter: dot.counter - 1 } : dot))
+    .filter(({ counter }) => counter > 0);
+  return {
+    ...{ key, operation, at, order, since, clock, state: "queued", w: undefined, write: { value, context, actor } },
+    ...(file && { file }),
+    ...(origin && { origin }),
+    lost: real ? clock.filter((dot) => dot.actor !== actor && !covers(real.clock, dot)) : [],
+    // The condition fails if another device's write, which may have replaced this one, returns in the meantime.
+    spared: real && unseenBy(clock, real.siblings).map((sibling) => sibling.operation),
+  };
+}
