@@ -62,6 +62,8 @@ type Saved = DeviceFile & { readonly usedAt: Millis; readonly since?: Generation
 const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
 const blobNameOf = ({ prefix }: DeviceFile): string => CHUNK + prefix + BLOB;
 
+export const isManifestKey = (key: Key): boolean => key.startsWith("/files/", key.indexOf("/"));
+
 type IsInOutbox = (file: DeviceFile, mayFlush: boolean) => Promise<boolean>;
 
 export class DeviceFiles {
@@ -181,7 +183,6 @@ export class DeviceFiles {
 
   /** Drops the versions of a file that its key had, and no longer has. */
   onChange(key: Key, before: DvvSet, after: DvvSet): void {
-    if (!key.startsWith("/files/", key.indexOf("/"))) return;
     const isGone = (file: DeviceFile) =>
       file.key === key && isNamedBy(before, file) !== false && isNamedBy(after, file) === false;
     void this.drop(`${key.replace("/files/", () => "/$chunks/")}/`, isGone);

@@ -19,7 +19,7 @@ import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
-import { type DeviceFile, DeviceFiles } from "./device-files.ts";
+import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
@@ -36,7 +36,7 @@ import {
 } from "./outbox-row.ts";
 import { Outbox } from "./outbox.ts";
 import { OvertakenReads } from "./overtaken-reads.ts";
-import { Receipts } from "./receipts.ts";
+import { type Receipt, Receipts } from "./receipts.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
 import { WriteStamps } from "./write-stamps.ts";
 
@@ -44,6 +44,8 @@ import { WriteStamps } from "./write-stamps.ts";
 const FIRST_LINK_MS: Millis = 2_000;
 /** How long after opening, or after its links change, a node waits for data that the device does not have. */
 const UNKNOWN_MS: Millis = 5_000;
+/** Enough for a light client to get the view, even if it has to ask several times. */
+const VIEW_MS: Millis = 30_000;
 const RUN_LENGTH = 16;
 /** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
@@ -87,6 +89,7 @@ export class Device {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #reads = new OvertakenReads();
+  readonly #timers = new Set<() => void>();
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   /** The keys whose entries are getting new actors right now. */
   readonly #redating = new Set<Key>();
@@ -112,11 +115,7 @@ export class Device {
       floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
       grown: () => this.#reader?.onGrowth(),
-      changed: (key, before, after) => {
-        // If a server has lost the file, these chunks may be the last copy.
-        const mayBeLost = this.receipts.reviewed && !descends(after.clock, before.clock) && !this.cache.isOutdated(key);
-        if (!mayBeLost) this.files.onChange(key, before, after);
-      },
+      changed: (...change) => this.#dropOldChunks(...change),
     });
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.receipts = new Receipts(clock, contact, this.#writer, () => this.#disk);
@@ -204,6 +203,7 @@ export class Device {
   /** A departed node deletes its copies, including the cache. The outbox is kept for this browser's next store. */
   close(hasDeparted: boolean): void {
     if (hasDeparted) this.cache.clear();
+    for (const cancel of this.#timers) cancel();
     this.#reader?.close();
     this.outbox.close();
     this.#writer.close();
@@ -427,7 +427,7 @@ export class Device {
 
   /** Keeps a receipt of the write once it is acknowledged. */
   keepReceipt(key: Key, write: ClientWrite, sending: Promise<Pick<DvvSet, "clock">>): void {
-    if (!this.receipts.keeps(key) || write.siblingsMax === 0) return;
+    if (!this.contact.isLight || write.siblingsMax === 0) return;
     const [row, since] = [this.outbox.find(key, write.operation), write.since ?? this.stamps.generation];
     sending.then(
       ({ clock }) => this.receipts.add(key, { ...write, since }, clock, row),
@@ -443,6 +443,21 @@ export class Device {
   /** Whether the outbox has this file's manifest, even as a refused entry. */
   hasEntryFor({ key, prefix }: DeviceFile): boolean {
     return [...this.outbox.rowsOf(key), ...this.outbox.refused].some(({ file }) => file?.prefix === prefix);
+  }
+
+  #dropOldChunks(key: Key, before: DvvSet, after: DvvSet): void {
+    if (!isManifestKey(key)) return;
+    if (!this.receipts.keeps(key) || descends(after.clock, before.clock) || this.cache.isOutdated(key))
+      return this.files.onChange(key, before, after);
+    // A restored server may have lost this device's file, and a busy one can list its keys before it sends its view.
+    const drop = () => void (this.receipts.isCheckDue || this.files.onChange(key, before, this.cache.get(key)));
+    const mayBeLost = ({ file, link }: Receipt) => file !== undefined && link !== this.receipts.link;
+    this.receipts.read(key).then((own) => (own.some(mayBeLost) ? this.#later(VIEW_MS, drop) : drop()), drop);
+  }
+
+  #later(ms: Millis, work: () => void): void {
+    const cancel = this.#clock.after(ms, () => (this.#timers.delete(cancel), work()));
+    this.#timers.add(cancel);
   }
 
   /** Whether this tab, another one, or the next visit after a crash may still send the file. */

@@ -139,6 +139,9 @@ test("a delete during the outage holds against a write that returns later", asyn
 
 test("writes that today's role or check refuses are listed, and can be retried", async () => {
   const { at, backUp, restart, offline, pass } = await serverWithDevices();
+  // The device cannot read this key afterwards, but its next write shows that the backup has it.
+  await lists(at(ADA)).put("earlier", ["bread"]);
+  await notes(at(ADA)).put("earlier", "text");
   const backup = backUp();
   await notes(at(ADA)).put("fine", "fine");
   await notes(at(ADA)).put("rude", "rude");
@@ -148,7 +151,7 @@ test("writes that today's role or check refuses are listed, and can be retried",
   await restart(backup, { checks: nodeChecks({ notes: polite }, "test", () => undefined) });
   await at(0).setRole("user", { write: ["notes/"], checked: ["notes"] });
   await offline();
-  expect(await keysOf(at(0))).toEqual(["fine"]);
+  expect(await keysOf(at(0))).toEqual(["earlier", "fine"]);
   expect(refusedOf(at(ADA))).toEqual([
     ["notes/rude", "rude", "invalid"],
     ["lists/a", ["tea"], "rights"],
@@ -178,17 +181,17 @@ test.each(["a purge", "reaping", "a rewind"])("a restart after %s brings nothing
     reaping: { reapAfterMs: 60_000, forgetAfterMs: Infinity },
     "a rewind": { history: { notes: { keepMs: 3_600_000 } } },
   }[how];
-  const { at, restart, offline, pass, nodes } = await serverWithDevices("guest", parts);
+  const { at, restart, reload, pass, nodes } = await serverWithDevices("guest", parts);
   const before = nodes.clock.wall();
   await pass(1_000);
   await notes(at(ADA)).put("a", "gone");
-  await offline(ADA, BOB, EVE);
+  for (const n of [ADA, BOB, EVE]) await at(n).close();
   await (how === "a rewind" ? at(0).rewind("notes", before) : notes(at(0)).delete("a"));
   if (how === "a purge") await at(0).purge();
-  if (how === "reaping") await pass(900_000);
+  if (how === "reaping") await restart().then(() => pass(300_000));
   expect((await at(0).get("notes/a")).siblings).toHaveLength(how === "a rewind" ? 1 : 0);
   await restart(undefined, { reapAfterMs: undefined });
-  await offline();
+  await reload(ADA);
   expect([await valuesOf(at(0), "a"), await valuesOf(at(ADA), "a"), refusedOf(at(ADA))]).toEqual([[], [], []]);
 });
 
@@ -262,4 +265,13 @@ test("receipts stay within their budget, and the newest remain", async () => {
   await world.pass(1_000);
   const kept = receiptsIn(world).map(({ value }) => value![0]);
   expect([kept.length, kept.at(-1)]).toEqual([Math.floor(RECEIPTS_BYTES_MAX / 1e6), 19]);
+});
+
+test("a write from the first moment of a first visit returns", async () => {
+  const { at, backUp, restart, nodes } = await serverWithDevices();
+  const backup = backUp();
+  const { grant } = await at(0).grant({ role: "user", expiresMs: 86_400_000 });
+  await notes(await nodes.open(undefined, { grant })).put("a", "text");
+  await restart(backup);
+  expect(await keysOf(at(0))).toEqual(["a"]);
 });

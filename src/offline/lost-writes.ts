@@ -15,6 +15,7 @@ import { type DvvSet, EMPTY, counterOf, covers, isDeleted } from "../core/replic
 import { isWitnessed } from "../core/replica/witnesses.ts";
 import { generationOf } from "../values/document-keys.ts";
 import { unseenBy } from "../values/version-order.ts";
+import { isManifestKey } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { keptGet } from "./kept-requests.ts";
 import { type Row, includes } from "./outbox-row.ts";
@@ -41,6 +42,9 @@ export class LostWrites {
   readonly #host: ReportingHost;
   readonly #device: Device;
   readonly #checking = new Map<Key, Promise<Fate[]>>();
+  readonly #fates = new Map<string, Fate>();
+  /** The backup is known to include the receipts up to this `savedAt`. Infinity until a restore has been dated. */
+  #backedUpUntil = Infinity;
   /** The markers of the documents that this device has deleted. */
   #deletions: Key[] = [];
 
@@ -57,8 +61,14 @@ export class LostWrites {
     const all = this.#earlier(saved);
     this.#deletions = [...outbox.keys(), ...saved.map(({ key }) => key)].filter((key) => DELETING.test(key));
     await this.#probe(all);
-    const keys = this.#hasLoss ? [...new Set(all.map(({ key }) => key))] : [];
-    while (keys.length > 0) await Promise.all(keys.splice(0, READS_MAX).map((key) => this.check(key)));
+    if (this.#hasLoss) {
+      await this.#checkAll(all);
+      const found = (fate: Fate) => all.filter((receipt) => this.#fates.get(receipt.operation + receipt.key) === fate);
+      const lostFrom = found("lost")[0]?.savedAt ?? Infinity;
+      const isInBackup = ({ savedAt, link }: Receipt) => savedAt < lostFrom && link !== receipts.link;
+      this.#backedUpUntil = found("stored").findLast(isInBackup)?.savedAt ?? 0;
+      await this.#checkAll(found("unknown").filter(({ savedAt }) => savedAt > this.#backedUpUntil));
+    }
     receipts.note({ start: this.starts.latest, hasLoss: false });
   }
 
@@ -66,6 +76,11 @@ export class LostWrites {
     const checking = this.#checking.get(key) ?? this.#check(key).finally(() => this.#checking.delete(key));
     this.#checking.set(key, checking);
     return checking;
+  }
+
+  async #checkAll(receipts: readonly Receipt[]): Promise<void> {
+    const keys = [...new Set(receipts.map(({ key }) => key))];
+    while (keys.length > 0) await Promise.all(keys.splice(0, READS_MAX).map((key) => this.check(key)));
   }
 
   get #hasLoss(): boolean {
@@ -99,7 +114,8 @@ export class LostWrites {
     const fates = own.map((receipt) => this.#fateOf(receipt, got?.set));
     if (fates.includes("lost") && !this.#hasLoss) receipts.note({ hasLoss: true });
     for (const [at, receipt] of own.entries()) {
-      if (fates[at] !== "lost" && !(fates[at] === "unknown" && this.#hasLoss)) continue;
+      this.#fates.set(receipt.operation + key, fates[at]!);
+      if (fates[at] !== "lost" && !(fates[at] === "unknown" && receipt.savedAt > this.#backedUpUntil)) continue;
       if (!isWitnessed(got?.set.clock ?? [], dotOf(receipt)) && this.#isWanted(receipt, cached))
         await this.#bringBack(receipt, got?.set, fates[at]);
       for (const old of saved) if (includes(receipt, old)) receipts.replace(old);
@@ -161,7 +177,7 @@ export class LostWrites {
 
   async #hasChunks({ key, value, file }: Receipt): Promise<boolean> {
     // A file that was too large for the device has bypassed the outbox. A sealed value may be such a manifest.
-    if (file === undefined) return !value || !/^[^/]*\/files\//.test(key) || !MANIFEST.test(utf8Decode(value) ?? "");
+    if (file === undefined) return !value || !isManifestKey(key) || !MANIFEST.test(utf8Decode(value) ?? "");
     for (let index = 0; index < file.count; index++)
       if ((await this.#device.files.get({ ...file, key }, index)) === undefined) return false;
     return true;

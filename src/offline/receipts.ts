@@ -1,6 +1,6 @@
 /**
  * A guest or light client keeps a **receipt** of its last acknowledged write of each key, so that it can send the write
- * again if a server is restored from a backup (`lost-writes.ts`). A member needs none, because replicas repair a server.
+ * again if a server is restored from a backup (`lost-writes.ts`). Members need none, because they have replicas.
  * Receipts stay on the disk, and are read only after a server has restarted, and to trim them.
  *
  * Limits: see `receipt-trimming.ts`. A full disk drops all receipts in favour of the outbox.
@@ -88,6 +88,11 @@ export class Receipts {
     return start > 0 && start !== this.reviewed.start;
   }
 
+  /** Names the page's current connection. */
+  get link(): string {
+    return this.#host.self() + this.#contact.changedAt;
+  }
+
   get isTrimDue(): boolean {
     if (this.reviewed === undefined) return false;
     return this.#addedBytes > TRIM_EVERY.bytes || Math.abs(this.#host.wall() - this.reviewed.trimmedAt) > TRIM_EVERY.ms;
@@ -118,7 +123,8 @@ export class Receipts {
   }
 
   keeps(key: Key): boolean {
-    return this.reviewed !== undefined && this.#contact.isLight && !INTERNAL.test(key);
+    const contact = this.#contact;
+    return this.#writer.isOpen && contact.isLight && contact.servers.length > 0 && !INTERNAL.test(key);
   }
 
   /** `stored` is the clock in the acknowledgement, and `row` the write's outbox entry, if it has one. */
@@ -128,12 +134,13 @@ export class Receipts {
     const added = stored.filter((dot) => !covers(context, dot));
     const isOwn = ({ actor }: Dot) => added.length === 1 || actor.startsWith(write.actor ?? host.self());
     const actor = added.find(isOwn)?.actor;
-    if (actor === undefined) return;
+    if (actor === undefined || !this.keeps(key)) return;
+    this.begin();
     const savedAt = (this.#savedAt = Math.max(host.wall(), this.#savedAt + 1 / 64));
     const receipt: Receipt = {
       ...{ key, operation, at, value, since, actor, clock: joinClocks(stored, context), savedAt },
       ...{ order: row?.order ?? host.wall(), file: row?.file, origin: row?.origin },
-      ...{ start: latestStartOf(contact.view), link: host.self() + contact.changedAt },
+      ...{ start: latestStartOf(contact.view), link: this.link },
     };
     this.#save(receipt);
     this.#addedBytes += bytesOf(receipt);

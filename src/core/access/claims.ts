@@ -5,7 +5,7 @@
 
 import { withoutMarkers } from "../forgetting/markers.ts";
 import type { ClientWrite, CoordinateGet, CoordinatePut, Denial } from "../protocol/message.ts";
-import { type Clock, type Dot, counterOf } from "../replica/dvvset.ts";
+import { type Clock, type Dot, counterOf, covers } from "../replica/dvvset.ts";
 import { isLentToGuest } from "../replica/lent-actors.ts";
 import { WITNESSES_MAX, isWitness, withWitnesses } from "../replica/witnesses.ts";
 import { operationPrefix, personIn } from "./person.ts";
@@ -44,7 +44,7 @@ export function verifiedContext({ context, actor: own, value }: ClientWrite, fou
   const counters = new Map(found.map(({ actor, counter }) => [actor, counter]));
   let room = WITNESSES_MAX - found.filter(isWitness).length;
   // A guest that deletes during an outage does not know that the server will return without the value.
-  const isLost = ({ actor, counter }: Dot) => actor !== own && counter > (counters.get(actor) ?? 0);
+  const isLost = (dot: Dot) => dot.actor !== own && !covers(found, dot);
   const lost = value === null ? withoutMarkers(context).filter(isLost) : [];
   return withWitnesses(context, lost).flatMap((entry) => {
     const { actor, counter: claimed } = entry;

@@ -98,6 +98,29 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "return false && row.since === UNSENT",
     },
   },
+  "offline/lost-writes.ts": {
+    "forgetting-passes-for-a-restore": {
+      trap: "A restart brings back a deleted value.",
+      bug: "Every write without a trace counts as lost.",
+      ...by("lost-writes", "brings nothing back"),
+      find: 'this.#mayBeForgotten(receipt) ? "unknown" : "lost"',
+      replace: '"lost"',
+    },
+    "witness-is-ignored": {
+      trap: "A device that returns late brings back what another has deleted.",
+      bug: "A lost write is sent although a returned one had replaced it.",
+      ...by("lost-writes", "holds against a write that returns later"),
+      find: "!isWitnessed(got?.set.clock ?? [], dotOf(receipt))",
+      replace: "true",
+    },
+    "rollback-is-ignored": {
+      trap: "Devices undo a deliberate rollback.",
+      bug: "Receipts from before a rollback are kept.",
+      ...by("lost-writes", "a rollback holds"),
+      find: "const { latest, rolledBack } = this.starts",
+      replace: "const [latest, rolledBack] = [this.starts.latest, 0]",
+    },
+  },
   "offline/cluster-contact.ts": {
     "client-waits-for-its-own-links": {
       trap: "An outbox never drains behind a firewall.",
