@@ -40,7 +40,8 @@ export async function originOf(folder: string, disk: Readable, keeps: boolean): 
     for (let polls = 0; startsOf((await nodeStateOf(disk))?.view).rolledBack <= startsOf(view).latest; polls++) {
       if (polls === SAVING.polls)
         throw new StorageError(
-          `The rollback could not be saved, and ${file} remains. Check the disk, and start again.`,
+          `The rollback could not be saved, and ${file} remains. Check the disk, and that ` +
+            "--writes-protocol is at least 5, and start again.",
         );
       await setTimeout(SAVING.pollMs);
     }

@@ -27,7 +27,7 @@ import { dependsOnSender, refusalOf, refusedPage, staleLeases } from "./load/ref
 import type { MemberAccess } from "./member-access.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
 import { isGone, isKeeper, memberOf, type View } from "./membership/membership.ts";
-import { startEntries } from "./membership/server-starts.ts";
+import { restartEntries } from "./membership/server-starts.ts";
 import { viewReplyTo } from "./membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
@@ -69,7 +69,7 @@ export class MemberNode {
   readonly #checks: NodeOptions["checks"];
 
   #now: Millis = 0;
-  #hasAnnouncedStart = false;
+  #hasAnnouncedRestart = false;
   #doubtMs: Millis = 0;
   /** The wall-clock time at which this node's own clock read 0. */
   #wallAtZero: Millis = 0;
@@ -632,7 +632,7 @@ export class MemberNode {
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
     this.#parts.dormancy.onRing();
-    this.#announceStart(ring.view);
+    this.#announceRestart(ring.view);
     this.#parts.generations?.onRing();
     this.#parts.recentWrites.onRing();
     this.#parts.interimCopies.onRing();
@@ -643,12 +643,10 @@ export class MemberNode {
     this.#setPhase(this.#phaseOf(ring.view));
   }
 
-  #announceStart(view: View): void {
-    if (this.#hasAnnouncedStart || !isKeeper(this.#config)) return;
-    this.#hasAnnouncedStart = true;
-    const start = { self: this.#id, wall: this.#wallAtZero + this.#now, isFirst: this.#isFirstStart };
-    const entries = startEntries(view, this.#config, start);
-    if (entries.length > 0) this.#parts.membership.setReserved(entries);
+  #announceRestart(view: View): void {
+    if (this.#isFirstStart || this.#hasAnnouncedRestart || !isKeeper(this.#config)) return;
+    this.#hasAnnouncedRestart = true;
+    this.#parts.membership.setReserved(restartEntries(view, this.#config, this.#id, this.#wallAtZero + this.#now));
   }
 
   #onProtocol(version: number): void {

@@ -188,9 +188,9 @@ test.each(["a purge", "reaping", "a rewind"])("a restart after %s brings nothing
   for (const n of [ADA, BOB, EVE]) await at(n).close();
   await (how === "a rewind" ? at(0).rewind("notes", before) : notes(at(0)).delete("a"));
   if (how === "a purge") await at(0).purge();
-  if (how === "reaping") await restart().then(() => pass(300_000));
-  expect((await at(0).get("notes/a")).siblings).toHaveLength(how === "a rewind" ? 1 : 0);
-  await restart(undefined, { reapAfterMs: undefined });
+  if (how === "reaping") await pass(300_000);
+  expect((await at(0).get("notes/a")).siblings).toHaveLength(how === "a purge" ? 0 : 1);
+  await restart();
   await reload(ADA);
   expect([await valuesOf(at(0), "a"), await valuesOf(at(ADA), "a"), refusedOf(at(ADA))]).toEqual([[], [], []]);
 });
@@ -275,3 +275,19 @@ test("a write from the first moment of a first visit returns", async () => {
   await restart(backup);
   expect(await keysOf(at(0))).toEqual(["a"]);
 });
+
+test.each([60, 90, 110])(
+  "a delete that returns at %i ms of latency holds against its write at 100",
+  async (latencyMs) => {
+    const { at, backUp, restart, nodes } = await serverWithDevices();
+    const backup = backUp();
+    await votes(at(ADA)).update("a", add(1));
+    await photos(at(ADA)).put("a", new Blob(["photo"]));
+    for (const of of [votes, photos]) await of(at(BOB)).delete("a");
+    nodes.throttle(ADA, { latencyMs: 100 });
+    nodes.throttle(BOB, { latencyMs });
+    await restart(backup);
+    expect([...(await votes(at(0)).list()), ...(await photos(at(0)).list())]).toEqual([]);
+    expect(at(ADA).unspread.current).toBe(0);
+  },
+);

@@ -143,9 +143,10 @@ export class LostWrites {
     return this.#mayBeForgotten(receipt) ? "unknown" : "lost";
   }
 
-  #mayBeForgotten({ since, order }: Receipt): boolean {
-    // Half of the time leaves a margin for clocks that run at different speeds.
-    return since < this.#device.stamps.floor || Math.abs(this.#host.wall() - order) >= this.starts.reapAfterMs / 2;
+  #mayBeForgotten({ since, actor }: Receipt): boolean {
+    const { stamps, contact } = this.#device;
+    // Reaping leaves no floor, but drops only the actors of members, one of which may have lent this one.
+    return since < stamps.floor || contact.view!.members.some(({ node }) => actor.startsWith(node));
   }
 
   #isWanted(receipt: Receipt, cached: DvvSet): boolean {

@@ -6,7 +6,7 @@ import type { Device } from "./device.ts";
 import { bytesOf } from "./receipts.ts";
 
 export const RECEIPTS_BYTES_MAX = 16 * 2 ** 20;
-export const RECEIPTS_MS: Millis = 30 * 86_400_000;
+const RECEIPTS_MS = 30 * 86_400_000;
 
 /** The cache must have been reviewed for `floor`, so that it shows which of the writes the cluster still has. */
 export async function trimReceipts({ receipts, cache }: Device, floor: Generation, wall: Millis): Promise<void> {

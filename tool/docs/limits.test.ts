@@ -46,6 +46,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "requests in flight at a node": [config.requestsMax],
 
   cache: from("offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
+  "acknowledged writes kept for a restore": from("offline/receipt-trimming", "RECEIPTS_MS", "RECEIPTS_BYTES_MAX"),
   outbox: from("offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
   "unsent steps of one key": from("offline/outbox", "STEPS_MAX"),
   "files on the device": from("offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
@@ -146,7 +147,13 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "DynamoDB backups on one server": from("signaling/table-history/backup-operations", "BACKUPS_MAX"),
 };
 
-const UNITS: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, hours: 3_600_000 };
+const UNITS: Readonly<Record<string, number>> = {
+  KiB: 2 ** 10,
+  MiB: 2 ** 20,
+  GiB: 2 ** 30,
+  hours: 3_600_000,
+  days: 86_400_000,
+};
 
 const numbersIn = (cell: string): number[] =>
   [...cell.matchAll(/(\d+(?:,\d{3})*)(?: (\w+))?/g)].map(

@@ -20,8 +20,6 @@ export interface Starts {
   readonly latest: number;
   readonly restored: number;
   readonly rolledBack: number;
-  /** The shortest time after which a server has ever reaped tombstones. */
-  readonly reapAfterMs: Millis;
 }
 
 export const latestStartOf = (view: Pick<View, "buckets"> | undefined): number =>
@@ -33,28 +31,20 @@ export const bucketsMaxOf = (view: Pick<View, "buckets">): number =>
 
 export function startsOf(view: View | undefined): Starts {
   const text = bucketNamed(view?.buckets ?? [], NAME)?.properties.policy.slice(POLICY_PREFIX.length);
-  const [restored = 0, rolledBack = 0, reapAfter = SECONDS_MAX] = text?.split("-").map(Number) ?? [];
-  return { latest: latestStartOf(view), restored, rolledBack, reapAfterMs: 1_000 * reapAfter };
+  const [restored = 0, rolledBack = 0] = text?.split("-").map(Number) ?? [];
+  return { latest: latestStartOf(view), restored, rolledBack };
 }
 
-/** The entries that announce this start of a keeping server. */
-export function startEntries(
-  view: View,
-  { startsFrom, writesProtocol, reapAfterMs }: Config,
-  { self, wall, isFirst }: { readonly self: NodeId; readonly wall: Millis; readonly isFirst: boolean },
-): BucketEntry[] {
+/** The entries that announce the restart of a keeping server. */
+export function restartEntries(view: View, config: Config, self: NodeId, wall: Millis): BucketEntry[] {
   const before = startsOf(view);
-  // Builds before protocol 5 would list the entry as a bucket, and a cluster that stays readable for them has none.
-  if (writesProtocol < 5) return [];
-  if (isFirst && reapAfterMs >= before.reapAfterMs) return [];
+  // Builds before protocol 5 would list the entry as a bucket, so a cluster that stays readable for them has none.
+  if (config.writesProtocol < 5) return [];
   // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
   if (before.latest === 0 && userBucketsIn(view.buckets) >= BUCKETS_BESIDE_HORIZON_MAX) return [];
   const seconds = Math.min(SECONDS_MAX, Math.floor(wall / 1_000));
   const latest = Math.min(BUCKET_VERSION_MAX, Math.max(before.latest + 1, seconds));
-  const numbers = [
-    startsFrom === "backup" && !isFirst ? latest : before.restored,
-    startsFrom === "rollback" && !isFirst ? latest : before.rolledBack,
-    Math.floor(Math.min(reapAfterMs, before.reapAfterMs) / 1_000),
-  ];
-  return [reservedEntry(NAME, latest, self, `${POLICY_PREFIX}${numbers.join("-")}`)];
+  const restored = config.startsFrom === "backup" ? latest : before.restored;
+  const rolledBack = config.startsFrom === "rollback" ? latest : before.rolledBack;
+  return [reservedEntry(NAME, latest, self, `${POLICY_PREFIX}${restored}-${rolledBack}`)];
 }
