@@ -59,6 +59,8 @@ export class Receipts {
   reviewed: Reviewed | undefined;
   /** The keys that have been checked since the latest start. */
   readonly checked = new Set<Key>();
+  /** False while the code for the check cannot be loaded, so that nothing waits for it. */
+  canCheck = true;
   /** Set by `review-schedule.ts`. `check` resolves once the key's lost writes are in the outbox, and never rejects. */
   reviewer: { wake(): void; check(key: Key): Promise<void> } | undefined;
   readonly #host: HoldsHost;
@@ -99,7 +101,7 @@ export class Receipts {
   }
 
   isUnchecked(key: Key): boolean {
-    return this.isCheckDue && !this.checked.has(key);
+    return this.canCheck && this.isCheckDue && !this.checked.has(key);
   }
 
   load(entries: readonly DeviceEntry[]): void {

@@ -41,8 +41,12 @@ export function scheduleReviews(host: ReportingHost, store: NodeHost, device: De
     return lost;
   };
   const search = async (): Promise<boolean> => {
-    await (await lostWrites()).run();
+    // After a deployment, an open page may not find the code. The receipts then wait for its next visit.
+    const loaded = await lostWrites().catch(() => undefined);
+    receipts.canCheck = loaded !== undefined;
+    await loaded?.run();
     device.onChecked();
+    if (loaded === undefined) await pause(host, RETRY_MS.review, host.closed);
     wake();
     return true;
   };
