@@ -48,7 +48,7 @@ import type { StatisticsSnapshot } from "./statistics/statistics.ts";
 import type { Environment } from "./protocol/environment.ts";
 import { StatisticsCollector } from "./statistics/cluster-statistics.ts";
 import { type TimerName, TimerTable, parseTimerName } from "./protocol/timers.ts";
-import { PROTOCOL_MIN, reads } from "./protocol/protocol-versions.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION, reads, sharedVersion } from "./protocol/protocol-versions.ts";
 import type { SavedTables, Tables } from "./tables/tables.ts";
 import { ViewRefresh } from "./membership/view-refresh.ts";
 
@@ -219,6 +219,7 @@ export class LightClient {
   /** `indirect`: the servers that this client's own server reaches, which count as up. */
   inspect(indirect: readonly NodeId[] = []): NodeView {
     const { ring, metrics } = this.#refresh;
+    const ceiling = Math.min(PROTOCOL_VERSION, this.#config.protocolMax, this.#config.writesProtocol);
     const routed = [...indirect, ...this.#absent.others(this.#wanted, this.#detector.up().length > 0)];
     return {
       id: this.#id,
@@ -237,7 +238,7 @@ export class LightClient {
       unopened: 0,
       waitsFor: [],
       departure: undefined,
-      protocol: PROTOCOL_MIN,
+      protocol: ring === undefined ? PROTOCOL_MIN : sharedVersion(ring.view, ceiling),
       requests: this.#clients.size,
       background: NO_WORK,
       patience: this.#detector.patience,
