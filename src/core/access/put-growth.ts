@@ -4,9 +4,9 @@ import { utf8Decode } from "../../base/bytes.ts";
 import { composed } from "../../base/spellings.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
-import type { DvvSet } from "../replica/dvvset.ts";
+import type { DvvSet, Sibling } from "../replica/dvvset.ts";
 import { earlierMint, mint } from "../replica/mint.ts";
-import { chargesOf, historyChargesOf, newKeyBytes } from "./charges.ts";
+import { authorOf, chargesOf, historyChargesOf, newKeyBytes } from "./charges.ts";
 import { filesOfUpload } from "./file-parts.ts";
 import { personIn } from "./person.ts";
 
@@ -18,6 +18,8 @@ export interface Growth {
   readonly bytes: number;
   /** The room that must be free for the put to be admitted. If it is 0 or less, the put passes at any usage. */
   readonly needed: number;
+  /** Whether the put shrinks the key's values, and costs its writer more only because others had written them. */
+  readonly isTakeover?: boolean;
 }
 
 /** `write` has its policy and a verified context. `histories` names the buckets whose replaced records are kept. */
@@ -32,9 +34,13 @@ export function growthOf(key: Key, write: ClientWrite, before: DvvSet, histories
   // A tombstone can cost more than the value, for example if the value is another person's.
   if (write.value === null && valuesIn(after) < valuesIn(before)) return { bytes, needed: 0 };
   const isNewUpload = write.value !== null && valuesIn(before) === 0 && filesOfUpload(key).length > 0;
-  return { bytes, needed: bytes + (isNewUpload ? announcedBytes(key, write.value) : 0) };
+  const shrinks = (isCounted: (sibling: Sibling) => boolean) =>
+    valueBytes(after.siblings.filter(isCounted)) < valueBytes(before.siblings.filter(isCounted));
+  const isTakeover = shrinks(() => true) && shrinks((sibling) => authorOf(sibling) !== person);
+  return { bytes, needed: bytes + (isNewUpload ? announcedBytes(key, write.value) : 0), isTakeover };
 }
 
+const valueBytes = (siblings: readonly Sibling[]) => siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 const valuesIn = ({ siblings }: DvvSet): number => siblings.filter(({ value }) => value !== null).length;
 
 /**

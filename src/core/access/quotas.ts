@@ -77,7 +77,9 @@ export class Quotas {
     const account = this.#account(person);
     const isValid = (): boolean => this.#env.now < (account.measured?.validUntil ?? -Infinity);
     const fits = (): boolean => {
-      const { needed } = growthUnder(account.histories);
+      const { needed, isTakeover = false } = growthUnder(account.histories);
+      // Takeovers need a bound too, or one person could keep freeing another's quota by removing a byte of each value.
+      if (isTakeover && account.measured!.bytes + account.added + account.reserved <= 2 * limit) return true;
       return needed <= 0 || account.measured!.bytes + account.added + account.reserved + needed <= limit;
     };
     const isCertain = (): boolean => account.isUndisturbed && account.measured!.startedAt >= since;

@@ -86,11 +86,12 @@ export interface RoleLimits {
    *
    * A clock entry counts 25 bytes. A key counts about 200 bytes plus twice its length while the person has a clock
    * entry in it. A file that does not fit fails before its first chunk, unless it is sealed. Deletes, and other writes
-   * that free space, always pass.
+   * that free space, always pass. A value counts for its last writer. A write that shrinks another person's value, such
+   * as `excluding`, passes until its writer stores twice the limit.
    *
-   * Through one member, only tombstones can exceed the limit. Through several at once, a person can exceed it by what
-   * the others admitted in the last second, at most one quota for each. At most one more quota is possible while a
-   * member counts its records again after a crash, or while all holders of a key are away.
+   * Through one member, only such writes and tombstones can exceed the limit. Through several at once, a person can
+   * exceed it by what the others admitted in the last second, at most one quota for each. At most one more quota is
+   * possible while a member counts its records again after a crash, or while all holders of a key are away.
    */
   readonly storedBytes?: number | undefined;
 }

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Store } from "../../api.ts";
-import { add, counter, including, record, setOf } from "../../crdt.ts";
+import { add, counter, excluding, including, record, setOf } from "../../crdt.ts";
 import { keysOf } from "../../files/testing/file-world.ts";
 import { files } from "../../files.ts";
 import { newSealKey } from "./secret.ts";
@@ -122,4 +122,14 @@ test("reclaim finds an ordinary key below its prefix that is named like the reco
   const { member, ada } = await guestRoom(limited(1e6));
   await notes(ada).put(`uploads/ada/${"0".repeat(32)}`, "text");
   expect(await member.reclaim({ person: ada.status.person!, prefix: "notes/uploads/" })).toMatchObject({ keys: 1 });
+});
+
+test("at the limit, a guest can shrink a set that another wrote last, until it stores twice the limit", async () => {
+  const { member, ada } = await guestRoom(limited(5_000));
+  const sets = (store: Store) => store.bucket("notes", setOf<string>());
+  for (const key of ["a", "b", "c"]) await sets(member).update(key, including("tea", text(3_000)));
+  await notes(ada).put("own", text(4_700));
+  await expect(sets(ada).update("a", including("jam"))).rejects.toMatchObject(denied("quota"));
+  for (const key of ["a", "b"]) await sets(ada).update(key, excluding("tea"));
+  await expect(sets(ada).update("c", excluding("tea"))).rejects.toMatchObject(denied("quota"));
 });
