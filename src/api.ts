@@ -220,7 +220,8 @@ export interface Store extends AsyncDisposable {
    * already 64 roles. Like `roles`, `grant` and `revoke`, it rejects with an `AccessError` on a guest or light client,
    * and with a `NotReadyError` if this node is not a member yet.
    *
-   * If two members set a role at the same time, the later call by the wall clock wins.
+   * If two members set a role at the same time, the later call by the wall clock wins. A definition that all members
+   * are known to have is not written again.
    *
    * ```ts
    * await store.setRole("pupil", { read: ["class/"], write: ["answers/{self}"] });

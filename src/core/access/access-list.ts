@@ -96,6 +96,11 @@ export function admission(
   return roleNamed(access, role) ?? "unknown-role";
 }
 
+/** Whether the list already has this definition, which must be valid. */
+export function hasRole(access: AccessList, { name, role }: Omit<RoleEntry, "version">): boolean {
+  return JSON.stringify(roleNamed(access, name)?.role) === JSON.stringify(roleShape(role, []));
+}
+
 function roleNamed({ roles }: AccessList, name: string): RoleEntry | undefined {
   return roles.find((entry) => entry.name === name);
 }

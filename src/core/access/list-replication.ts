@@ -14,7 +14,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { AccessMessage } from "../protocol/message.ts";
-import { type AccessList, EMPTY_LIST, mergeLists, withChange } from "./access-list.ts";
+import { type AccessList, EMPTY_LIST, hasRole, mergeLists, withChange } from "./access-list.ts";
 import { type ListMessage, accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChangeResult, ListChange } from "./guest-protocol.ts";
 import { olderList, parseStoredList, storedList } from "./older-list.ts";
@@ -181,8 +181,11 @@ export class ListReplication {
     if (change.kind === "compare") return this.#answer(request, { outcome: "changed", unconfirmed: [] });
     const changed = withChange(this.list, change, this.#node.wall());
     if (typeof changed === "string") return this.#answer(request, { outcome: "failed", code: changed });
-    const isNew = this.#adopt(changed);
     const unconfirmed = new Set(this.#others().map(({ node }) => node));
+    // An unchanged role still needs a new version if some member may have a definition that this node has missed.
+    const isUnchanged =
+      change.kind === "set-role" && hasRole(this.list, change) && [...unconfirmed].every((node) => this.#agrees(node));
+    const isNew = !isUnchanged && this.#adopt(changed);
     const digests = new Set([this.#current.digest, (this.#current.older ?? this.#current).digest]);
     this.#confirmations.add({ request, until: this.#env.now + WAIT_MS, digests, unconfirmed });
     // In a burst of changes only the first is pushed. The others follow together, when the digests turn out to differ.

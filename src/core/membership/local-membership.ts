@@ -308,6 +308,12 @@ export class LocalMembership {
         : undefined);
     if (fault !== undefined) return refuse({ code: "invalid", fault });
     const known = bucketSpelled(view.buckets, name);
+    if (
+      known !== undefined &&
+      sameProperties(known.properties, properties) &&
+      this.#durableView?.buckets.includes(known)
+    )
+      return this.#node.bucketSet(request, undefined);
     const { r, w, pr, pw, dw, buffered = false, policy } = properties;
     const entry: BucketEntry = {
       name: known?.name ?? name,
