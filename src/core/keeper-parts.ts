@@ -5,3 +5,4 @@
 
 export { Generations } from "./forgetting/generations.ts";
 export { Marking } from "./forgetting/marking.ts";
+export { ServerPair } from "./membership/server-pair.ts";

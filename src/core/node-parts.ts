@@ -166,6 +166,7 @@ export class NodeParts {
   readonly scrub: Scrub;
   readonly audit: ValueAudit;
   readonly generations: Generations | undefined;
+  readonly serverPair: KeeperParts.ServerPair | undefined;
   readonly sweep: Sweep;
   readonly fence: Fence;
   reaping: Reaping | undefined;
@@ -392,6 +393,7 @@ export class NodeParts {
         syncedOf: (node) => this.fence.syncedOf(node),
         sweepAll: () => this.sweep.all(),
       });
+    this.serverPair = keeper && new keeper.ServerPair(env, options.meta?.view, this.membership, this.hints);
     this.reapWatch = new ReapWatch(env, this.replica, this.detector, {
       isIdle: (key) => this.#isIdle(key),
       answer: (to, message, asked) => {
@@ -579,6 +581,7 @@ export class NodeParts {
     this.sizes.onPeerDown(peer);
     this.slowPeers.onPeerDown(peer);
     this.load.onPeerDown(peer);
+    this.serverPair?.review();
     this.partitionReader?.onPeerDown(peer);
     this.follower.onPeerDown(peer);
   }

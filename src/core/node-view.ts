@@ -191,6 +191,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     recent: parts.recentWrites.memory,
     scrub: parts.scrub.memory,
     audit: parts.audit.memory,
+    serverPair: parts.serverPair?.memory,
     forgetting: [parts.generations?.memory, parts.sweep.memory],
     ...(parts.fence.isOn && { fence: parts.fence.memory }),
     reaping: parts.reaping?.memory,

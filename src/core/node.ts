@@ -320,6 +320,7 @@ export class MemberNode {
     this.#parts.detector.onClockJump();
     this.#parts.autoRemoval?.onClockJump();
     this.#parts.dormancy.onClockJump();
+    this.#parts.serverPair?.onClockJump();
   }
 
   readonly #onEvent: Handlers<Happening> = {
@@ -453,6 +454,7 @@ export class MemberNode {
       this.#parts.overlay.onTick();
       this.#parts.detector.onTimer();
       this.access?.onTick();
+      this.#parts.serverPair?.review();
     },
     liveness: () => this.#parts.overlay.onFloodTimer(),
     transfer: () => this.#parts.transfer.onTimer(),
@@ -641,6 +643,7 @@ export class MemberNode {
     this.#parts.gossip.onChange();
     this.#timers.set("rebalance", this.#now + this.#config.rebalanceAfterMs);
     this.#setPhase(this.#phaseOf(ring.view));
+    this.#parts.serverPair?.review();
   }
 
   #announceRestart(view: View): void {

@@ -10,6 +10,7 @@
 import type { Bucket, Store } from "../../api.ts";
 import { IncompleteListError, OverloadedError, TabringError } from "../../base/errors.ts";
 import { spellingsOf } from "../../base/spellings.ts";
+import { soleServerQuorum } from "../../core/membership/sole-server.ts";
 import { parseArgument, rejectOptions } from "../../driver/arguments.ts";
 import { REQUEST_MS, pause } from "../../offline/kept-requests.ts";
 import { extensionHost } from "../../store/extension-host.ts";
@@ -97,8 +98,9 @@ async function mark(store: Store, key: string): Promise<void> {
   const endsAt = host.silence().now() + REQUEST_MS;
   for (;;)
     try {
-      const { context } = await store.get(`$yjs/${key}`);
-      return void (await store.put(`$yjs/${key}`, MARKER, { context }));
+      const quorum = soleServerQuorum(host.files().device.contact.view);
+      const { context } = await store.get(`$yjs/${key}`, quorum && { r: quorum });
+      return void (await store.put(`$yjs/${key}`, MARKER, { context, ...(quorum && { w: quorum }) }));
     } catch (error) {
       // Removing the pieces can use up a guest's rate limit.
       if (!(error instanceof OverloadedError) || host.silence().now() > endsAt) throw error;

@@ -17,6 +17,7 @@ import type { Gathered, GatheredRecord, Gathering } from "./partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../membership/membership.ts";
+import { hasReadSoleServer } from "../membership/sole-server.ts";
 import type { ArchivePage, ArchiveRequest } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { hasBacklog, silentMs } from "../load/silence.ts";
@@ -386,9 +387,14 @@ export class PartitionReader {
    * member hides at most one replica. However, if some quorum member was not read, there may be members that this node
    * does not know about yet. The result then guarantees only what a get with the same number of replies would: it
    * includes the writes whose quorums intersect the members that were read.
+   *
+   * One of two servers can stand for both, but not for their history: it may have been away at the requested time.
    */
-  #covers({ quorum }: Part, unread: ReadonlySet<NodeId>): number {
-    const { n = 1 } = this.#env.ring?.view.parameters ?? {};
+  #covers({ quorum, wanted }: Part, unread: ReadonlySet<NodeId>): number {
+    const view = this.#env.ring?.view;
+    if (view && !wanted.stores.includes("history") && hasReadSoleServer(view, [...quorum], (node) => !unread.has(node)))
+      return unread.size + 1;
+    const { n = 1 } = view?.parameters ?? {};
     const read = [...quorum].filter((node) => !unread.has(node)).length;
     const byQuorum = read === quorum.size ? 1 : Math.max(n, quorum.size) - read + 1;
     return Math.max(unread.size + 1, byQuorum);

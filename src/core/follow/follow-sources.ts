@@ -3,6 +3,7 @@
  */
 
 import { presentMembers } from "../membership/membership.ts";
+import { hasReadSoleServer } from "../membership/sole-server.ts";
 import type { Key, NodeId, Partition } from "../protocol/identifiers.ts";
 import { quorumOf } from "../requests/quorum.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -59,6 +60,7 @@ export function lackingHolders(
     const { counted } = ring.preferenceList(partition);
     const silent = counted.filter((node) => !serves(node, partition));
     if (counted.length - silent.length >= quorumOf(n - w + 1, n, counted.length)) continue;
+    if (w > 1 && hasReadSoleServer(ring.view, counted, (node) => serves(node, partition))) continue;
     lacking ??= new Set();
     for (const node of silent) lacking.add(node);
   }

@@ -5,6 +5,7 @@
 
 import { BUCKETS_MAX, type BucketEntry, bucketNamed, isReservedEntry, reservedEntry } from "../membership/buckets.ts";
 import type { View } from "../membership/membership.ts";
+import { SOLE_SERVER } from "../membership/sole-server.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type Generation, horizonOf } from "./horizon.ts";
 
@@ -58,6 +59,7 @@ export function unpurgedOf(view: Pick<View, "buckets"> | undefined): { server: N
   return entry !== undefined && count > 0 ? { server: entry.setBy, count } : undefined;
 }
 
+/** The entry of a sole server has no reserved place, so it counts too. */
 export function userBucketsIn(buckets: readonly BucketEntry[]): number {
-  return buckets.filter(({ name }) => !isReservedEntry(name)).length;
+  return buckets.filter(({ name }) => !isReservedEntry(name) || name === SOLE_SERVER).length;
 }

@@ -10,6 +10,7 @@ import { ListClient } from "../../core/access/list-client.ts";
 import { type Person, personIn } from "../../core/access/person.ts";
 import type { GatheredRecord } from "../../core/backup/partition-read.ts";
 import { PartitionReader } from "../../core/backup/partition-reader.ts";
+import { soleServerQuorum } from "../../core/membership/sole-server.ts";
 import type { Key, Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../core/replica/dvvset.ts";
 import {
@@ -92,7 +93,8 @@ export async function reclaim(host: StoreHost, given: unknown): Promise<ReclaimR
     const operation = toHex(host.parts().random(16)) as OperationId;
     // Where the last write wins, a tombstone that was newer than the siblings that stay would hide them.
     const at = Math.max(0, Math.min(Math.round(host.wall()), keptAt - 1));
-    const write = { value: null, context, operation, at, w: undefined, policy: "siblings" } as const;
+    const w = soleServerQuorum(host.driver().view);
+    const write = { value: null, context, operation, at, w, policy: "siblings" } as const;
     await host.driver().put(key, write, undefined, undefined, own);
   };
   // Manifests go first, so that no listed file lacks its chunks. The records that lead a collector to chunks go last.

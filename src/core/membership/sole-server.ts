@@ -1,0 +1,32 @@
+/**
+ * Tells whether one of two keeping servers stands for both in lists and exports. `server-pair.ts` decides that, and
+ * records it in a reserved entry of the view, so that all nodes learn of it and it survives a restart.
+ */
+
+import type { NodeId } from "../protocol/identifiers.ts";
+import { bucketNamed } from "./buckets.ts";
+import { type View, isKeeper, presentMembers } from "./membership.ts";
+
+/** An odd version means that the server `setBy` has continued alone, and an even one that the other has caught up. */
+export const SOLE_SERVER = "$tabring-sole-server";
+
+export function soleServerOf({ buckets }: View): NodeId | undefined {
+  const entry = bucketNamed(buckets, SOLE_SERVER);
+  return entry !== undefined && entry.version % 2 === 1 ? entry.setBy : undefined;
+}
+
+/**
+ * Whether a partition's holders are two servers, and the one that has continued alone was read. That server has every
+ * write that both have acknowledged, and those that it has accepted since.
+ */
+export function hasReadSoleServer(view: View, holders: readonly NodeId[], isRead: (node: NodeId) => boolean): boolean {
+  const sole = soleServerOf(view);
+  if (sole === undefined || holders.length !== 2 || !holders.includes(sole) || !isRead(sole)) return false;
+  return view.members.every((member) => isKeeper(member) || !holders.includes(member.node));
+}
+
+/** The R or W for a request that is safe to repeat and need not wait for the absent server; otherwise undefined. */
+export function soleServerQuorum(view: View | undefined): 1 | undefined {
+  const servers = view === undefined ? [] : presentMembers(view).filter(isKeeper);
+  return servers.length === 2 && servers.some(({ node }) => node === soleServerOf(view!)) ? 1 : undefined;
+}
