@@ -88,6 +88,7 @@ export async function serve(args: readonly string[]): Promise<void> {
     iceServers,
     spa: settings.spa === true,
     onNotice: say,
+    onFailure: fail,
     ...(address === undefined ? {} : { address }),
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });

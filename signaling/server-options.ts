@@ -210,6 +210,12 @@ export interface ServerOptions {
   readonly iceServers?: IceServers;
   /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
   readonly onNotice?: (text: string) => void;
+  /**
+   * Called once if the server cannot store anything until it is restarted: its disk has failed, or its database is
+   * corrupt or was replaced. A full disk is no such failure. By default the `StorageError` is thrown as an uncaught
+   * exception, which ends the process so that its supervisor restarts it.
+   */
+  readonly onFailure?: (error: Error) => void;
 }
 
 /** Excludes words such as "false", with which a user means not to replace the secret. */
@@ -252,6 +258,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   connectionsMax: POSITIVE,
   iceServers: iceOption(NOTHING_STARTED),
   onNotice: FUNCTION,
+  onFailure: FUNCTION,
 };
 
 /** Returns a validated copy of the options. @throws InvalidArgumentError */

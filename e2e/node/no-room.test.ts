@@ -87,3 +87,35 @@ test("at the data limit, every kind of client is told of the limit and what to d
     atDataLimit: [store.status.node],
   });
 });
+
+test.each(["on a full disk", "at the data limit"])("%s, an application restarts and takes access away", async (how) => {
+  const { server } = await world(onTestFinished);
+  const start = async (dataBytesMax = 1e6) => {
+    const running = await server("data", { quorum: QUORUM, dataBytesMax });
+    const { store } = running;
+    await store.ready();
+    await store.setRole("user", { write: ["notes/{scope}/"], limits: { storedBytes: 1e6 } });
+    await store.setBucket("notes", { policy: "last-write-wins" });
+    await store.setTable("accounts", { partition: "name", partitionType: "string" }, PATIENT);
+    await store.setScopes("admin", ["all"]);
+    return running;
+  };
+  const first = await start();
+  await first.store.addScopes("ada", ["club", "flat"]);
+  await first.close();
+  if (how === "on a full disk") fillDisk();
+  const restart = () => start(how === "on a full disk" ? undefined : 1);
+  const full = await restart();
+  // The writes that must pass share a transaction with one that must not.
+  await Promise.all([
+    expect(full.store.addScopes("eve", ["flat"])).rejects.toThrow(how === "on a full disk" ? FULL : LIMIT),
+    full.store.removeScopes("ada", ["flat"]),
+    full.store.endSessions("bob"),
+  ]);
+  await full.store.revoke({ user: "eve" });
+  await full.store.setRole("user", {});
+  await full.close();
+  const { store } = await restart();
+  expect(await store.scopes("ada")).toEqual(["club"]);
+  await expect(store.grant({ role: "user", user: "eve", expiresMs: 60_000 })).rejects.toThrow("revoked");
+});

@@ -136,7 +136,7 @@ test.concurrent("with a full server, tabs still store new values, and their dele
 
 test.concurrent("/health reports a disk that fails and a node that is closed", async ({ expect, onTestFinished }) => {
   const { folder, server } = await world(onTestFinished);
-  const running = await server("data");
+  const running = await server("data", { onFailure: () => {} });
   await notes(running.store).put("a", "1");
   const file = join(folder, "data/tabring.db");
   await truncate(file, (await stat(file)).size - 1);

@@ -16,7 +16,7 @@ import type { Clock, Storage } from "../../src/driver/ports.ts";
 import type { SeenWrites } from "../../src/dynamodb/seen-writes.ts";
 import { TabringStore } from "../../src/store.ts";
 import type { StoreTransport } from "../../src/store/parts.ts";
-import { FileStorage } from "../storage/file-storage.ts";
+import { FileStorage, throwUncaught } from "../storage/file-storage.ts";
 import { DEVELOPMENT_KEY, IDENTITY_FILE } from "../storage/private-files.ts";
 import { historyFolder } from "../table-history/history-folder.ts";
 import { historyInMemory } from "../table-history/history-in-memory.ts";
@@ -115,6 +115,7 @@ function folderStorage(folder: string, onNotice: (text: string) => void): Storag
   return new FileStorage({
     folder,
     onNotice,
+    onFailure: throwUncaught,
     async prepare(disk, { isNew }) {
       if (isNew) return [{ ...mark, value: Uint8Array.of(1) }];
       if ((await disk.read([mark]))[0] === undefined) throw refusal;

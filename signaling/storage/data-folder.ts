@@ -13,7 +13,7 @@ import { ACCESS_KEY, META_KEY } from "../../src/driver/node-disk.ts";
 import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
 import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
-import { FileStorage } from "./file-storage.ts";
+import { FileStorage, throwUncaught } from "./file-storage.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
 import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
@@ -48,6 +48,7 @@ export interface DataFolderOptions extends SecretOptions {
   readonly leave?: boolean | undefined;
   readonly dataBytesMax?: number | undefined;
   readonly onNotice?: (text: string) => void;
+  readonly onFailure?: ((error: StorageError) => void) | undefined;
 }
 
 export interface DataFolder {
@@ -65,10 +66,13 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
   // Opening would create a folder whose name was mistyped.
   if (options.leave === true && !existsSync(folder)) throw notMember(folder);
+  // Until the folder is open, a failure rejects this call instead.
+  let onFailure = (_: StorageError): void => {};
   const storage = new FileStorage({
     folder,
     dataBytesMax,
     onNotice,
+    onFailure: (error) => onFailure(error),
     salvage: options.salvage === true ? await salvageCheck(options) : undefined,
     prepare: (disk, found) => prepare(options, disk, found),
   });
@@ -84,6 +88,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const [identityBytes, serverBytes] = await storage.read(
     [IDENTITY_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
   );
+  onFailure = options.onFailure ?? throwUncaught;
   const identity = parseIdentity(identityBytes)!;
   await saveIdentity(folder, identity, onNotice);
   await hideFromGit(folder);
@@ -155,7 +160,7 @@ export function rememberServers(storage: Storage, addresses: readonly string[]):
 
 /** Resets a departed node's closed folder in one commit, so that the server can rejoin the cluster as a new node. */
 export async function renewIdentity(dataFolder: string, onNotice: (text: string) => void = () => {}): Promise<void> {
-  const { storage, servers = [], ...cluster } = await openDataFolder({ dataFolder, onNotice });
+  const { storage, servers = [], ...cluster } = await openDataFolder({ dataFolder, onNotice, onFailure: () => {} });
   try {
     const writes: StorageWrite[] = [];
     for (const store of STORE_NAMES)

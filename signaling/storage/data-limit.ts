@@ -1,13 +1,17 @@
 /**
  * Decides which commits a server accepts near its data limit. The limit covers the records, hints and history of
  * buckets, with their keys and clocks. A full server must still store its own state in order to start, and tombstones
- * for the keys that it has in order to free space. Tables and history have their own limits.
+ * for the keys that it has in order to free space. It must also take access away from users. Tables and history have
+ * their own limits.
  */
 
 import { type StorageError, TabringError } from "../../src/base/errors.ts";
+import { USERS_BUCKET, decodeUser, mergeUsers, scopesOf } from "../../src/core/access/user-record.ts";
 import type { Sibling } from "../../src/core/replica/dvvset.ts";
+import { keyOfRecord } from "../../src/core/ring/address.ts";
 import { storedBytes } from "../../src/driver/memory-storage.ts";
 import { NoRoomError } from "../../src/driver/no-room.ts";
+import { ACCESS_KEY } from "../../src/driver/node-disk.ts";
 import type { StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { decodeRecord } from "../../src/wire/record.ts";
 import type { Readable } from "./database.ts";
@@ -21,8 +25,11 @@ export const BUCKET_STORES: readonly StoreName[] = ["records", "hints", "history
 /** What a commit does to the data of buckets. */
 export interface Change {
   readonly growth: number;
-  /** The most demanding of the writes that grow. Only a `delete` can lead to less data. */
-  readonly adds: "nothing" | "delete" | "marker" | "clock" | "data";
+  /**
+   * The most demanding of the writes that grow. Only a `delete` can lead to less data. `access` stands for roles and
+   * revocations, whose size is bounded, and for a user's record unless it only gains scopes.
+   */
+  readonly adds: "nothing" | "access" | "delete" | "marker" | "clock" | "data";
 }
 
 export class DataLimit {
@@ -68,12 +75,12 @@ export class DataLimit {
     const isReserveSpent = bytes + growth > this.#reserveFrom + this.#reserveBytes;
     const markerBytes = Math.min(excess, this.#markerBytes + (adds === "marker" || growth < 0 ? growth : 0));
     const lacksRoom = { data: excess > 0, clock: isReserveSpent, marker: markerBytes > this.#reserveBytes };
-    if (growth > 0 && adds !== "nothing" && adds !== "delete" && lacksRoom[adds]) {
+    if (growth > 0 && adds !== "nothing" && adds !== "access" && adds !== "delete" && lacksRoom[adds]) {
       this.#refusedAtBytes = bytes;
       return new NoRoomError("data-limit", `This write was not stored. ${this.advice}`);
     }
     this.#markerBytes = Math.max(0, markerBytes);
-    if (growth < 0 || (adds !== "nothing" && excess <= 0)) this.#refusedAtBytes = Infinity;
+    if (growth < 0 || (adds !== "nothing" && adds !== "access" && excess <= 0)) this.#refusedAtBytes = Infinity;
     return undefined;
   }
 }
@@ -98,6 +105,7 @@ export async function judgeCommits<Refusal>(
   return commits.map((writes) => {
     const own = new Map<string, Uint8Array | undefined>();
     const kinds = new Set<Change["adds"]>();
+    if (writes.some(isAccessList)) kinds.add("access");
     let growth = 0;
     for (const write of writes.filter(isCounted)) {
       const [name, after] = [nameOf(write), write.value ?? undefined];
@@ -105,13 +113,31 @@ export async function judgeCommits<Refusal>(
       const more = storedBytes(write.key, after) - storedBytes(write.key, before);
       growth += more;
       own.set(name, after);
-      if (more > 0 && write.store !== "history") kinds.add(kindOf(before, after!));
+      if (isUserRecord(write) && after !== undefined && !onlyGainsScopes(before, after)) kinds.add("access");
+      else if (more > 0 && write.store !== "history") kinds.add(kindOf(before, after!));
     }
-    const adds = (["data", "clock", "marker", "delete"] as const).find((kind) => kinds.has(kind)) ?? "nothing";
+    const adds =
+      (["data", "clock", "marker", "delete", "access"] as const).find((kind) => kinds.has(kind)) ?? "nothing";
     const refusal = judge({ growth, adds }, writes);
     if (refusal === undefined) for (const [name, value] of own) values.set(name, value);
     return refusal;
   });
+}
+
+export const isAccessList = ({ store, key }: StorageWrite): boolean => store === "meta" && key === ACCESS_KEY;
+
+/** The address of a hint begins like that of its record. */
+const isUserRecord = ({ key }: StorageWrite): boolean => keyOfRecord(key).startsWith(`${USERS_BUCKET}/`);
+
+function onlyGainsScopes(before: Uint8Array | undefined, after: Uint8Array): boolean {
+  const userOf = (record: Uint8Array | undefined) =>
+    mergeUsers(
+      ((record && siblingsOf(record)) ?? []).flatMap(({ value }) => (value === null ? [] : decodeUser(value))),
+    );
+  const [old, user] = [userOf(before), userOf(after)];
+  const [had, lacked] = [new Set(scopesOf(old)), new Set(old.removed.map(({ scope }) => scope))];
+  const loses = user.endedAt > old.endedAt || user.removed.some(({ scope }) => !lacked.has(scope));
+  return !loses && scopesOf(user).some((scope) => !had.has(scope));
 }
 
 /** Sizes cannot identify a delete: a tombstone can be larger than the old value, or have a concurrent sibling. */

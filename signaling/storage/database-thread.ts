@@ -7,6 +7,8 @@
  *
  * SQLite does not notice a flipped bit in a row, and a damaged index or page can hide rows. So each row has a checksum
  * of its key and value, and each transaction updates the `Totals` that all rows must add up to.
+ *
+ * Other connections may do anything that leaves those rows as they are, such as a checkpoint or a VACUUM.
  */
 
 import type * as Fs from "node:fs";
@@ -52,6 +54,12 @@ export interface Failure {
   readonly code?: string | undefined;
 }
 
+interface Purged {
+  /** "busy": another connection is in the way. */
+  readonly outcome: "done" | "more" | "busy";
+  readonly fileBytes: number;
+}
+
 export interface Calls {
   open(): DatabaseState;
   read(keys: readonly string[]): (Uint8Array | undefined)[];
@@ -62,8 +70,10 @@ export interface Calls {
   verify(countMax: number, bytesMax: number): number | undefined;
   /** Checks SQLite's own structures. It reads the whole file, and cannot be interrupted. */
   verifyPages(): void;
-  /** Gives free pages back to the file system, and empties the write-ahead log. "busy": a snapshot is reading it. */
-  purge(pagesMax: number): { outcome: "done" | "more" | "busy"; fileBytes: number };
+  /** Whether another connection has written to the database since the last such call. */
+  wasShared(): boolean;
+  /** Gives free pages back to the file system, and empties the write-ahead log. */
+  purge(pagesMax: number): Purged;
   /**
    * Zeroes the unused middle of the b-tree pages in one stretch of the file. When SQLite rebuilds a page, it leaves old
    * copies of rows there, which `secure_delete` does not know of. "done": the stretch is beyond the end of the file.
@@ -81,6 +91,7 @@ export function serveDatabase(load: NodeJS.Require): void {
 
   const FORMAT = 1;
   const BUSY_MS = 5_000;
+  const [SQLITE_BUSY, SQLITE_FULL] = [5, 13];
   const PAGE_BYTES = 4_096;
   /** A page of the pointer map, and the pages that it describes in five bytes each. */
   const STRETCH_PAGES = 1 + Math.floor(PAGE_BYTES / 5);
@@ -91,15 +102,18 @@ export function serveDatabase(load: NodeJS.Require): void {
     CREATE TABLE entries (sum INTEGER NOT NULL, key TEXT NOT NULL UNIQUE, value BLOB NOT NULL);
     CREATE INDEX names ON entries (substr(key, 10)) WHERE substr(key, 1, 1) = '2'`;
   const NAMES = "entries INDEXED BY names WHERE substr(key, 1, 1) = '2'";
-  const RANGE = "FROM entries AS entry WHERE key > ? AND key < ? ORDER BY key";
+  // The index is named, so that the outdated statistics of somebody's ANALYZE cannot lead to a sort of all rows.
+  const RANGE = "FROM entries AS entry INDEXED BY sqlite_autoindex_entries_1 WHERE key > ? AND key < ? ORDER BY key";
   type Stored = [sum: number, key: string, value: Uint8Array];
 
   let db: InstanceType<typeof DatabaseSync>;
   let state: DatabaseState;
   /** The check in progress: the last key that it has read, and the totals of the rows up to that key. */
   let check: { after: string; totals: readonly Totals[] } | undefined;
-  /** The inodes and sizes of the files after the last change by this connection. */
-  let ownFiles = "";
+  /** The files and the write-ahead log's position after the last change by this connection. */
+  let own: ReturnType<typeof files> & { position: string };
+  /** SQLite's count of the changes by other connections, as of the last `checkState` and the last `wasShared`. */
+  const dataVersions: { checked?: unknown; reported?: unknown } = {};
   /** For `pageAt`. It stays open, because closing any descriptor of a file drops the process's locks on it. */
   let descriptor: number | undefined;
   const statements = new Map<string, Sqlite.StatementSyncInstance>();
@@ -114,6 +128,7 @@ export function serveDatabase(load: NodeJS.Require): void {
   }
   const pragma = (text: string): unknown => (sql(`PRAGMA ${text}`).get() as unknown[])[0];
   const failure = (code: "CORRUPT" | "FOREIGN" | "FORMAT", message: string) => Object.assign(Error(message), { code });
+  const isBusy = (error: unknown) => (((error as Failure).errcode ?? 0) & 0xff) === SQLITE_BUSY;
   const noTotals = (): Totals[] => Array.from({ length: 5 }, () => ({ rows: 0, bytes: 0, sum: 0 }));
   // Node's `crc32` forgets the initial value if the buffer is empty.
   const sumOf = (key: string, value: Uint8Array) => (value.length === 0 ? crc32(key) : crc32(value, crc32(key)));
@@ -152,28 +167,66 @@ export function serveDatabase(load: NodeJS.Require): void {
     else sql("UPDATE entries SET sum = ?, value = ? WHERE rowid = ?").run(sum, value, old[0]);
   }
 
-  function files(): { id: string; bytes: number } {
-    const both = [path, `${path}-wal`].map((name) => statSync(name, { throwIfNoEntry: false }));
-    return {
-      id: both.map((file) => `${file?.ino} ${file?.size}`).join(),
-      bytes: (both[0]?.size ?? 0) + (both[1]?.size ?? 0),
-    };
+  function files() {
+    const [main, wal] = [path, `${path}-wal`].map((name) => statSync(name, { throwIfNoEntry: false }));
+    return { inodes: `${main?.ino} ${wal?.ino}`, bytes: main?.size ?? 0, at: main?.mtimeMs, walBytes: wal?.size ?? 0 };
   }
 
-  /**
-   * Runs a change, and returns the size of the files. The folder's lock does not catch everything: a server in another
-   * container may use the same folder, and SQLite would keep writing to a file that has been deleted.
-   */
+  /** Changes with every commit and checkpoint of any connection. */
+  const position = () => JSON.stringify([pragma("data_version"), sql("PRAGMA wal_checkpoint(NOOP)").get()]);
+
+  /** Notices a second server, which the folder's lock misses in another container, and the shell's `.restore`. */
+  function checkState(always = false): void {
+    if (mode !== "write") return;
+    const version = pragma("data_version");
+    if (version === dataVersions.checked && !always) return;
+    if (JSON.stringify(storedState()) !== JSON.stringify(state))
+      throw failure("FOREIGN", "was written by another program");
+    dataVersions.checked = version;
+  }
+
+  /** Notices changes that bypassed SQLite, which would keep writing to a file that was deleted or overwritten. */
+  function checkFiles(): void {
+    const now = files();
+    const replaced = () => failure("FOREIGN", "was deleted, replaced or written by another program");
+    if (now.inodes !== own.inodes) throw replaced();
+    if (now.bytes === own.bytes && now.at === own.at && now.walBytes >= own.walBytes) return;
+    try {
+      // Another connection's checkpoint explains the change. If it is still running, it holds the checkpoint lock.
+      if (position() !== own.position || pragma("wal_checkpoint(PASSIVE)") !== 0) return;
+      if (now.bytes !== own.bytes && now.bytes % 512 !== 0) throw replaced();
+      // That checkpoint may also have been interrupted, or the file merely touched, so the rows decide.
+      db.exec("PRAGMA shrink_memory");
+      check = undefined;
+      calls.verify(Infinity, Infinity);
+    } catch (error) {
+      throw isBusy(error) || (error as Failure).errcode === SQLITE_FULL ? error : replaced();
+    }
+  }
+
+  /** Runs a change, and returns the size of the files. It waits for no lock, because that would hold up every read. */
   function change(run: () => void): number {
-    if (files().id !== ownFiles) throw failure("FOREIGN", "was deleted, replaced or written by another program");
-    let bytes: number;
+    checkFiles();
+    db.exec("PRAGMA busy_timeout = 0");
     try {
       run();
     } finally {
       if (db.isTransaction) db.exec("ROLLBACK");
-      ({ id: ownFiles, bytes } = files());
+      db.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+      own = { position: position(), ...files(), inodes: own.inodes };
     }
-    return bytes;
+    return own.bytes + own.walBytes;
+  }
+
+  /** Like `change`, for work that can be put off while another connection is writing. */
+  function tidy(run: () => Purged["outcome"]): Purged {
+    let outcome: Purged["outcome"] = "busy";
+    try {
+      change(() => (outcome = run()));
+    } catch (error) {
+      if (!isBusy(error)) throw error;
+    }
+    return { outcome, fileBytes: own.bytes + own.walBytes };
   }
 
   function pageAt(number: number): Buffer | undefined {
@@ -214,19 +267,22 @@ export function serveDatabase(load: NodeJS.Require): void {
         const format = pragma("user_version") as number;
         if (format > FORMAT && format === pragma("application_id"))
           throw failure("FORMAT", `has the format ${format}, which this version cannot read`);
-        // With another write version, SQLite would read the file, and take the disk for read-only.
-        if (mode === "read" && pageAt(1)?.[18] !== 2) throw failure("CORRUPT", "its header is invalid");
+        // With a higher write version, SQLite would read the file, and take the disk for read-only.
+        if (mode === "read" && ![1, 2].includes(pageAt(1)?.[18] ?? 0))
+          throw failure("CORRUPT", "its header is invalid");
         state = storedState();
       }
-      ownFiles = files().id;
+      if (mode !== "read") own = { position: position(), ...files() };
+      calls.wasShared();
       return state;
     },
 
     read(keys) {
-      if (keys.length < 2 || db.isTransaction) return keys.map(get);
-      // Outside a transaction, SQLite locks and unlocks the file for each key.
+      if (db.isTransaction) return keys.map(get);
+      // Outside a transaction, SQLite locks and unlocks the file for each statement.
       sql("BEGIN").run();
       try {
+        checkState();
         return keys.map(get);
       } finally {
         if (db.isTransaction) sql("ROLLBACK").run();
@@ -234,6 +290,7 @@ export function serveDatabase(load: NodeJS.Require): void {
     },
 
     scan(after, before, countMax, bytesMax) {
+      checkState();
       const rows: Row[] = [];
       let bytes = 0;
       for (const row of sql(`SELECT sum, key, value ${RANGE}`).iterate(after, before) as Iterable<Stored>) {
@@ -246,6 +303,7 @@ export function serveDatabase(load: NodeJS.Require): void {
     },
 
     list(from, before, reverse, countMax) {
+      checkState();
       const name = "substr(key, 10)";
       const order = `ORDER BY ${name} ${reverse ? "DESC" : "ASC"} LIMIT ?`;
       const select = sql(`SELECT ${name} FROM ${NAMES} AND ${name} >= ? AND ${name} < ? ${order}`);
@@ -258,8 +316,7 @@ export function serveDatabase(load: NodeJS.Require): void {
       const checked = check && { ...check, totals: copy(check.totals) };
       const fileBytes = change(() => {
         sql("BEGIN IMMEDIATE").run();
-        if (mode === "write" && storedState().number !== state.number)
-          throw failure("FOREIGN", "was written by another program");
+        checkState(true);
         for (const each of writes)
           write(each, checked && each[0] <= checked.after ? [next.totals, checked.totals] : [next.totals]);
         write(["", Buffer.from(JSON.stringify(next))], []);
@@ -270,6 +327,7 @@ export function serveDatabase(load: NodeJS.Require): void {
     },
 
     verify(countMax, bytesMax) {
+      checkState();
       check ??= { after: "", totals: noTotals() };
       const isListed = `substr(key, 1, 1) <> '2' OR
         EXISTS (SELECT 1 FROM ${NAMES} AND substr(key, 10) = substr(entry.key, 10))`;
@@ -293,34 +351,41 @@ export function serveDatabase(load: NodeJS.Require): void {
       if (verdict !== "ok") throw failure("CORRUPT", verdict.split("\n").at(-1)!);
     },
 
+    wasShared() {
+      const before = dataVersions.reported;
+      dataVersions.reported = pragma("data_version");
+      return dataVersions.reported !== before;
+    },
+
     purge(pagesMax) {
-      let outcome: "done" | "more" | "busy" = "more";
-      const fileBytes = change(() => {
-        if (pagesMax > 0 && pragma("freelist_count") !== 0) return db.exec(`PRAGMA incremental_vacuum(${pagesMax})`);
-        // Waiting for a reader would hold up every request.
-        db.exec("PRAGMA busy_timeout = 0");
-        try {
-          outcome = pragma("wal_checkpoint(TRUNCATE)") === 0 ? "done" : "busy";
-        } finally {
-          db.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
-        }
+      return tidy(() => {
+        if (pagesMax === 0 || pragma("freelist_count") === 0 || pragma("auto_vacuum") === 0)
+          return pragma("wal_checkpoint(TRUNCATE)") === 0 ? "done" : "busy";
+        db.exec(`PRAGMA incremental_vacuum(${pagesMax})`);
+        return "more";
       });
-      return { outcome, fileBytes };
     },
 
     wipe(stretch) {
-      // The file is up to date only while the write-ahead log is empty.
       if (calls.purge(0).outcome === "busy") return "busy";
-      const first = 2 + stretch * STRETCH_PAGES;
-      const map = pageAt(first);
-      if (map === undefined) return "done";
       let hasWiped = false;
-      // The types 1 and 5 are the root and the other pages of a b-tree.
-      for (let i = 1; i < STRETCH_PAGES; i++)
-        if ([1, 5].includes(map[5 * (i - 1)]!) && wipePage(first + i)) hasWiped = true;
+      const { outcome } = tidy(() => {
+        // The file is up to date only while the write-ahead log is empty, and the write lock keeps it empty.
+        sql("BEGIN IMMEDIATE").run();
+        if (files().walBytes > 0) return "busy";
+        // A VACUUM can change these settings, and with them the layout of the file.
+        if (pragma("auto_vacuum") === 0 || pragma("page_size") !== PAGE_BYTES) return "done";
+        const first = 2 + stretch * STRETCH_PAGES;
+        const map = pageAt(first);
+        if (map === undefined) return "done";
+        // The types 1 and 5 are the root and the other pages of a b-tree.
+        for (let i = 1; i < STRETCH_PAGES; i++)
+          if ([1, 5].includes(map[5 * (i - 1)]!) && wipePage(first + i)) hasWiped = true;
+        return "more";
+      });
       // SQLite would write its cached copies back.
       if (hasWiped) db.exec("PRAGMA shrink_memory");
-      return "more";
+      return outcome;
     },
 
     close() {

@@ -2,13 +2,14 @@
  * One connection to a SQLite file. SQLite's calls block, so they run in a worker thread (`database-thread.ts`), in the
  * order in which they were made. Locks, limits and repairs are the caller's business.
  *
- * A failure has a `code` like an error of `node:fs`, or CORRUPT, FORMAT (a later release wrote the file) or FOREIGN
- * (another program changed it).
+ * A failure has a `code` like an error of `node:fs`, or CORRUPT, FORMAT (a later release wrote the file), FOREIGN
+ * (another program changed its rows) or LOCKED (another connection holds a lock).
  */
 
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { Worker } from "node:worker_threads";
 import { StorageError } from "../../src/base/errors.ts";
@@ -16,13 +17,15 @@ import type { KeyRange } from "../../src/core/ring/key-range.ts";
 import type { ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "../../src/driver/ports.ts";
 import { type Calls, type DatabaseState, type Failure, type Mode, type ThreadOptions } from "./database-thread.ts";
 import { serveDatabase } from "./database-thread.ts";
-import { createPrivate, messageOf } from "./private-files.ts";
+import { createPrivate, hasCode, messageOf } from "./private-files.ts";
 import { STORES, decodeKey, encodeKey, rowKeyOf } from "./row-key.ts";
 
 const BINDING = "@photostructure/sqlite";
 /** Requests wait for one step of a check or a purge, so a step takes a few milliseconds. */
 const STEP = { rows: 512, bytes: 2 * 1_048_576, pages: 512 };
 const PAGE = { countMax: 4_096, bytesMax: 8 * 1_048_576 };
+/** How long a commit waits for another connection's write lock, and how often it tries to take that lock. */
+const LOCK = { waitMs: 10_000, retryMs: 5 };
 
 export type Readable = Pick<Storage, "read" | "scan">;
 
@@ -96,10 +99,20 @@ export class Database {
     return (await this.#call("list", encodeKey(from), encodeKey(before), reverse, countMax)).map(decodeKey);
   }
 
-  /** One transaction, which is flushed unless this is a draft. */
+  /** One transaction, which is flushed unless this is a draft. Later calls overtake it while it waits for a lock. */
   async commit(writes: readonly StorageWrite[]): Promise<void> {
     const rows = writes.map(({ store, key, value }) => [rowKeyOf(store, key), value && unshared(value)] as const);
-    ({ state: this.#state, fileBytes: this.fileBytes } = await this.#call("commit", rows));
+    for (const endsAt = performance.now() + LOCK.waitMs; ; await pause(LOCK.retryMs))
+      try {
+        ({ state: this.#state, fileBytes: this.fileBytes } = await this.#call("commit", rows));
+        return;
+      } catch (error) {
+        if (!hasCode(error, "LOCKED") || performance.now() >= endsAt) throw error;
+      }
+  }
+
+  wasShared(): Promise<boolean> {
+    return this.#call("wasShared");
   }
 
   /** One step of a check of all rows. Resolves with the store that it has reached, or undefined at the end. */
@@ -201,6 +214,8 @@ function codeOf({ message, errcode, systemErrno, code }: Failure): string | unde
   if (errcode === 1_034) return "EIO";
   // FULL and IOERR_SHMSIZE.
   if (primary === 13 || errcode === 4_874) return "ENOSPC";
+  // BUSY and PROTOCOL.
+  if (primary === 5 || primary === 15) return "LOCKED";
   if (primary === 8) return "EROFS";
   if (systemErrno === undefined || (primary !== 10 && primary !== 14)) return "EIO";
   return { [ENOSPC]: "ENOSPC", [EDQUOT]: "EDQUOT", [EROFS]: "EROFS", [EACCES]: "EACCES" }[systemErrno] ?? "EIO";

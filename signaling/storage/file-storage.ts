@@ -5,9 +5,9 @@
  * acknowledged. `open` locks the folder and checks the database (`database-opening.ts`). In the background, the storage
  * purges replaced values from the files, and checks all rows.
  *
- * A write that finds the disk full or read-only is rolled back, and the next write proceeds normally. After any other
- * failed write, or a corrupt row, every call is refused until the folder is reopened. For limits, see the constants
- * below and `data-limit.ts`.
+ * A write that finds the disk full or read-only, or the database locked, is rolled back, and the next write proceeds
+ * normally. After any other failed write, or a corrupt row, every call is refused until the folder is reopened. For
+ * limits, see the constants below and `data-limit.ts`.
  */
 
 import { mkdir } from "node:fs/promises";
@@ -19,7 +19,7 @@ import { NoRoomError } from "../../src/driver/no-room.ts";
 import { META_KEY } from "../../src/driver/node-disk.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageRead } from "../../src/driver/ports.ts";
 import type { StorageWrite, StoreName } from "../../src/driver/ports.ts";
-import { BUCKET_STORES, type Change, DataLimit, bytesOf, judgeCommits } from "./data-limit.ts";
+import { BUCKET_STORES, type Change, DataLimit, bytesOf, isAccessList, judgeCommits } from "./data-limit.ts";
 import { type DatabaseOwner, SALVAGE_ADVICE, openDatabase } from "./database-opening.ts";
 import { type Database, hasTables } from "./database.ts";
 import { lockFolder } from "./folder-lock.ts";
@@ -39,6 +39,10 @@ const WIPE_MS_MAX = 3_600_000;
 export const VERIFY_FIRST_MS = 30_000;
 const VERIFY_AGAIN_MS = 86_400_000;
 const VERIFY_PAUSE_MS = 20;
+/** A write by another connection brings the check forward, but at most this often, because some tools never stop. */
+const VERIFY_SHARED_MS = 3_600_000;
+/** A load balancer sends no writes to a failing server, so the storage finds out by itself when it can write again. */
+const PROBE_MS = 5_000;
 /** Peers keep offering data that a full server lacks, so the "full" notice is repeated at most this often. */
 const FULL_NOTICE_MS = 600_000;
 
@@ -49,6 +53,8 @@ export interface FileStorageOptions extends DatabaseOwner {
   readonly dataBytesMax?: number | undefined;
   /** Called when `open` repairs something, and when writes or compactions start to fail. */
   readonly onNotice?: (text: string) => void;
+  /** Called once, in a task of its own, when the storage has begun to refuse every call. */
+  readonly onFailure?: (error: StorageError) => void;
 }
 
 interface WaitingCommit {
@@ -84,6 +90,8 @@ export class FileStorage implements Storage {
   #wipedAt = 0;
   #purgeTimer: NodeJS.Timeout | undefined;
   #verifyTimer: NodeJS.Timeout | undefined;
+  #verifiedSharedAt = -Infinity;
+  #probeTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
   readonly counts = { commits: 0, flushes: 0 };
 
@@ -184,12 +192,12 @@ export class FileStorage implements Storage {
     const failure = this.#failure;
     if (this.#state !== "open" || !(failure instanceof NoRoomError) || commits.length < 2)
       return this.#overLimit(commits);
-    // Only a group of deletes may use the reserve, so the others give way. Without deletes, they try the disk again.
-    return this.#freeing(commits)
+    // A group may use the reserve only as a whole, so the other commits give way. Alone, they try the disk again.
+    return this.#mayUseReserve(commits)
       .catch(() => [false])
-      .then(async (frees) =>
-        frees.includes(true)
-          ? frees.map((each) => (each ? undefined : failure))
+      .then(async (allowed) =>
+        allowed.includes(true)
+          ? allowed.map((each) => (each ? undefined : failure))
           : ((await this.#overLimit(commits)) ?? []),
       );
   }
@@ -224,6 +232,7 @@ export class FileStorage implements Storage {
       );
       clearTimeout(this.#purgeTimer);
       clearTimeout(this.#verifyTimer);
+      clearTimeout(this.#probeTimer);
       await this.#writing;
       await this.#purging;
       await this.#release();
@@ -258,7 +267,7 @@ export class FileStorage implements Storage {
     try {
       return await read(this.#database!);
     } catch (error) {
-      if (hasCode(error, "CORRUPT")) throw this.#break(error);
+      if (hasCode(error, "CORRUPT", "FOREIGN")) throw this.#break(error);
       throw new StorageError(`${this.#path} cannot be read: ${causeOf(error)}. Nothing was changed. Check the disk.`);
     }
   }
@@ -308,7 +317,7 @@ export class FileStorage implements Storage {
       await this.#fillReserve();
       await database.commit(writes);
     } catch (error) {
-      if (!isDiskFull(error) || !(isStart || (await this.#freeing([writes]))[0])) throw error;
+      if (!isDiskFull(error) || !(isStart || (await this.#mayUseReserve([writes]))[0])) throw error;
       await this.#commitWithReserve(writes);
       hasRoom =
         !isStart &&
@@ -328,11 +337,11 @@ export class FileStorage implements Storage {
     this.#purgeLater();
   }
 
-  /** Whether each of these commits only deletes or shrinks data of buckets. */
-  async #freeing(commits: readonly (readonly StorageWrite[])[]): Promise<boolean[]> {
+  /** Whether each of these commits only deletes or shrinks data of buckets, or may take access away. */
+  async #mayUseReserve(commits: readonly (readonly StorageWrite[])[]): Promise<boolean[]> {
     const refused = await judgeCommits(this.#database!, commits, ({ growth, adds }, writes) => {
-      const frees = adds === "delete" || (growth < 0 && adds === "nothing");
-      return frees && writes.every(({ store }) => store !== "meta") ? undefined : true;
+      const isAllowed = adds === "delete" || adds === "access" || (growth < 0 && adds === "nothing");
+      return isAllowed && writes.every((write) => write.store !== "meta" || isAccessList(write)) ? undefined : true;
     });
     return refused.map((isRefused) => isRefused === undefined);
   }
@@ -365,7 +374,15 @@ export class FileStorage implements Storage {
       `${this.#path} cannot be written: ${causeOf(error)}. This write was not stored; acknowledged writes are safe, ` +
       "and reads still work. Writes resume automatically once the cause is fixed.";
     if (this.#failure === undefined) this.#notice(message);
+    clearTimeout(this.#probeTimer);
+    this.#probeTimer = setTimeout(() => this.#probe(), PROBE_MS).unref();
     return (this.#failure = isDiskFull(error) ? new NoRoomError("disk-full", message) : new StorageError(message));
+  }
+
+  /** Deletes a row that does not exist. The commit still needs the write lock, the reserve and a flush. */
+  #probe(): void {
+    if (this.#state === "open" && this.#failure !== undefined)
+      this.commit([{ store: "meta", key: "probe", value: null }], "strict").catch(() => this.#probeTimer?.refresh());
   }
 
   /** Refuses every call from now on, until the folder is opened again. */
@@ -388,6 +405,7 @@ export class FileStorage implements Storage {
     if (this.#state !== "open") return refusal;
     this.#state = "broken";
     this.#notice(why);
+    setImmediate(() => this.#options.onFailure?.(refusal));
     return (this.#refusal = refusal);
   }
 
@@ -411,6 +429,11 @@ export class FileStorage implements Storage {
       const isDone = isOpen() && (await this.#database!.purge(isOpen)) && wipes && (await this.#database!.wipe(isOpen));
       if (!isDone) this.#purgeLater();
       this.#purgeFails = false;
+      const mayVerify = isOpen() && performance.now() - this.#verifiedSharedAt >= VERIFY_SHARED_MS;
+      if (mayVerify && (await this.#database!.wasShared())) {
+        this.#verifiedSharedAt = performance.now();
+        this.#verifyIn(0);
+      }
     } catch (error) {
       if (!isPassing(error)) return void this.#break(error);
       if (!this.#purgeFails)
@@ -432,12 +455,19 @@ export class FileStorage implements Storage {
       });
       this.#verifyIn(store === undefined ? VERIFY_AGAIN_MS : VERIFY_PAUSE_MS);
     };
+    clearTimeout(this.#verifyTimer);
     this.#verifyTimer = setTimeout(() => void step(), delayMs).unref();
   }
 }
 
 /** SQLite has rolled the write back, and the cause may go away. */
-const isPassing = (error: unknown): boolean => isDiskFull(error) || hasCode(error, "EROFS", "EACCES", "EPERM");
+const isPassing = (error: unknown): boolean =>
+  isDiskFull(error) || hasCode(error, "EROFS", "EACCES", "EPERM", "LOCKED");
+
+/** The default `onFailure` of a server. As with an `error` event that has no listener, Node exits with status 1. */
+export function throwUncaught(error: StorageError): never {
+  throw error;
+}
 
 function openingErrorOf(error: unknown, folder: string): Error {
   if (error instanceof StorageError || error instanceof InvalidArgumentError) return error;

@@ -111,6 +111,7 @@ export const isDiskFull = (error: unknown): boolean => hasCode(error, "ENOSPC", 
 export function causeOf(error: unknown): string {
   if (isDiskFull(error)) return "the disk is full";
   if (hasCode(error, "EACCES", "EPERM", "EROFS")) return "the disk is read-only, or this account may not write there";
+  if (hasCode(error, "LOCKED")) return "another program has locked the database";
   if (hasCode(error, "EEXIST", "ENOTDIR")) return "a file is in its place";
   return messageOf(error);
 }

@@ -5,7 +5,8 @@
  * The watermark is updated after each commit, but is not flushed with it. It is therefore exact after a crash of the
  * process, and a lower bound after a power failure.
  *
- * The rest of the file is a reserve of disk space, which a server gives up in order to start or delete on a full disk.
+ * The rest of the file is a reserve of disk space, which a server gives up on a full disk in order to start, to delete
+ * or to take access away.
  *
  * The reserve does not help a folder that has yet to be migrated, or while root is using the disk's reserved blocks.
  */

@@ -12,6 +12,7 @@ import type { LeafChange } from "../wire/leaf-row.ts";
 import { LeafJournal } from "./leaf-journal.ts";
 import type { Clock, Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
 import { storedBytes } from "./memory-storage.ts";
+import { NoRoomError } from "./no-room.ts";
 import { asError } from "./request-errors.ts";
 
 /** Commits must stay atomic, so a call is never split. A call above these limits gets its own transaction. */
@@ -190,7 +191,7 @@ export class GroupCommit implements Storage {
     return this.#closing;
   }
 
-  async #commit(group: readonly Commit[]): Promise<void> {
+  async #commit(group: readonly Commit[], isRetry = false): Promise<void> {
     // Plain loops: `flatMap` is many times slower.
     const leaves: LeafChange[] = [];
     const writes: StorageWrite[] = [];
@@ -208,6 +209,8 @@ export class GroupCommit implements Storage {
       await this.#storage.commit(writes, durability);
       this.#journal.checkpointIfDue();
     } catch (error) {
+      // Now that the storage knows that it has no room, it can pick the commits that may use its reserve.
+      if (error instanceof NoRoomError && !isRetry) return this.#commit(group, true);
       failure = asError(error);
     }
     group.forEach(({ ended }, i) => ended(refusals?.[i] ?? failure));
