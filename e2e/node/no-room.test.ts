@@ -119,3 +119,15 @@ test.each(["on a full disk", "at the data limit"])("%s, an application restarts 
   expect(await store.scopes("ada")).toEqual(["club"]);
   await expect(store.grant({ role: "user", user: "eve", expiresMs: 60_000 })).rejects.toThrow("revoked");
 });
+
+test("a revocation is stored although it shares the transaction that first finds the disk full", async () => {
+  const { server } = await world(onTestFinished);
+  const { store } = await server("data", { quorum: QUORUM });
+  await store.revoke({ user: "bob" });
+  await store.put("notes/a", Buffer.from("tea"));
+  fillDisk();
+  await Promise.all([
+    store.revoke({ user: "eve" }),
+    expect(store.put("notes/a", Buffer.from("jam"))).rejects.toThrow(FULL),
+  ]);
+});
