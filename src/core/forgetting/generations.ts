@@ -24,12 +24,12 @@ import {
   isKeeper,
   presentMembers,
 } from "../membership/membership.ts";
-import { bucketsMaxOf } from "../membership/server-starts.ts";
 import type { ForgettingObstacle, GenerationAge } from "../protocol/effect.ts";
 import type { Completion, Environment, Origin } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import { type Generation, type Horizon, floorOf, horizonEntries, horizonOf } from "./horizon.ts";
 import {
+  BUCKETS_BESIDE_HORIZON_MAX,
   FORGET_AFTER_MS,
   forgetAfterEntry,
   forgetAfterMsOf,
@@ -186,7 +186,8 @@ export class Generations {
     this.#hasApplied = true;
     if (forgetAfterMs === forgetAfterMsOf(ring.view)) return;
     // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
-    if (userBucketsIn(ring.view.buckets) > bucketsMaxOf(ring.view)) this.#blockedBy = [{ node: self, why: "buckets" }];
+    if (userBucketsIn(ring.view.buckets) > BUCKETS_BESIDE_HORIZON_MAX)
+      this.#blockedBy = [{ node: self, why: "buckets" }];
     else this.#membership.setReserved([forgetAfterEntry(ring.view, forgetAfterMs, self)]);
   }
 

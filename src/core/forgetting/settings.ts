@@ -3,7 +3,14 @@
  * all servers of a cluster follow one decision.
  */
 
-import { BUCKETS_MAX, type BucketEntry, bucketNamed, isReservedEntry, reservedEntry } from "../membership/buckets.ts";
+import {
+  BUCKETS_MAX,
+  type BucketEntry,
+  STARTS,
+  bucketNamed,
+  isReservedEntry,
+  reservedEntry,
+} from "../membership/buckets.ts";
 import type { View } from "../membership/membership.ts";
 import { SOLE_SERVER } from "../membership/sole-server.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
@@ -59,7 +66,7 @@ export function unpurgedOf(view: Pick<View, "buckets"> | undefined): { server: N
   return entry !== undefined && count > 0 ? { server: entry.setBy, count } : undefined;
 }
 
-/** The entry of a sole server has no reserved place, so it counts too. */
+/** The entries of a sole server and of restarts have no reserved place, so they count too. */
 export function userBucketsIn(buckets: readonly BucketEntry[]): number {
-  return buckets.filter(({ name }) => !isReservedEntry(name) || name === SOLE_SERVER).length;
+  return buckets.filter(({ name }) => !isReservedEntry(name) || name === SOLE_SERVER || name === STARTS).length;
 }

@@ -115,6 +115,8 @@ export function mergeNameOf(policy: BucketPolicy): string | undefined {
  * propagate it together with the members that arrived in the merge; see `cluster-merge.ts`.
  */
 export const MERGE_MARK = "$merge";
+/** The name of the reserved entry of `server-starts.ts`. */
+export const STARTS = "$tabring-started";
 
 /** Returns the next version of the merge mark. */
 export function nextMergeMark(buckets: readonly BucketEntry[], setBy: NodeId): BucketEntry {

@@ -14,7 +14,7 @@
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { horizonOf } from "../forgetting/horizon.ts";
-import { userBucketsIn } from "../forgetting/settings.ts";
+import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../forgetting/settings.ts";
 import { type Acquaintance, acquaintanceOf, electorsIn, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
@@ -29,7 +29,6 @@ import {
   nextMergeMark,
   sameProperties,
 } from "./buckets.ts";
-import { bucketsMaxOf } from "./server-starts.ts";
 import { type Verdict, dormantEntries, mayBeForgotten, versionAfter } from "./dormant-entries.ts";
 import { type ClusterParameters, parametersFault, profileOf } from "../protocol/config.ts";
 import type { BucketRefusal } from "../protocol/answer.ts";
@@ -770,7 +769,7 @@ function validateRoom(buckets: readonly BucketEntry[], name: string): string | u
   const [count, max] =
     horizonOf({ buckets }) === undefined
       ? [buckets.length, BUCKETS_MAX]
-      : [userBucketsIn(buckets), bucketsMaxOf({ buckets })];
+      : [userBucketsIn(buckets), BUCKETS_BESIDE_HORIZON_MAX];
   if (known === undefined && count >= max) return `the cluster already has ${max} buckets, the maximum`;
   if (known !== undefined && known.version >= BUCKET_VERSION_MAX)
     return `it was already set ${BUCKET_VERSION_MAX} times, the maximum`;

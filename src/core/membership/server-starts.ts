@@ -6,10 +6,9 @@
 import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../forgetting/settings.ts";
 import type { Config } from "../protocol/config.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import { BUCKET_VERSION_MAX, type BucketEntry, bucketNamed, reservedEntry } from "./buckets.ts";
+import { BUCKET_VERSION_MAX, type BucketEntry, STARTS, bucketNamed, reservedEntry } from "./buckets.ts";
 import type { View } from "./membership.ts";
 
-const NAME = "$tabring-started";
 /** A policy is the only text in a bucket entry. */
 const POLICY_PREFIX = "merge:";
 const SECONDS_MAX = 2 ** 32 - 2 ** 24;
@@ -23,14 +22,10 @@ export interface Starts {
 }
 
 export const latestStartOf = (view: Pick<View, "buckets"> | undefined): number =>
-  bucketNamed(view?.buckets ?? [], NAME)?.version ?? 0;
-
-/** The buckets that can have settings in a cluster that forgets. This entry takes the place of one. */
-export const bucketsMaxOf = (view: Pick<View, "buckets">): number =>
-  BUCKETS_BESIDE_HORIZON_MAX - Math.sign(latestStartOf(view));
+  bucketNamed(view?.buckets ?? [], STARTS)?.version ?? 0;
 
 export function startsOf(view: View | undefined): Starts {
-  const text = bucketNamed(view?.buckets ?? [], NAME)?.properties.policy.slice(POLICY_PREFIX.length);
+  const text = bucketNamed(view?.buckets ?? [], STARTS)?.properties.policy.slice(POLICY_PREFIX.length);
   const [restored = 0, rolledBack = 0] = text?.split("-").map(Number) ?? [];
   return { latest: latestStartOf(view), restored, rolledBack };
 }
@@ -46,5 +41,5 @@ export function restartEntries(view: View, config: Config, self: NodeId, wall: M
   const latest = Math.min(BUCKET_VERSION_MAX, Math.max(before.latest + 1, seconds));
   const restored = config.startsFrom === "backup" ? latest : before.restored;
   const rolledBack = config.startsFrom === "rollback" ? latest : before.rolledBack;
-  return [reservedEntry(NAME, latest, self, `${POLICY_PREFIX}${restored}-${rolledBack}`)];
+  return [reservedEntry(STARTS, latest, self, `${POLICY_PREFIX}${restored}-${rolledBack}`)];
 }
