@@ -2,6 +2,9 @@
 
 import type { GetResult, Store } from "../src/api.ts";
 import { isSealed } from "../src/store/buckets/value-cipher.ts";
+import { soleServerQuorum } from "../src/core/membership/sole-server.ts";
+import type { Key } from "../src/core/protocol/identifiers.ts";
+import { extensionHost } from "../src/store/extension-host.ts";
 import { assertOneOf, countOf, usageFailure } from "./arguments.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
@@ -60,11 +63,20 @@ export async function readKey(store: Store, call: Call): Promise<{ key: string; 
   for (const key of spellingsOf(bucket).flatMap((first) => spellingsOf(name).map((rest) => first + rest))) {
     // Another form may be too long for a key, or outside a guest's rights.
     if (key !== typed && key !== fresh && (Buffer.byteLength(key) > 1_024 || !store.can("read", key))) continue;
-    const got = await retrying(call, (limits) => store.get(key, limits));
+    const got = await read(store, call, key);
     if (got.clock.length > 0) return { key, got };
     reads.set(key, got);
   }
   return { key: fresh, got: reads.get(fresh)! };
+}
+
+export function read(store: Store, call: Call, key: string): Promise<GetResult> {
+  return retrying(call, (limits) => store.get(key, { ...limits, ...(hasSoleServer(store, key) && { r: 1 }) }));
+}
+
+/** Whether the key's requests may go on with one of two servers, as those of pages do. */
+export function hasSoleServer(store: Store, key: string): boolean {
+  return soleServerQuorum(extensionHost(store, "get").files().device.contact.view, key as Key) !== undefined;
 }
 
 export function notFound(key: string): CommandFailure {

@@ -12,7 +12,7 @@ import { assertOneOf, durationOf, usageFailure } from "./arguments.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command, Flags } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
-import { conflict, notFound, readKey } from "./get.ts";
+import { conflict, hasSoleServer, notFound, read, readKey } from "./get.ts";
 import { shownName } from "./printable.ts";
 import { cipherOf, isJson, versionsOf } from "./values.ts";
 
@@ -100,11 +100,11 @@ async function prepare(store: Store, call: Call) {
 
 async function write(store: Store, call: Call, key: string, value: Uint8Array | null, options: PutOptions) {
   // With one id, the retries take effect once.
-  const all = { ...options, operation: randomBytes(16).toString("hex") };
+  const all = { ...options, operation: randomBytes(16).toString("hex"), ...(hasSoleServer(store, key) && { w: 1 }) };
   const { siblings, report } = await retrying(call, (limits) =>
     value === null ? store.delete(key, { ...all, ...limits }) : store.put(key, value, { ...all, ...limits }),
   );
-  const versions = siblings > 1 ? versionsOf(await retrying(call, (limits) => store.get(key, limits))) : [];
+  const versions = siblings > 1 ? versionsOf(await read(store, call, key)) : [];
   const hasConflict = versions.length > (value === null ? 0 : 1);
   if (call.isJson) await call.terminal.json({ key, copies: report.answered.length, conflict: hasConflict });
   if (hasConflict)

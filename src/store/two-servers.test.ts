@@ -111,3 +111,15 @@ test.each([2, 3])("with one of %i servers down, users sign in, work, sign out an
   expect(await server.reclaim({ user: "ada" })).toMatchObject({ complete: true });
   expect(await server.removeScopes("ada", ["flat"])).toMatchObject({ scopes: [] });
 });
+
+test("an archive is restored into one of two servers, unless its bucket insists on two", async () => {
+  const { at, stop } = await servers();
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for await (const chunk of at(0).export()) chunks.push(new Uint8Array(chunk));
+  await stop(1);
+  await notes(at(0)).delete("a");
+  expect(await at(0).restore(new Blob(chunks))).toMatchObject({ broughtBack: 1 });
+  await notes(at(0)).delete("a");
+  await at(0).setBucket("notes", { w: 2 });
+  await expect(at(0).restore(new Blob(chunks))).rejects.toThrow(/2/);
+});

@@ -3,8 +3,8 @@
  * records it in a reserved entry of the view, so that all nodes learn of it and it survives a restart.
  */
 
-import type { NodeId } from "../protocol/identifiers.ts";
-import { bucketNamed } from "./buckets.ts";
+import type { Key, NodeId } from "../protocol/identifiers.ts";
+import { bucketNamed, bucketOf } from "./buckets.ts";
 import { type View, isKeeper, presentMembers } from "./membership.ts";
 
 /** An odd version means that the server `setBy` has continued alone, and an even one that the other has caught up. */
@@ -26,7 +26,10 @@ export function hasReadSoleServer(view: View, holders: readonly NodeId[], isRead
 }
 
 /** The R or W for a request that is safe to repeat and need not wait for the absent server; otherwise undefined. */
-export function soleServerQuorum(view: View | undefined): 1 | undefined {
+export function soleServerQuorum(view: View | undefined, key?: Key): 1 | undefined {
+  // A quorum that the key's bucket sets is not lowered.
+  const own = key && bucketOf(view?.buckets ?? [], key)?.properties;
+  if ((own?.r ?? own?.w) !== undefined) return undefined;
   const servers = view === undefined ? [] : presentMembers(view).filter(isKeeper);
   return servers.length === 2 && servers.some(({ node }) => node === soleServerOf(view!)) ? 1 : undefined;
 }

@@ -5,6 +5,7 @@
  */
 
 import type { ArchiveManifestInfo, RestoreCounts, RestoreOptions, SkippedKey, Store, UnfitKey } from "../../api.ts";
+import { soleServerQuorum } from "../../core/membership/sole-server.ts";
 import { IncompleteListError, InvalidKeyError, TabringError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Sibling } from "../../core/replica/dvvset.ts";
@@ -119,7 +120,12 @@ export class KeyRestore {
     const records: ArchiveRecord[] = [];
     await this.#each(listed, async (entry, signal) => {
       const key = `${DOCUMENTS}/${entry.key}` as Key;
-      records.push({ key, set: (await this.#host.driver().get(key, undefined, undefined, signal)).set });
+      records.push({
+        key,
+        set: (
+          await this.#host.driver().get(key, { r: soleServerQuorum(this.#host.driver().view, key) }, undefined, signal)
+        ).set,
+      });
     });
     return records;
   }
@@ -131,7 +137,8 @@ export class KeyRestore {
     const isSameKey = this.#archive.cluster === host.parts().cluster && target === key;
     const restoredId = ({ operation }: Sibling) => restoredOperation(this.#archive.id, target, operation);
     try {
-      const { set: present, first } = await host.driver().get(target, undefined, undefined, signal);
+      const quorum = soleServerQuorum(host.driver().view, target);
+      const { set: present, first } = await host.driver().get(target, { r: quorum }, undefined, signal);
       const wall = host.wall();
       const archived = options.existing === "replace" ? keepingEndedSessions(target, set, present) : set;
       const plan = planRestore({ ...options, archived, present, wall, isSameKey, restoredId });
@@ -144,7 +151,14 @@ export class KeyRestore {
         host.assertOpen();
         const { value, operation } = version;
         const at = isRedated ? wall + i : version.at;
-        const write = { value, context: plan.context, operation, actor: actorFor(host, version), at, w: options.w };
+        const write = {
+          value,
+          context: plan.context,
+          operation,
+          actor: actorFor(host, version),
+          at,
+          w: options.w ?? quorum,
+        };
         this.hasBegun = true;
         await host.driver().put(target, write, first, undefined, signal);
         this.counts.versions++;

@@ -1,6 +1,7 @@
 /** Writes earlier versions again, for restores and rewinds. */
 
 import { toHex } from "../../base/bytes.ts";
+import { soleServerQuorum } from "../../core/membership/sole-server.ts";
 import { TabringError } from "../../base/errors.ts";
 import { guestId, operationPrefix } from "../../core/access/person.ts";
 import type { Actor, Key, OperationId } from "../../core/protocol/identifiers.ts";
@@ -27,7 +28,8 @@ export async function overwrite(
   wanted: DvvSet,
   { w, signal }: { readonly w?: number | undefined; readonly signal: AbortSignal },
 ): Promise<number> {
-  const { set, first } = await host.driver().get(key, undefined, undefined, signal);
+  const quorum = soleServerQuorum(host.driver().view, key);
+  const { set, first } = await host.driver().get(key, { r: quorum }, undefined, signal);
   const wall = host.wall();
   if (readsTheSame(wall, wanted, set)) return 0;
   // A plain bucket shows the newest version, so preserve the order of the versions, and rewrite a delete that hid them.
@@ -41,7 +43,7 @@ export async function overwrite(
     const prefix = actor === undefined ? "" : operationPrefix(actor);
     const operation = (prefix + toHex(host.parts().random(16)).slice(prefix.length)) as OperationId;
     at = Math.max(host.wall(), at + 1);
-    const write = { value: version?.value ?? null, context: set.clock, operation, actor, at, w };
+    const write = { value: version?.value ?? null, context: set.clock, operation, actor, at, w: w ?? quorum };
     await host.driver().put(key, write, first, undefined, signal);
   }
   return versions.length;
