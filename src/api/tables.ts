@@ -337,7 +337,9 @@ export interface PartitionStatus extends VoteCount {
 
 /**
  * This node's view of the consensus group that the tables share. Tables are available while the votes in `reached` form
- * a majority. If only a partition's group lacks its majority, the votes and `available` are those of that group.
+ * a majority. If any group misses votes, including a partition's, the votes and `available` are those of the weakest
+ * such group. A voter is missing if it is unreachable, distrusts its disk or takes no writes. In a cluster of three
+ * servers, one that is down and has no vote yet is missing with `votes: 0`.
  */
 export interface TablesStatus extends VoteCount {
   /** The last leader known to this node. If that leader is gone, the next request causes it to be replaced. */

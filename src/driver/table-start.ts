@@ -9,7 +9,7 @@ import type { MemberNode } from "../core/node.ts";
 import type { Config } from "../core/protocol/config.ts";
 import type { ArchiveJobs } from "../core/tables/group-host.ts";
 import { partitionStatuses } from "../core/tables/partitions/status.ts";
-import { isEnough } from "../core/tables/raft/quorum.ts";
+import { isEnough, marginOf } from "../core/tables/raft/quorum.ts";
 import type { Replica } from "../core/tables/raft/replica.ts";
 import type { TablesView } from "../core/tables/table-request.ts";
 import { Tables } from "../core/tables/tables.ts";
@@ -81,8 +81,10 @@ export class TablesWatch {
     const { era, leader, isDoubtful: doubtful, tableVotes, logReplicas } = view;
     const partitions = partitionStatuses(tables!.hosted!);
     const lacking = [view, ...partitions].find((count) => !isEnough(count));
-    const { needed, reached, missing } = lacking ?? view;
-    const zones = new Set([...reached, ...missing].map(({ node }) => memberOf(cluster, node)?.zone));
+    const degraded = [view, ...partitions].filter((count) => count.missing.length > 0);
+    const { needed, reached, missing } = lacking ?? degraded.sort((a, b) => marginOf(a) - marginOf(b))[0] ?? view;
+    const seats = [...reached, ...missing].filter((seat) => seat.votes > 0);
+    const zones = new Set(seats.map(({ node }) => memberOf(cluster, node)?.zone));
     const votes = { needed, reached, missing, available: lacking === undefined, oneZone: zones.size === 1 };
     const lists = { ...(logReplicas.length > 0 && { logReplicas }), ...(partitions.length > 0 && { partitions }) };
     return { era, leader, ...votes, doubtful, tableVotes, ...lists };
@@ -98,8 +100,10 @@ export class TablesWatch {
     if (tables?.group !== undefined) this.#archive?.observe(tables.group.replica);
     // This runs after every step, so compare the inputs cheaply before building the status.
     const sources: unknown[] = [tables?.peerChanges, tables?.hosted?.routes, tables?.group?.replica.rule];
-    for (const { replica } of tables?.groups.values() ?? [])
-      sources.push(replica.era, replica.leader, replica.knownSeats, replica.isDoubtful, replica.suspended.size);
+    for (const { replica } of tables?.groups.values() ?? []) {
+      const { era, leader, knownSeats, isDoubtful, suspended, stalled } = replica;
+      sources.push(era, leader, knownSeats, isDoubtful, suspended.size, stalled);
+    }
     if (sources.every((source, i) => source === this.#sources[i])) return false;
     this.#sources = sources;
     const before = this.#before;

@@ -22,7 +22,9 @@ export interface GroupMember {
   /** Determines its role in bootstrapping the group; see `bootstrap.ts`. */
   readonly acquaintance: Acquaintance;
   readonly isHidden: boolean;
+  /** Also true while it is dormant. */
   readonly isLeaving: boolean;
+  readonly isDormant?: boolean;
 }
 
 /** The first state of a partition's group. */
@@ -102,6 +104,8 @@ export interface GroupHost {
   isOlder(node: NodeId): boolean;
   /** Whether all members that are not dormant speak protocol 5, and may write it; see `item-versions.ts`. */
   allKnowBumps?(): boolean;
+  /** Whether all members that are not dormant speak protocol 6, which adds reserved votes and digests of the rows. */
+  allSpeakProtocol6?(): boolean;
   /** Whether the peer speaks protocol 5; see `elided-entries.ts`. */
   readsElided?(node: NodeId): boolean;
   /** Whether the peer speaks protocol 4 or earlier, and so takes a log replica for a full voter. */

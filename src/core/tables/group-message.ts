@@ -168,6 +168,8 @@ export type Body =
       readonly catalog?: number | undefined;
       /** Protocol 5, sent only by a leader: the voters that are log replicas, if there are any. */
       readonly logReplicas?: readonly NodeId[] | undefined;
+      /** Protocol 6, sent only by a leader: the voting servers that are reachable but take no entries, if any. */
+      readonly stalled?: readonly NodeId[] | undefined;
     }
   | {
       readonly type: "request";
@@ -270,7 +272,7 @@ export const history: Shape<History> = object({
 export const origin = object({ era, history });
 const rule = oneOf("servers", "shared");
 const seatList = list(MEMBERS_MAX, object({ node, votes: integer(1, 2) }));
-const seatSets = { now: seatList, old: maybe(seatList) };
+const seatSets = { now: seatList, old: maybe(seatList), reserved: maybe(list(MEMBERS_MAX, node)) };
 export const knownSeats = object({ ...seatSets, index: count });
 const voteCount = { needed: count, reached: seatList, missing: seatList };
 
@@ -619,6 +621,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     rule: maybe(rule),
     catalog: maybe(count),
     logReplicas: maybe(list(MEMBERS_MAX, node)),
+    stalled: maybe(list(MEMBERS_MAX, node)),
   },
   request: { request: count, ask: tableRequest, ttlMs: finite, hops: count },
   reply: { request: count, result },

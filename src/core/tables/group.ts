@@ -15,7 +15,7 @@ import { type GroupMessage, type MessageOf, tableRequest } from "./group-message
 import { InternalRequests } from "./serving/internal-requests.ts";
 import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
-import { votersOf } from "./raft/quorum.ts";
+import { votersOf, weakestCount } from "./raft/quorum.ts";
 import { Reconfiguration } from "./raft/reconfiguration.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { Replica, type SavedTables } from "./raft/replica.ts";
@@ -26,6 +26,7 @@ import { Service } from "./serving/serving.ts";
 import { isEventual } from "./request-kinds.ts";
 import type { TableRequest, TableResult, TablesView, VoteCount } from "./table-request.ts";
 import { ruleIn } from "./raft/vote-rule.ts";
+import { serversAmong } from "./raft/voter-selection.ts";
 
 /** A replica that serves eventual reads checks that it still gets updates after this long without a leader. */
 const UNHEARD_MS = 10_000;
@@ -117,8 +118,16 @@ export class Group {
     return [own, this.#checkedAt, [...parts, ...others].map(({ memory }) => memory)];
   }
 
+  /** The votes as the status shows them. A server that would vote if it could is missing with 0 votes. */
   get count(): VoteCount {
-    return this.#requests.count;
+    const { replica } = this;
+    if (replica.era === "") return this.#requests.count;
+    const works = (node: NodeId): boolean => replica.canVote(node) && !replica.stalled.includes(node);
+    const count = weakestCount(replica.knownSeats, works);
+    const [servers, voters] = [serversAmong(this.#host.members()), votersOf(replica.knownSeats)];
+    if (servers.length < 3 || voters.length >= 3) return count;
+    const absent = servers.filter(({ node }) => !voters.includes(node) && !works(node));
+    return { ...count, missing: [...count.missing, ...absent.map(({ node }) => ({ node, votes: 0 }))] };
   }
 
   /** A summary for diagnostics. Undefined until this node knows that tables exist. */
@@ -128,7 +137,7 @@ export class Group {
     const lastIndex = log.last.index;
     const shown = Math.min(TERMS_SHOWN, lastIndex - log.base.index);
     return {
-      ...this.#requests.count,
+      ...this.count,
       era,
       term,
       role: log.takesEntries ? role : "away",
@@ -433,9 +442,11 @@ export class Group {
     const { leader, service, reconfiguration } = this.#leadership;
     this.#divergence.compareStatuses(leader);
     if (this.#isPaused) return;
-    service.advance(reconfiguration.isTransferring);
+    const { awaitsVoters } = reconfiguration;
+    service.advance(reconfiguration.isTransferring || awaitsVoters);
     // New voters could not be committed, and the leader would have to step down.
     if (!this.replica.disk.isFailing || reconfiguration.isTransferring) reconfiguration.advance();
+    if (awaitsVoters && !reconfiguration.awaitsVoters) service.advance(reconfiguration.isTransferring);
   }
 
   #dropLeadershipIfLost(): void {
@@ -472,7 +483,20 @@ export class Group {
     }
     if (leads && log.hasRows && log.commitIndex !== this.#catalogIndex) this.#announceCatalog();
     if (this.#leadership !== undefined) this.#announceLogReplicas(this.#leadership.leader);
+    if (this.#leadership !== undefined) this.#announceStalled(this.#leadership.leader);
     this.#internal.advance();
+  }
+
+  /** A stalled tab loses its vote. A server keeps it, so the members must be told that it does not count. */
+  #announceStalled(leader: Leader): void {
+    const { replica } = this;
+    const isServer = (node: NodeId): boolean => serversAmong(this.#host.members()).some((each) => each.node === node);
+    const stalled = votersOf(replica.log.config).filter(
+      (node) => leader.isStalled(node) && replica.canVote(node) && isServer(node),
+    );
+    if (stalled.join() === replica.stalled.join()) return;
+    replica.stalled = stalled;
+    this.#scheduleStatus();
   }
 
   #announceLogReplicas(leader: Leader): void {

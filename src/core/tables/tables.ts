@@ -6,7 +6,7 @@
 import type { ValueChecks } from "../access/value-checks.ts";
 import type { Rights } from "../access/rights.ts";
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
-import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
+import { type View, hasDeparted, isDormant, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
 import { BACKLOG_MS_MAX } from "../load/silence.ts";
@@ -229,6 +229,7 @@ export class Tables {
         acquaintance: acquaintanceOf(member),
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
+        isDormant: isDormant(member),
       }));
     this.#members = { view, list };
     return list;
@@ -269,6 +270,7 @@ export class Tables {
       passesWriters: (id) => id === env.self || node.versionWith(id) >= 5,
       checks: node.checks,
       allKnowBumps: () => env.protocol >= 5,
+      allSpeakProtocol6: () => env.protocol >= 6,
       dynamoDb: () => {
         this.wantsDynamoDb = this.dynamoDb === undefined;
         return this.dynamoDb;

@@ -210,6 +210,15 @@ export class Leader {
     return follower !== undefined && (follower.isUntrusted || attempts > UNRESPONSIVE_AFTER);
   }
 
+  /** Whether the follower takes no entries: it does not answer, or is a log replica at its bound. */
+  isStalled(node: NodeId): boolean {
+    return this.isUnresponsive(node) || this.#followers.get(node)?.feed?.isFull === true;
+  }
+
+  isCopyingTo(node: NodeId): boolean {
+    return this.#followers.get(node)?.transfer !== undefined;
+  }
+
   isLogReplica(node: NodeId): boolean {
     return node === this.#replica.host.self
       ? this.#replica.log.isLogOnly

@@ -10,6 +10,8 @@ import type { Seat, VoteCount } from "./public-terms.ts";
 export interface Configuration {
   readonly now: readonly Seat[];
   readonly old?: readonly Seat[] | undefined;
+  /** Servers that got their vote while they were down. That they have no log yet is no sign of a damaged disk. */
+  readonly reserved?: readonly NodeId[] | undefined;
 }
 
 const votesOf = (voters: readonly Seat[]): number => voters.reduce((sum, { votes }) => sum + votes, 0);
@@ -23,6 +25,9 @@ export function countOf(voters: readonly Seat[], agrees: (node: NodeId) => boole
 }
 
 export const isEnough = ({ needed, reached }: VoteCount): boolean => votesOf(reached) >= needed;
+
+/** How many more votes may be lost. Negative without a majority. */
+export const marginOf = ({ needed, reached }: VoteCount): number => votesOf(reached) - needed;
 
 /** The vote count of the old voters if they lack a majority, otherwise that of the new voters. */
 export function weakestCount({ now, old }: Configuration, agrees: (node: NodeId) => boolean): VoteCount {

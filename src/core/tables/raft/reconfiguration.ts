@@ -3,6 +3,7 @@
  *
  *   a voter     selected -> catches up as a learner -> joint consensus -> votes -> removed -> dismissed
  *               (without rows, it catches up as a log replica, and gets its snapshot while it votes)
+ *               (one of three servers that is down gets a reserved vote, and catches up when it returns)
  *   a transfer  target chosen -> it catches up while new writes wait -> the leader steps down and sends `stand`
  *
  * Changes use joint consensus (Raft thesis, 4.3). Adding voters one at a time would lead from one voter to three by way
@@ -15,15 +16,17 @@ import { assert } from "../../../base/assert.ts";
 import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
 import type { Leader } from "./leader.ts";
-import { isQuorum, sameVoters, votersOf } from "./quorum.ts";
+import { type Configuration, isQuorum, sameVoters, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
-import type { TableVotes } from "./public-terms.ts";
+import type { Seat, TableVotes } from "./public-terms.ts";
 import { ruleIn } from "./vote-rule.ts";
-import { selectVoters, withLogOnly } from "./voter-selection.ts";
+import { type Selection, selectThreeServers, selectVoters, serversAmong, withLogOnly } from "./voter-selection.ts";
 
 const TRANSFER_TIMEOUT_MS = 1_000;
 /** After a transfer has timed out, the next one waits at least this long. */
 const TRANSFER_RETRY_MS = 10_000;
+/** Writes do not wait for a new voter's snapshot if the rows are larger than this. */
+const QUICK_COPY_BYTES = 1_048_576;
 
 export class Reconfiguration {
   readonly #replica: Replica;
@@ -60,8 +63,23 @@ export class Reconfiguration {
   get hasSuccessor(): boolean {
     const { host, log } = this.#replica;
     if (this.isTransferring || log.config.old !== undefined || !votersOf(log.config).includes(host.self)) return true;
+    if (this.hasThreeServers) return this.awaitsVoters || this.#transferTargets().length > 0;
     const isNeeded = !isQuorum(log.config, (node) => node !== host.self && host.reachable(node));
     return isNeeded && this.#eligible().some(({ node, isServer }) => isServer && node !== host.self);
+  }
+
+  /** Whether the votes belong to three servers, which keep them while they are down. */
+  get hasThreeServers(): boolean {
+    return this.#threeServers([]) !== undefined;
+  }
+
+  /** Whether new writes must wait, because they would be on one disk only and other servers are about to vote. */
+  get awaitsVoters(): boolean {
+    const { host, log, disk } = this.#replica;
+    if (log.config.now.length > 1 || log.config.old !== undefined || disk.isFailing) return false;
+    const isCopying = ({ node }: Seat): boolean => this.#leader.isCopyingTo(node);
+    const voters = this.#threeServers([host.self, ...this.#leader.followers])?.voters;
+    return voters !== undefined && !(log.rows.bytes > QUICK_COPY_BYTES && voters.some(isCopying));
   }
 
   get isSettled(): boolean {
@@ -99,7 +117,7 @@ export class Reconfiguration {
     if (this.#isForServersOnly !== isForServersOnly)
       [this.#isForServersOnly, this.#isSettled] = [isForServersOnly, false];
     if (this.#isSettled || log.config.index > log.commitIndex) return;
-    if (log.config.old !== undefined) leader.append({ rows: [], seats: { now: log.config.now } });
+    if (log.config.old !== undefined) leader.append({ rows: [], seats: this.#configOf(log.config.now) });
     else if (this.#replica.isVoter) this.#reconfigure();
     else this.#beginTransfer(() => true);
   }
@@ -130,19 +148,22 @@ export class Reconfiguration {
     if (firstVoters?.at === log.config.index) incumbents.unshift(...firstVoters.nodes);
     const rule = this.#isForServersOnly ? "servers" : this.#rule;
     const chosen = eligible.length > 0 ? selectVoters(eligible, incumbents, rule) : undefined;
-    const { voters, learners } = chosen
-      ? withLogOnly(chosen, eligible, this.#logOnlyNode())
-      : { voters: log.config.now, learners: [] };
+    const three = this.#threeServers(incumbents);
+    const { voters, learners } =
+      three ?? (chosen ? withLogOnly(chosen, eligible, this.#logOnlyNode()) : { voters: log.config.now, learners: [] });
+    const awaited = voters.filter(({ node }) => three === undefined || !this.#isLost(node));
     const wanted = [...voters.map(({ node }) => node), ...learners];
     for (const node of wanted) leader.add(node);
     if (!sameVoters(voters, log.config.now)) {
       assert(voters.length > 0, "a configuration must have a voter");
       const nodes = voters.map(({ node }) => node);
       this.#hurry(nodes);
-      if (voters.every(({ node }) => leader.hasCaughtUp(node)) && this.#hasEnoughCopies(nodes))
-        leader.append({ rows: [], seats: { now: voters, old: log.config.now } });
+      if (awaited.every(({ node }) => leader.hasCaughtUp(node)) && this.#hasEnoughCopies(nodes))
+        leader.append({ rows: [], seats: { ...this.#configOf(voters), old: log.config.now } });
       return;
     }
+    if (log.config.reserved?.some((node) => leader.hasCaughtUp(node)))
+      return void leader.append({ rows: [], seats: this.#configOf(voters) });
     for (const node of new Set([...leader.followers, ...this.#holders]))
       if (!wanted.includes(node)) this.#dismiss(node);
     this.#holders.clear();
@@ -154,11 +175,47 @@ export class Reconfiguration {
     const hasBetter =
       own?.isServer !== true && host.now >= this.#transferRetryAt && this.#transferTargets().some(isBetter);
     const best = preferred.find(({ node, isHidden }) => !isHidden && votersOf(log.config).includes(node))?.node;
-    if (best !== undefined && host.now >= this.#transferRetryAt && leader.canTakeOver(best))
+    // A server that has kept its vote can be far behind when it returns.
+    const isReady = (node: NodeId): boolean => three === undefined || leader.hasCaughtUp(node);
+    if (three !== undefined && this.#replica.isStopping) {
+      const isCurrent = ({ node }: GroupMember): boolean => leader.has(node, log.commitIndex);
+      if (this.#transferTargets().some(isCurrent)) this.#beginTransfer(isCurrent);
+      return;
+    }
+    if (best !== undefined && host.now >= this.#transferRetryAt && leader.canTakeOver(best) && isReady(best))
       this.#beginTransfer(({ node }) => node === best);
     else if (hasBetter) this.#beginTransfer(isBetter);
     // Whether a voter can take over is known only once it has the configuration entry that made it a voter.
-    this.#isSettled = voters.every(({ node }) => leader.has(node, log.config.index));
+    this.#isSettled = awaited.every(({ node }) => leader.has(node, log.config.index) && isReady(node));
+  }
+
+  /** The selection for a cluster with three servers or more. Undefined if too few of them work to form a group. */
+  #threeServers(incumbents: readonly NodeId[]): Selection | undefined {
+    const { host, log, spares, logOnlyNodes, suspended } = this.#replica;
+    const servers = serversAmong(host.members());
+    if (servers.length < 3) return undefined;
+    // A node can drop its rows only after it has lost its vote. The other two servers vote meanwhile.
+    const mustDropRows = (node: NodeId): boolean =>
+      host.reachable(node) && (suspended.has(node) || (spares.has(node) && !logOnlyNodes.has(node)));
+    const able = servers.map(({ node }) => node).filter((node) => !mustDropRows(node));
+    const logOnly = this.#logOnlyNode();
+    const kept = able.filter((node) => votersOf(log.config).includes(node));
+    const reserved = host.allSpeakProtocol6?.() === true ? able.filter((node) => this.#isLost(node)) : [];
+    // A log replica could not bring a server without rows up to date, so no vote is reserved beside one.
+    const others = logOnly === undefined ? [...kept, ...reserved] : [logOnly, ...kept];
+    const selection = selectThreeServers(this.#eligible(), incumbents, others);
+    const nodes = selection.voters.map(({ node }) => node);
+    const working = nodes.filter((node) => !this.#isLost(node));
+    const full = nodes.filter((node) => !logOnlyNodes.has(node));
+    return working.length >= 2 && full.length >= 2 ? selection : undefined;
+  }
+
+  #configOf(now: readonly Seat[]): Configuration {
+    const { config } = this.#replica.log;
+    const isNew = (node: NodeId): boolean =>
+      !votersOf(config).includes(node) || config.reserved?.includes(node) === true;
+    const reserved = now.map(({ node }) => node).filter((node) => isNew(node) && !this.#leader.hasCaughtUp(node));
+    return { now, ...(reserved.length > 0 && { reserved }) };
   }
 
   /** The log-only node that should vote if one is needed. Older builds must not lead a group that has one. */

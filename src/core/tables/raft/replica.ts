@@ -61,6 +61,8 @@ export class Replica {
   promised: NodeId | undefined;
   /** The disk is untrusted: it may have lost a vote or an entry, so this node neither votes nor acknowledges. */
   isDoubtful = false;
+  /** This server is about to stop and keeps its vote, so leadership must not be transferred to it. */
+  isStopping = false;
   role: Role = "following";
   /** The leader of the current term, known only from that leader's own messages. */
   leader: NodeId | undefined;
@@ -71,6 +73,8 @@ export class Replica {
   catalog: number | undefined;
   /** The voters that are log replicas, according to the last leader. */
   logReplicas: readonly NodeId[] = [];
+  /** The voting servers that take no entries, as with a failing disk, according to the last leader. */
+  stalled: readonly NodeId[] = [];
   /** The leader's expiry clock minus this node's wall clock. */
   clockOffsetMs: Millis = 0;
   /** At a split's founder, the nodes that should follow it as voters while the configuration has the index `at`. */
@@ -129,7 +133,9 @@ export class Replica {
       this.logOnlyNodes,
       this.stranded,
       this.logReplicas,
+      this.stalled,
       this.suspended,
+      this.isStopping,
       this.concededTo,
       this.#announcement,
       this.#origin,
@@ -267,6 +273,7 @@ export class Replica {
       ...(log.takesEntries && !leads && { history: lastTerms(log.history, STATUS_TERMS), committed: log.commitIndex }),
       ...(leads && { seatsIndex: log.config.index, rule: this.rule, catalog: this.catalog }),
       ...(leads && this.logReplicas.length > 0 && { logReplicas: this.logReplicas }),
+      ...(leads && this.stalled.length > 0 && { stalled: this.stalled }),
       ...(this.#origin && { origin: this.#origin }),
       ...(this.concededTo === to && { concedes: true }),
     });
@@ -371,7 +378,7 @@ export class Replica {
     this.era = era;
     this.served = 0;
     this.#reportedConfig = NO_CONFIG;
-    this.logReplicas = [];
+    this.logReplicas = this.stalled = [];
     this.promised = this.concededTo = this.#announcement = this.#origin = undefined;
     this.#keepOrigin(origin);
   }
@@ -402,6 +409,7 @@ export class Replica {
     if (leads) this.follow(from);
     else if (this.leader === from) this.leader = undefined;
     if (leads) this.logReplicas = news.logReplicas ?? [];
+    if (leads) this.stalled = news.stalled ?? [];
     // Reply, because the leader may not know that this node has a replica to dismiss, or offers to be a log replica.
     const isSpare =
       (this.log.takesEntries || this.host.isLogOnly === true) && !votersOf(seats).includes(this.host.self);
@@ -432,7 +440,7 @@ export class Replica {
   #hasLostVoterState(): boolean {
     const { log, host } = this;
     const seats = this.#reportedConfig;
-    if (!seats.now.some(({ node }) => node === host.self)) return false;
+    if (!seats.now.some(({ node }) => node === host.self) || seats.reserved?.includes(host.self)) return false;
     if (log.config.now.length === 0) return true;
     // A node that is a quorum by itself compares histories with the other replicas instead.
     if (seats.index <= log.last.index || isQuorum(log.config, (node) => node === host.self)) return false;
@@ -540,7 +548,7 @@ export class Replica {
       round,
       state,
       upTo,
-      mayLead: this.mayLead,
+      mayLead: this.mayLead && !this.isStopping,
       wall: this.host.wall,
       ...logOnly,
     });

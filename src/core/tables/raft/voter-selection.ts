@@ -1,9 +1,13 @@
 /**
- * Chooses which members should be voters. The leader proposes the result as a configuration change. No policy survives
- * both the loss of all tabs and the loss of the server, so the cluster's `tableVotes` selects one of two:
+ * Chooses which members should be voters. The leader proposes the result as a configuration change.
+ *
+ * In a cluster with three servers or more, three of them have one vote each (`selectThreeServers`). One may be a
+ * log-only node. A server that is down keeps its vote until another can replace it, or until it leaves or is removed.
+ *
+ * With fewer servers, no policy survives both the loss of all tabs and the loss of the server, so the cluster's
+ * `tableVotes` selects one of two:
  *
  *   "servers"   1 or 2 servers                     one server
- *               3 servers or more                  three, with one vote each
  *               no server is available             as "shared", until one is
  *
  *   "shared"    1 or 2 tabs                        one tab
@@ -46,6 +50,24 @@ export function selectVoters(
   // Exclude older builds: as the leader, one would choose the voters by the "shared" policy again.
   const servers = ranked.filter(({ isServer, isOlder }) => isServer && !isOlder);
   return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked, rule !== undefined);
+}
+
+/** The servers that belong to the cluster, whether or not they are running. */
+export const serversAmong = (members: readonly GroupMember[]): GroupMember[] =>
+  members.filter(({ isServer, isOlder, isLeaving, isDormant }) => isServer && !isOlder && (!isLeaving || isDormant));
+
+/** Gives the votes to the eligible servers, and those that are left over to the first of `others`. */
+export function selectThreeServers(
+  eligible: readonly GroupMember[],
+  incumbents: readonly NodeId[],
+  others: readonly NodeId[],
+): Selection {
+  const ranked = rankedOf(eligible, incumbents);
+  const servers = serversAmong(ranked);
+  const nodes = [...new Set([...servers.map(({ node }) => node), ...others])].slice(0, 3);
+  const voters = nodes.map((node) => ({ node, votes: 1 }));
+  const tabs = spreadOverZones(ranked.filter((member) => !servers.includes(member)));
+  return selection(voters, [...servers.slice(3), ...tabs].slice(0, 2));
 }
 
 /** Adds a second server and a log-only node to a selection in which one server has the only vote. */

@@ -1,6 +1,7 @@
 /**
  * A server that is about to stop hands its vote to another server if the tables would otherwise lose their quorum. It
- * never hands the vote to tabs, because they may all close before it returns.
+ * never hands the vote to tabs, because they may all close before it returns. One of three servers keeps its vote, and
+ * only transfers leadership.
  *
  * Limits: one request at a time.
  */
@@ -8,6 +9,7 @@
 import type { Millis } from "../../protocol/identifiers.ts";
 import type { Reconfiguration } from "../raft/reconfiguration.ts";
 import type { Replica } from "../raft/replica.ts";
+import { serversAmong } from "../raft/voter-selection.ts";
 import type { TableResult } from "../table-request.ts";
 
 export class Resignation {
@@ -31,8 +33,9 @@ export class Resignation {
     const { host, spares } = this.#replica;
     this.#end();
     this.#waiting = { reply, until: host.now + timeoutMs };
+    this.#replica.isStopping = serversAmong(host.members()).length >= 3;
     if (reconfiguration?.hasSuccessor !== true) return this.#end();
-    spares.add(host.self);
+    if (!reconfiguration.hasThreeServers) spares.add(host.self);
     reconfiguration.onChange();
   }
 
