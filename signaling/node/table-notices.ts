@@ -5,6 +5,12 @@ import type { Store, StoreEvents } from "../../src/api.ts";
 const NAMED_KEYS_MAX = 100;
 
 const NOTICES: Partial<Record<StoreEvents["warning"]["kind"], string>> = {
+  "copies-differ":
+    "This server's copy of the tables differs from another node's, so one of them is damaged. If a majority of the " +
+    "copies agrees, the damaged one is replaced. With only two copies, both stay as they are: back up both data " +
+    "folders, compare their items, and replace the server that is wrong.",
+  "disk-repaired":
+    "The disk has lost or changed a part of the tables. This server writes that part again from memory. Check the disk.",
   diverged:
     "Two copies of the tables have different histories, because a disk was restored from a backup. The history " +
     "with more writes continues. Another notice follows if writes are left behind.",

@@ -33,6 +33,9 @@ export interface StoreEvents {
    *   backup. One history continues, and "left-behind" follows if the other had writes of its own.
    * - "doubtful": this node's copy of the tables is untrusted, because it is corrupt or was rolled back. The node
    *   cannot vote until it has a new copy.
+   * - "copies-differ": this node and another have different items after the same writes. If a majority agrees, the node
+   *   that it contradicts gets "doubtful" and a new copy. Otherwise both copies stay as they are.
+   * - "disk-repaired": the disk had lost or changed a part of the tables, which this node writes again from memory.
    *
    * "set-aside" fires when this node has returned after a long absence, and has `count` values of which it cannot tell
    * whether they were deleted. `key` is empty, and `setAside()` lists them.
@@ -52,6 +55,8 @@ export interface StoreEvents {
       | "left-behind"
       | "diverged"
       | "doubtful"
+      | "copies-differ"
+      | "disk-repaired"
       | "rtc-refused"
       | "too-many-neighbours";
     readonly key: string;

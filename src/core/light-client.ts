@@ -394,6 +394,7 @@ export class LightClient {
     "storage-failed": () => undefined,
     scanned: () => undefined,
     "keys-listed": () => undefined,
+    "table-loaded": () => undefined,
     "leaves-loaded": () => undefined,
   };
 

@@ -410,6 +410,7 @@ export class MemberNode {
     "storage-failed": ({ ticket, reason, noRoom }) => this.#onStorageFailed(ticket, reason, noRoom),
     scanned: ({ ticket, entries, done }) => this.#onScanned(ticket, entries, done),
     "keys-listed": ({ ticket, keys }) => this.#parts.followServer.onListed(ticket, keys),
+    "table-loaded": () => undefined,
     "leaves-loaded": ({ ticket, leaves }) => {
       this.#parts.scrub.onLeavesLoaded(ticket, leaves);
       this.#maybeReady();

@@ -758,6 +758,8 @@ export class Driver {
         return void this.#disk!.scan(effect);
       case "list-keys":
         return void this.#disk!.listKeys(effect);
+      case "load-table":
+        return this.#disk!.loadTable(effect);
       case "load-leaves":
         return void this.#disk!.loadLeaves(effect);
       case "answer":

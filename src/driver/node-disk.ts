@@ -51,6 +51,8 @@ export class NodeDisk {
   accessRow: Uint8Array | undefined;
   /** Set when the code for tables or guests is loaded, which happens before the node writes such a row. */
   lendTableRow!: (text: string) => Uint8Array;
+  /** Set when the code for tables is loaded. */
+  decodeTableRow!: (bytes: Uint8Array) => string | undefined;
 
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
     this.#storage = new GroupCommit(storage, clock);
@@ -87,6 +89,17 @@ export class NodeDisk {
         values instanceof Error ? reads.map(() => "failed" as const) : values.map((value) => value && decoded(value));
       this.#handlers.ended({ kind: "loaded", ticket, records });
     });
+  }
+
+  loadTable({ ticket, keys }: EffectOf<"load-table">): void {
+    const reads = keys.map((key) => ({ store: "meta", key }) as const);
+    this.#storage.addRead(reads, (values) =>
+      this.#handlers.ended(
+        values instanceof Error
+          ? { kind: "storage-failed", ticket, reason: values.message }
+          : { kind: "table-loaded", ticket, texts: values.map((value) => value && this.decodeTableRow(value)) },
+      ),
+    );
   }
 
   store({ ticket, writes, durability }: EffectOf<"store">): void {

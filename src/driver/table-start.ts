@@ -45,7 +45,7 @@ export async function startTables(
   // A node that is configured for DynamoDB's requests need not make the first of them poll for the engine.
   const { ttlDelayMs } = config;
   const code = ttlDelayMs === undefined ? undefined : await dynamoDbCode();
-  if (disk !== undefined) disk.lendTableRow = lendTableRow;
+  if (disk !== undefined) Object.assign(disk, { lendTableRow, decodeTableRow });
   node.addTables(Tables, saved);
   if (archive !== undefined) node.tables!.archive = archive;
   if (code !== undefined) node.tables!.dynamoDb = code.withTtlDelay(code.engine, ttlDelayMs!);

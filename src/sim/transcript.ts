@@ -361,6 +361,7 @@ const events: Formats<NodeEvent, "kind"> = {
   "storage-failed": (event) => `storage-failed #${event.ticket} ${event.reason}`,
   scanned: (event) => `scanned #${event.ticket} entries=${event.entries.length}${event.done ? " done" : ""}`,
   "keys-listed": (event) => `keys-listed #${event.ticket} keys=${event.keys.length}`,
+  "table-loaded": (event) => `table-loaded #${event.ticket}`,
   "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${event.leaves.length}`,
   closing: () => "closing",
   "peer-cut": (event) => `peer-cut ${event.isCut ? "on" : "off"}`,
@@ -431,6 +432,7 @@ const effects: Formats<Effect, "kind"> = {
     return `store #${ticket} ${texts.join(", ") || "nothing"}${durability === "strict" ? " strictly" : ""}`;
   },
   "list-keys": ({ ticket, range }) => `list-keys #${ticket} from ${range.from}`,
+  "load-table": (effect) => `load-table #${effect.ticket} keys=${effect.keys.length}`,
   "load-leaves": (effect) => `load-leaves #${effect.ticket}`,
   scan: (effect) => `scan #${effect.ticket} ${effect.store} after ${effect.after === "" ? "start" : effect.after}`,
   answer: (effect, names) => `${effect.what.kind} #${effect.request}${formatAnswer(effect.what, names)}`,

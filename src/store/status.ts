@@ -64,6 +64,8 @@ export function warningOf(note: Note): StoreEvents["warning"] | undefined {
     (note.change === "left-behind" || note.change === "doubtful" || note.change === "diverged")
   )
     return { kind: note.change, key: note.era, count: 1 };
+  if (note.what === "table" && (note.change === "copies-differ" || note.change === "disk-repaired"))
+    return { kind: note.change, key: note.era, count: 1 };
   return undefined;
 }
 

@@ -62,6 +62,7 @@ const TABLE_ORDER: readonly (readonly string[])[] = [
   ["application.ts"],
   ["group.ts"],
   ["partitions/groups.ts"],
+  ["table-scrub.ts"],
   ["tables.ts"],
 ];
 

@@ -138,6 +138,8 @@ export type Effect =
    * earlier. Answered by `keys-listed` or `storage-failed`.
    */
   | { readonly kind: "list-keys"; readonly ticket: Ticket; readonly range: KeyRange }
+  /** Reads values that were written to the store "table". Answered by `table-loaded` or `storage-failed`. */
+  | { readonly kind: "load-table"; readonly ticket: Ticket; readonly keys: readonly string[] }
   /** Reads all durable, non-zero sums of Merkle leaves. Answered by `leaves-loaded` or `storage-failed`. */
   | { readonly kind: "load-leaves"; readonly ticket: Ticket }
   /**

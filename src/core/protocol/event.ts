@@ -127,6 +127,8 @@ export type NodeEvent = {
         readonly done: boolean;
       }
     | { readonly kind: "keys-listed"; readonly ticket: Ticket; readonly keys: readonly Key[] }
+    /** One text for each key of the effect; undefined if it is missing or corrupt. */
+    | { readonly kind: "table-loaded"; readonly ticket: Ticket; readonly texts: readonly (string | undefined)[] }
     /** Omitted leaves have the sum 0. So do leaves whose sum is lost or corrupt, until the scrub corrects them. */
     | {
         readonly kind: "leaves-loaded";

@@ -22,9 +22,7 @@ export interface GroupMember {
   /** Determines its role in bootstrapping the group; see `bootstrap.ts`. */
   readonly acquaintance: Acquaintance;
   readonly isHidden: boolean;
-  /** Also true while it is dormant. */
   readonly isLeaving: boolean;
-  readonly isDormant?: boolean;
 }
 
 /** The first state of a partition's group. */
@@ -104,7 +102,7 @@ export interface GroupHost {
   isOlder(node: NodeId): boolean;
   /** Whether all members that are not dormant speak protocol 5, and may write it; see `item-versions.ts`. */
   allKnowBumps?(): boolean;
-  /** Whether all members that are not dormant speak protocol 6, which adds reserved votes and digests of the rows. */
+  /** Whether all members that are not dormant speak protocol 6, which adds digests of the rows. */
   allSpeakProtocol6?(): boolean;
   /** Whether the peer speaks protocol 5; see `elided-entries.ts`. */
   readsElided?(node: NodeId): boolean;

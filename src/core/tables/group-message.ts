@@ -101,6 +101,10 @@ export type Body =
       readonly history?: History | undefined;
       /** Protocol 5. */
       readonly orders?: LogOrders | undefined;
+      /** Protocol 6: the digest of the leader's rows at `committed`; see `raft/row-comparison.ts`. */
+      readonly digest?: number | undefined;
+      /** Protocol 6: a majority agrees on other rows than the receiver's. */
+      readonly isOutvoted?: boolean | undefined;
     }
   /**
    * InstallSnapshot: one page of the state after the entry `at`. Together, the pages also carry the log entries after
@@ -133,6 +137,8 @@ export type Body =
       readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged" | "copying";
       /** Protocol 5: present if the follower is a log replica. */
       readonly logOnly?: LogReport | undefined;
+      /** Protocol 6: the follower's digest minus the leader's, if both were at the same index. */
+      readonly difference?: number | undefined;
       readonly branch?: Branch | undefined;
       readonly upTo: number;
       readonly mayLead: boolean;
@@ -586,6 +592,8 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     clock: finite,
     history: maybe(history),
     orders: maybe(object({ floor: count, isUrgent: maybe(flag), seats: maybe(knownSeats) })),
+    digest: maybe(count),
+    isOutvoted: maybe(flag),
   },
   copy: {
     round: count,
@@ -602,6 +610,7 @@ const BODIES: Readonly<Record<TableTopic, Parameters<typeof object>[0]>> = {
     round: count,
     state: oneOf("has", "differs", "empty", "doubtful", "diverged", "copying"),
     logOnly: maybe(object({ base: count, isFull: flag })),
+    difference: maybe(count),
     branch: maybe(object({ agreed: count, items: count, wall: finite, isDoubtful: flag })),
     upTo: count,
     mayLead: flag,

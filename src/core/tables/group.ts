@@ -15,7 +15,7 @@ import { type GroupMessage, type MessageOf, tableRequest } from "./group-message
 import { InternalRequests } from "./serving/internal-requests.ts";
 import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
-import { votersOf, weakestCount } from "./raft/quorum.ts";
+import { votersOf } from "./raft/quorum.ts";
 import { Reconfiguration } from "./raft/reconfiguration.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { Replica, type SavedTables } from "./raft/replica.ts";
@@ -122,11 +122,10 @@ export class Group {
   get count(): VoteCount {
     const { replica } = this;
     if (replica.era === "") return this.#requests.count;
-    const works = (node: NodeId): boolean => replica.canVote(node) && !replica.stalled.includes(node);
-    const count = weakestCount(replica.knownSeats, works);
+    const count = replica.workingVotes;
     const [servers, voters] = [serversAmong(this.#host.members()), votersOf(replica.knownSeats)];
     if (servers.length < 3 || voters.length >= 3) return count;
-    const absent = servers.filter(({ node }) => !voters.includes(node) && !works(node));
+    const absent = servers.filter(({ node }) => !voters.includes(node) && !replica.canVote(node));
     return { ...count, missing: [...count.missing, ...absent.map(({ node }) => ({ node, votes: 0 }))] };
   }
 

@@ -6,7 +6,7 @@
 import type { ValueChecks } from "../access/value-checks.ts";
 import type { Rights } from "../access/rights.ts";
 import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
-import { type View, hasDeparted, isDormant, isKeeper, memberOf } from "../membership/membership.ts";
+import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../protocol/effect.ts";
 import { BACKLOG_MS_MAX } from "../load/silence.ts";
@@ -24,6 +24,7 @@ import { GuestRequests, type GuestSender } from "./guests/guest-requests.ts";
 import { Groups } from "./partitions/groups.ts";
 import type { SavedTables } from "./raft/replica.ts";
 import { REQUEST_LANES } from "./raft/slow-links.ts";
+import { TableScrub } from "./table-scrub.ts";
 
 export type { SavedTables } from "./raft/replica.ts";
 
@@ -51,6 +52,7 @@ export class Tables {
   archive: ArchiveJobs | undefined;
   readonly #env: Environment;
   readonly #node: TablesNode;
+  readonly #scrub: TableScrub;
   /** The state read from disk, held until the node has started. */
   #saved: SavedTables | undefined;
   /** Peers that have come or gone in this step. An undefined element stands for a membership change. */
@@ -76,6 +78,7 @@ export class Tables {
   constructor(env: Environment, node: TablesNode, saved: SavedTables) {
     this.#env = env;
     this.#node = node;
+    this.#scrub = new TableScrub(env, saved);
     this.#saved = saved.size > 0 ? saved : undefined;
   }
 
@@ -107,6 +110,8 @@ export class Tables {
   onEvent(event: Happening): void {
     const { hosted } = this;
     if (event.kind === "storage-failed") this.#isDiskFull = event.noRoom === "disk-full";
+    if (event.kind === "stored" || event.kind === "storage-failed")
+      this.#scrub.onEnded(event.ticket, event.kind === "stored");
     if (event.kind === "client-table") {
       const { request, ask, timeoutMs = this.#env.config.requestTimeoutMs } = event;
       const limitMs = Math.min(event.limitMs ?? event.timeoutMs ?? Infinity, BACKLOG_MS_MAX);
@@ -121,6 +126,10 @@ export class Tables {
       this.#onProgress(event.from, true);
     else if (event.kind === "client-abandoned") this.#touch().main.onAbandoned(event.request);
     else if (event.kind === "closing") this.#touch().each((group) => group.onClosing());
+    else if (event.kind === "table-loaded") {
+      const wrong = this.#scrub.onLoaded(event.ticket, event.texts);
+      if (wrong.length > 0) this.#touch().repair(wrong);
+    }
   }
 
   #onProgress(peer: NodeId, isTold: boolean): void {
@@ -162,6 +171,7 @@ export class Tables {
 
   settle(): void {
     const { now, timers } = this.#env;
+    if (this.hosted !== undefined) this.#scrub.advance();
     // A split's copy travels in the background, but requests wait for it.
     if (this.#hasMoved || this.#isTouched)
       for (const { copiedAt } of this.groups.values())
@@ -229,7 +239,6 @@ export class Tables {
         acquaintance: acquaintanceOf(member),
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
-        isDormant: isDormant(member),
       }));
     this.#members = { view, list };
     return list;
@@ -283,8 +292,9 @@ export class Tables {
         const lane = message.type === "copy" ? "background" : "foreground";
         env.send(to, { kind: "table-message", topic: message.type, text: JSON.stringify(message) }, lane);
       },
-      store(writes, isStrict) {
+      store: (writes, isStrict) => {
         const ticket = env.nextTicket();
+        this.#scrub.onStoring(ticket, writes);
         const rows = writes.map(([key, text]) => ({ store: "table", key, text }) as const);
         env.store(ticket, rows, isStrict ? "strict" : "relaxed");
         return ticket;

@@ -229,6 +229,8 @@ export class Bench {
         this.#later(node, { kind: "keys-listed", ticket: effect.ticket, keys });
         break;
       }
+      case "load-table":
+        throw new Error("the bench stores no tables");
       case "load-leaves":
         this.#later(node, { kind: "leaves-loaded", ticket: effect.ticket, leaves: [] });
         break;

@@ -189,6 +189,7 @@ export class InternedStates {
         case "note":
           shows ||= effect.note.what === "tombstone-reaped" || effect.note.what === "clock-shortened";
           break;
+        case "load-table":
         case "list-keys":
           throw new Error("Explored worlds do not support following keys.");
         case "connect":

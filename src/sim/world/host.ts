@@ -515,6 +515,8 @@ export class Host {
         return storage.scan(effect.ticket, effect);
       case "list-keys":
         return storage.listKeys(effect.ticket, effect.range);
+      case "load-table":
+        return storage.loadTable(effect.ticket, effect.keys);
       case "load-leaves":
         return storage.loadLeaves(effect.ticket);
       case "answer":

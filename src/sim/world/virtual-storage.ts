@@ -412,6 +412,13 @@ export class VirtualStorage {
     });
   }
 
+  loadTable(ticket: Ticket, keys: readonly string[]): void {
+    this.#later(this.profile.readMs, () => {
+      if (this.#failsRead()) return this.#fail(ticket, "the tables could not be read");
+      this.#host.answer({ kind: "table-loaded", ticket, texts: keys.map((key) => this.tables.get(key)) });
+    });
+  }
+
   loadLeaves(ticket: Ticket): void {
     this.#later(this.profile.readMs, () => {
       if (this.#failsRead()) return this.#fail(ticket, "the sums of leaves could not be read");

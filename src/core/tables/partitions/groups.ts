@@ -11,6 +11,7 @@ import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";
 import { NO_CONFIG } from "../raft/log.ts";
 import type { SavedTables } from "../raft/replica.ts";
+import { diskPrefix } from "../raft/table-disk.ts";
 import type { TableResult } from "../table-request.ts";
 import { NO_CATALOG, groupsOf, isRetired } from "./catalog.ts";
 import { partitionIn } from "./descriptor.ts";
@@ -126,6 +127,16 @@ export class Groups {
       if (group.onStored(ticket, isStored)) return this.#touch(number) !== undefined;
     this.#erasing.get(ticket)?.(isStored);
     return this.#erasing.delete(ticket);
+  }
+
+  /** Rewrites these keys, which the scrub has found wrong. An untrusted replica is replaced as a whole instead. */
+  repair(keys: readonly string[]): void {
+    this.each(({ replica }) => {
+      const own = keys.filter((key) => key.startsWith(diskPrefix(replica.group)));
+      if (own.length === 0 || replica.isDoubtful) return;
+      for (const key of own) replica.log.rewrite(key.includes("/page/") ? "page" : "log", Number(key.split("/")[3]));
+      replica.note("disk-repaired");
+    });
   }
 
   settle(): void {

@@ -24,6 +24,7 @@ import type { MessageOf } from "../group-message.ts";
 import { LogReplicaFeed, type Transfer } from "./log-replica-feed.ts";
 import { isQuorum, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
+import { isOutvoted } from "./row-comparison.ts";
 import { QUEUED_MS, REQUEST_LANES, linksOf } from "./slow-links.ts";
 
 const BATCH_WEIGHT = 256 * 1_024;
@@ -70,6 +71,9 @@ interface Progress {
   /** Defined if the follower is a log replica, or is to become one. */
   feed: LogReplicaFeed | undefined;
   isUntrusted: boolean;
+  /** How its rows differ from the leader's, as last reported on this link; see `row-comparison.ts`. */
+  difference: number | undefined;
+  isOutvoted: boolean;
   /**
    * Whether the follower has accepted the leader's term history on this link. "disputed" means that the follower's
    * status contradicts that history.
@@ -167,6 +171,8 @@ export class Leader {
       isEmpty: false,
       feed: undefined,
       isUntrusted: false,
+      difference: undefined,
+      isOutvoted: false,
       history: "unchecked",
       mayLead: false,
       wallOffsetMs: 0,
@@ -182,6 +188,7 @@ export class Leader {
     const follower = this.#followers.get(node);
     if (follower === undefined) return;
     follower.inFlight = follower.transfer = undefined;
+    follower.difference = undefined;
     if (follower.history === "accepted") follower.history = "unchecked";
     follower.sentCommitIndex = -1;
     this.#askAgain(follower);
@@ -346,7 +353,7 @@ export class Leader {
     return walls.sort((a, b) => a - b)[(walls.length - 1) >> 1] ?? wall;
   }
 
-  onReply(from: NodeId, { round, state, upTo, mayLead, wall, logOnly }: MessageOf<"append-reply">): void {
+  onReply(from: NodeId, { round, state, upTo, mayLead, wall, logOnly, difference }: MessageOf<"append-reply">): void {
     const { host, log, logOnlyNodes, stranded } = this.#replica;
     if (from === host.self) return void (this.#ownMatchIndex = upTo);
     const follower = this.#followers.get(from);
@@ -357,6 +364,7 @@ export class Leader {
     follower.isUntrusted = state === "doubtful";
     follower.history = state === "doubtful" ? "unchecked" : "accepted";
     follower.mayLead = mayLead;
+    follower.difference = state === "has" ? (difference ?? follower.difference) : undefined;
     if (state === "doubtful") follower.feed?.dropBackfill();
     if (state === "doubtful") return void (follower.matchIndex = follower.ackedRound = undefined);
     follower.ackedRound = inFlight.round;
@@ -424,6 +432,7 @@ export class Leader {
     const { isFailing } = replica.disk;
     if ((isFailing && !isOnlyVoter(replica)) || !isQuorum(log.config, answers)) return replica.follow();
     if (log.isLogOnly) return this.#handOver();
+    if (this.#compareRows()) return replica.distrustDisk();
     // The entries before the no-op were flushed before the election, and may have been acknowledged.
     if (isFailing) log.commit(this.#noOpIndex - 1);
     else if (log.commitIndex < this.#noOpIndex) return;
@@ -433,6 +442,23 @@ export class Leader {
     replica.ackedAt = -Infinity;
     replica.disk.changed("lazy");
     replica.note("leading");
+  }
+
+  /** Marks the followers whose rows a majority contradicts. Returns true if it contradicts the leader's own. */
+  #compareRows(): boolean {
+    const { host, log } = this.#replica;
+    const differences = new Map([[host.self, 0]]);
+    for (const [node, { difference }] of this.#followers)
+      if (difference !== undefined && this.#answers(node)) differences.set(node, difference);
+    const differs = [...differences.values()].some((difference) => difference !== 0);
+    this.#replica.onCompared(differs);
+    const wrong = differs ? host.members().filter((member) => isOutvoted(member, differences, log.config)) : [];
+    for (const [node, follower] of this.#followers) {
+      const isWrong = wrong.some((member) => member.node === node);
+      if (isWrong && !follower.isOutvoted) follower.sentCommitIndex = -1;
+      follower.isOutvoted = isWrong;
+    }
+    return wrong.some(({ node }) => node === host.self);
   }
 
   /** The target of `stand` does not wait for old leases, so this log replica waits them out first. */
@@ -543,6 +569,8 @@ export class Leader {
     const orders = feed?.ordersFor(this.#floorOf(this.#heirs), this.#isUrgent);
     const optional = {
       ...unchecked,
+      ...(log.hasRows && replica.host.allSpeakProtocol6?.() === true && { digest: log.rows.digest }),
+      ...(follower.isOutvoted && { isOutvoted: true }),
       ...(orders && { orders: begins ? { ...orders, seats: log.committedConfig } : orders }),
     };
     replica.sendNow(node, { type: "append", round: round.number, before, entries, committed, clock, ...optional });

@@ -238,6 +238,16 @@ export class Log {
     this.#compact(count + SHRINK_MAX);
   }
 
+  /** Writes an entry or a page again from memory, because the disk has lost or changed it. */
+  rewrite(kind: "log" | "page", number: number): void {
+    if (kind === "page") {
+      // New pages would overwrite the staged ones.
+      this.#dropIncoming();
+      this.#pages.rewrite(number, this.rows);
+      if (this.hasRows) this.#pagesUpTo = this.commitIndex;
+    } else if (this.entry(number) !== undefined) this.#disk.set(`log/${number}`, JSON.stringify(this.entry(number)));
+  }
+
   /** Returns false if the pace does not allow it. */
   #writePage(): boolean {
     if (this.#credit <= 0) return false;

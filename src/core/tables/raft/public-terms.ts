@@ -34,4 +34,6 @@ export type GroupChange =
   | "left-behind"
   | "doubtful"
   | "diverged"
+  | "copies-differ"
+  | "disk-repaired"
   | "recovered";

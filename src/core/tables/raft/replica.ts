@@ -19,10 +19,11 @@ import * as shapes from "../group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, agreedUpTo, hasDiverged, lastTerms } from "./term-history.ts";
 import type { Application } from "./application.ts";
 import { Log, NO_CONFIG, START } from "./log.ts";
-import { isQuorum, votersOf } from "./quorum.ts";
+import { isQuorum, votersOf, weakestCount } from "./quorum.ts";
+import { digestDifference } from "../rows/rows.ts";
 import { STATE_FORMAT, type SavedState, savedState } from "./saved-state.ts";
 import { TableDisk, diskPrefix } from "./table-disk.ts";
-import { GROUP_BYTES_MAX, type GroupChange, type TableVotes } from "./public-terms.ts";
+import { GROUP_BYTES_MAX, type GroupChange, type TableVotes, type VoteCount } from "./public-terms.ts";
 import { defaultRule, ruleIn, ruleRow } from "./vote-rule.ts";
 
 /** A status message carries two terms: the last committed one, and possibly an uncommitted one. */
@@ -85,6 +86,7 @@ export class Replica {
   #announcement: { readonly term: number; readonly rule: TableVotes } | undefined;
   /** The history of the previous era that this era continues; undefined if this node has not learned it. */
   #origin: History | undefined;
+  #differs = false;
 
   constructor(host: GroupHost, saved: SavedTables, application: Application) {
     this.host = host;
@@ -139,6 +141,7 @@ export class Replica {
       this.concededTo,
       this.#announcement,
       this.#origin,
+      this.#differs,
       this.log.memory,
       this.disk.memory,
     ];
@@ -207,6 +210,11 @@ export class Replica {
   /** Whether the node is reachable and its vote counts. */
   canVote(node: NodeId): boolean {
     return node === this.host.self ? !this.isDoubtful : this.host.reachable(node) && !this.suspended.has(node);
+  }
+
+  /** The votes, of which those of stalled servers count as missing. */
+  get workingVotes(): VoteCount {
+    return weakestCount(this.knownSeats, (node) => this.canVote(node) && !this.stalled.includes(node));
   }
 
   /** Whether this node's log has diverged from that of a leader with this history. */
@@ -467,7 +475,25 @@ export class Replica {
     const upTo = before.index + entries.length;
     log.commit(Math.min(message.committed, upTo));
     if (log.isLogOnly) this.#trimLog(log.commitIndex, orders);
-    this.#reply(from, message, "has", upTo);
+    const difference = this.#compareRows(message);
+    if (this.isDoubtful) this.#reply(from, message, "doubtful", 0);
+    else this.#reply(from, message, "has", upTo, difference);
+  }
+
+  /** An outvoted replica is repaired like one with a corrupt disk: it is dismissed, and gets a new snapshot. */
+  #compareRows({ digest, committed, isOutvoted }: MessageOf<"append">): number | undefined {
+    const { log } = this;
+    if (digest === undefined || !log.hasRows || log.commitIndex !== committed) return undefined;
+    const difference = digestDifference(log.rows.digest, digest);
+    this.onCompared(difference !== 0);
+    if (difference !== 0 && isOutvoted === true) this.distrustDisk();
+    return difference;
+  }
+
+  /** Reports a difference between this node's rows and another replica's, once for as long as it lasts. */
+  onCompared(differs: boolean): void {
+    if (differs && !this.#differs) this.note("copies-differ");
+    this.#differs = differs;
   }
 
   /** Whether this node, which has no rows, takes the message as a log replica. It begins a log if it is told to. */
@@ -541,7 +567,13 @@ export class Replica {
     return !this.isDoubtful && !this.disk.isFailing;
   }
 
-  #reply(to: NodeId, { round }: { round: number }, state: MessageOf<"append-reply">["state"], upTo: number): void {
+  #reply(
+    to: NodeId,
+    { round }: { round: number },
+    state: MessageOf<"append-reply">["state"],
+    upTo: number,
+    difference?: number,
+  ): void {
     const logOnly = this.log.isLogOnly && { logOnly: { base: this.log.base.index, isFull: this.#isLogFull } };
     this.send(to, {
       type: "append-reply",
@@ -551,6 +583,7 @@ export class Replica {
       mayLead: this.mayLead && !this.isStopping,
       wall: this.host.wall,
       ...logOnly,
+      ...(difference !== undefined && { difference }),
     });
   }
 }

@@ -111,6 +111,14 @@ export class StoredPages {
     return SLOT_WEIGHT + weight;
   }
 
+  /** Writes the contents of this slot again, from the present rows. */
+  rewrite(slot: number, rows: Rows): void {
+    const range = this.#ranges.all().find((each) => each[1] === slot);
+    if (range !== undefined) this.#writeRange(range, rows);
+    else if (this.#outcomeSlots.includes(slot)) this.#writeOutcomes(rows);
+    else if (slot < this.count) this.#disk.set(`page/${slot}`, EMPTY_PAGE);
+  }
+
   #markDirty(part: Part, since: number): { weight: number } {
     if (!this.#dirty.has(part)) this.#dirty.set(part, { since, weight: 0 });
     return this.#dirty.get(part)!;

@@ -54,7 +54,7 @@ export function selectVoters(
 
 /** The servers that belong to the cluster, whether or not they are running. */
 export const serversAmong = (members: readonly GroupMember[]): GroupMember[] =>
-  members.filter(({ isServer, isOlder, isLeaving, isDormant }) => isServer && !isOlder && (!isLeaving || isDormant));
+  members.filter(({ isServer, isOlder, isLeaving }) => isServer && !isOlder && !isLeaving);
 
 /** Gives the votes to the eligible servers, and those that are left over to the first of `others`. */
 export function selectThreeServers(

@@ -1,5 +1,6 @@
 /** The state machine: all items as of the last committed entry, and the outcomes of the most recent operations. */
 
+import { HASH52_END, hash52 } from "../../../base/hash52.ts";
 import { SortedList } from "../../../base/sorted-list.ts";
 import type { Millis } from "../../protocol/identifiers.ts";
 import { END, encodePart, typeIn } from "./address.ts";
@@ -30,6 +31,8 @@ export class Rows {
   /** Without the rows of streams. */
   bytes = 0;
   recordBytes = 0;
+  /** The sum of the rows' hashes, which replicas compare. It is part of protocol 6. */
+  digest = 0;
   /** Whether the rows are too large for a tab to keep a copy. */
   isLarge = false;
   /** Sorted by address. */
@@ -191,6 +194,8 @@ export class Rows {
   #set(row: Row): void {
     const old = row[1] === null ? this.#rows.delete(row[0]) : this.#rows.set(row);
     if ((old === undefined) !== (row[1] === null)) this.#count(row[0], old === undefined ? 1 : -1);
+    if (old !== undefined) this.digest = digestDifference(this.digest, hashOf(old));
+    if (row[1] !== null) this.digest = (this.digest + hashOf(row)) % HASH52_END;
     if (this.#indexes.size > 0) this.#updateIndexes(row);
     const growth = (row[1] === null ? 0 : rowWeight(row)) - (old === undefined ? 0 : rowWeight(old));
     if (!isOfStream(row)) this.bytes += growth;
@@ -217,5 +222,9 @@ export class Rows {
     this.#indexes.delete(redefined);
   }
 }
+
+export const digestDifference = (a: number, b: number): number => (a - b + HASH52_END) % HASH52_END;
+
+const hashOf = (row: Row): number => hash52(row.join("\n"));
 
 const expiryKeyOf = ([address, , , expiresAt]: Row): string => encodePart(expiresAt) + address;

@@ -539,7 +539,8 @@ export class Requests {
     const { disk, era, isVoter, host } = this.#replica;
     const isOwn = disk.isFailing && (isVoter || era === "");
     const failedDisk = isOwn ? { node: host.self, isFull: host.isDiskFull?.() === true } : reported;
-    const facts = { mayTakeEffect, hasTables: era !== "", ...this.count, ...(failedDisk && { failedDisk }) };
+    const count = this.#replica.leads ? this.#replica.workingVotes : this.count;
+    const facts = { mayTakeEffect, hasTables: era !== "", ...count, ...(failedDisk && { failedDisk }) };
     return failed({ code: "no-majority", ...facts });
   }
 
