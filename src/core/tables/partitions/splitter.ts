@@ -104,6 +104,13 @@ export class Splitter {
     return { ...SPLIT_DEFAULTS, ...(typeof partitions === "object" && partitions) } as typeof SPLIT_DEFAULTS;
   }
 
+  /** Whether only a log replica works beside this node. A new group would then have its rows on a single disk. */
+  get #isOnlyCopy(): boolean {
+    const { logReplicas, host } = this.#replica;
+    if (logReplicas.length === 0) return false;
+    return this.#replica.workingVotes.reached.every(({ node }) => node === host.self || logReplicas.includes(node));
+  }
+
   #splitPoint(): string | undefined {
     const { log, host, group } = this.#replica;
     const [descriptor, routes] = [partitionIn(log.rows), this.#agreed];
@@ -115,6 +122,7 @@ export class Splitter {
     // A retry waits for a request, because an idle partition does not grow, and the split may keep failing.
     const isPaused = this.#retryAt !== undefined && (host.now < this.#retryAt || this.sampler.isIdle);
     if (descriptor.count >= max || isPaused) return undefined;
+    if (this.#isOnlyCopy) return undefined;
     this.#examinedBytes = Math.min(this.#examinedBytes, log.rows.bytes);
     const isLarge = log.rows.bytes > Math.max(splitAtBytes, GROWTH * this.#examinedBytes);
     if ((point === undefined && !isLarge) || !hasRoom(routes.catalog)) return undefined;
@@ -154,6 +162,7 @@ export class Splitter {
     yield* committed(replica);
     yield { at: host.now + ANNOUNCE_MS, until: () => this.#pending.isAnnounced(bornAt) };
     if (!(yield* found(replica, group, host.partitions!.seedOf(group)!))) return false;
+    if (this.#isOnlyCopy) return false;
     const child = { group, from, parent: replica.group, bornAt, slot };
     checkSplit(parent, child, log.rows, this.#open.intents);
     const rest = { ...parent, to: from, children: [...parent.children, child], count };

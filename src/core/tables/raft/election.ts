@@ -146,6 +146,9 @@ export class Election {
     }
     const quietMs = Math.min(LONG_AGO_MS, host.now - replica.ackedAt);
     replica.send(from, { type: "vote-reply", isTrial: isPreVote, isGranted, hasLeader, quietMs });
+    // The rival may have refused this server before it lost the leader too. Without a new request, both would back off.
+    if (isPreVote && isRival && this.#isServer(from) && !this.#preVotes.has(from))
+      replica.send(from, { type: "vote", last: log.last, isTrial: true, insists: this.#insists });
     // The candidate's log is behind ours, so it may be unable to win. Campaign in its place.
     if (isBehind && !hasLeader) this.schedule(insists);
     if (isBehind && !hasLeader && replica.mayRelay && replica.role === "following") this.wakeAt = host.now;

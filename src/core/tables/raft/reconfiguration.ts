@@ -192,7 +192,8 @@ export class Reconfiguration {
   /** The selection for a cluster with three servers or more. Undefined if too few of them work to form a group. */
   #threeServers(incumbents: readonly NodeId[]): Selection | undefined {
     const { host, log, spares, logOnlyNodes, suspended } = this.#replica;
-    const servers = serversAmong(host.members());
+    const isBarred = (node: NodeId): boolean => logOnlyNodes.has(node) && host.logReplicaAboveBytes === Infinity;
+    const servers = serversAmong(host.members()).filter(({ node }) => !isBarred(node));
     if (servers.length < 3) return undefined;
     // A node can drop its rows only after it has lost its vote. The other two servers vote meanwhile.
     const mustDropRows = (node: NodeId): boolean =>
@@ -200,7 +201,7 @@ export class Reconfiguration {
     const able = servers.map(({ node }) => node).filter((node) => !mustDropRows(node));
     const logOnly = this.#logOnlyNode();
     const kept = able.filter((node) => votersOf(log.config).includes(node));
-    const reserved = host.allSpeakProtocol6?.() === true ? able.filter((node) => this.#isLost(node)) : [];
+    const reserved = able.filter((node) => this.#isLost(node));
     // A log replica could not bring a server without rows up to date, so no vote is reserved beside one.
     const others = logOnly === undefined ? [...kept, ...reserved] : [logOnly, ...kept];
     const selection = selectThreeServers(this.#eligible(), incumbents, others);
