@@ -358,6 +358,7 @@ export class Group {
     else if (replica.era === "") return;
     else if (message.type === "append" || message.type === "copy" || message.type === "dismiss") {
       if (isCurrent && (replica.leads || this.#divergence.refuses(from, message))) return;
+      if (isCurrent && message.type === "append" && this.#election.expectsCandidate) return;
       if (message.type === "append") replica.onAppend(from, message);
       else if (message.type === "copy") replica.onSnapshot(from, message);
       else replica.onDismiss(from, message);

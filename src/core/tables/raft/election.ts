@@ -45,6 +45,8 @@ export class Election {
   #failures = 0;
   #insists = false;
   #isTransfer = false;
+  /** The last pre-vote that this server has granted to another server. */
+  #granted: { readonly term: number; readonly at: Millis } | undefined;
   wakeAt: Millis = Infinity;
   /** A voter that has reported that it still reaches a leader. Requests can be routed through it. */
   via: NodeId | undefined;
@@ -64,10 +66,20 @@ export class Election {
       this.#failures,
       this.#insists,
       this.#isTransfer,
+      this.#granted,
       this.wakeAt,
       this.via,
       this.oldLeaseEndsAt,
     ];
+  }
+
+  /**
+   * Whether a server is about to ask for this node's vote. Acknowledging an old leader that returns at this moment would
+   * not stop the election, but would make its winner wait out a whole new lease.
+   */
+  get expectsCandidate(): boolean {
+    const { host, term } = this.#replica;
+    return this.#granted?.term === term && host.now < this.#granted.at + RETRY_MS / 2;
   }
 
   /** Schedules a campaign if a leader is needed. `insists` means that the current leader left a request unanswered. */
@@ -140,6 +152,8 @@ export class Election {
       replica.disk.changed("strict");
     }
     if (isGranted && !isOwn) {
+      const hasLostLeader = isPreVote && replica.leader !== undefined;
+      if (hasLostLeader && this.#isServer(from) && this.#isServer(host.self)) this.#granted = { term, at: host.now };
       // Give the candidate time to win, and campaign afterwards if it has not.
       if (replica.role === "asking") replica.role = "following";
       this.wakeAt = host.now + RETRY_MS + host.random(RETRY_MS);
