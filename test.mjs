@@ -119,6 +119,7 @@ const BACKGROUND_STEPS = [
   ["rest", "sim", "restores and splits", () => seeds(1, 1, "--workload=restores,splits")],
   ["rest", "sim", "splits", () => seeds(1, 8, "--splits")],
   ["rest", "sim", "tables", () => seeds(6, 3, "--tables")],
+  ["rest", "sim", "three servers", () => seeds(1, 12, "--workload=servers")],
   ["rest", "sim", "guests", () => seeds(1, 16, "--guests")],
   ["rest", "sim", "slow lines", () => seeds(1, 8, "--workload=lines")],
   ["rest", "sim", "an application on slow lines", () => seeds(1, 1, "--workload=application,lines")],

@@ -10,7 +10,7 @@ const NOTICES: Partial<Record<StoreEvents["warning"]["kind"], string>> = {
     "copies agrees, the damaged one is replaced. With only two copies, both stay as they are: back up both data " +
     "folders, compare their items, and replace the server that is wrong.",
   "disk-repaired":
-    "The disk has lost or changed a part of the tables. This server writes that part again from memory. Check the disk.",
+    "The disk has lost or changed a part of the tables. This server rewrites it from memory. Check the disk.",
   diverged:
     "Two copies of the tables have different histories, because a disk was restored from a backup. The history " +
     "with more writes continues. Another notice follows if writes are left behind.",

@@ -17,6 +17,7 @@ import { BANK_TABLES } from "./partitions/bank.ts";
 import { type SplitPlan, sampleSplitSeed } from "./partitions/split-plan.ts";
 import { SplitWorkload } from "./partitions/split-workload.ts";
 import { type BucketPlan, REST_MS, type SeedPlan, sampleBucketSeed, sampleRequests, withTables } from "./seed-plan.ts";
+import { ServerSeed } from "./servers/server-seed.ts";
 import { type SeedOptions, type SeedOutcome, SeedRun } from "./swarm.ts";
 import { type TablePlan, sampleTablePlan } from "./tables/table-plan.ts";
 import { TableWorkload } from "./tables/table-workload.ts";
@@ -45,6 +46,7 @@ const GUEST_PARTITIONS = { splitAtBytes: 300, max: 2 };
 export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutcome {
   const names = workloadsOf(seed, options.workloads);
   assert(!names.includes("restores") && !names.includes("application"), "the simulator cannot host whole stores");
+  if (names.includes("servers")) return new ServerSeed(seed, options).run();
   const setup: Setup = (_, prng) => {
     const { plan, buckets, tables, guests, splits } = samplePlans(seed, prng, names, options);
     const otherTables = [...(guests ? GUEST_TABLES : []), ...(splits ? BANK_TABLES : [])];

@@ -5,7 +5,7 @@ import { Prng } from "../base/prng.ts";
 /**
  * The last four run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
- * "edits" is a cheap part of "application", and runs alone.
+ * "edits" is a cheap part of "application", and runs alone. So does "servers".
  */
 export const WORKLOADS = [
   "buckets",
@@ -13,6 +13,7 @@ export const WORKLOADS = [
   "guests",
   "splits",
   "lines",
+  "servers",
   "restores",
   "application",
   "forgetting",
@@ -60,6 +61,8 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
   }
   if (names.includes("edits") && names.some((name) => name !== "edits"))
     throw new Error('"edits" is a part of "application", and cannot be combined with another workload');
+  if (names.includes("servers") && names.some((name) => name !== "servers"))
+    throw new Error('"servers" has a cluster of its own, and cannot be combined with another workload');
   const variants = new Set(names.filter((name) => name !== "application"));
   if (names.includes("application") && !["", "lines", "forgetting"].includes([...variants].join()))
     throw new Error('"application" runs whole stores, and cannot be combined except with "lines" or "forgetting"');

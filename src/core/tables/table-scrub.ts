@@ -9,7 +9,7 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { Environment } from "../protocol/environment.ts";
+import type { Effect } from "../protocol/effect.ts";
 import type { Millis, Ticket } from "../protocol/identifiers.ts";
 import type { SavedTables } from "./raft/replica.ts";
 
@@ -21,6 +21,13 @@ const HOLDS_ROWS = /\/(?:page|log)\//;
 
 type Writes = Iterable<readonly [key: string, text: string | null | undefined]>;
 
+interface ScrubHost {
+  readonly now: Millis;
+  readonly config: { readonly scrubMs: Millis };
+  nextTicket(): Ticket;
+  emit(effect: Effect & { readonly kind: "load-table" }): void;
+}
+
 interface Expected {
   readonly key: string;
   readonly hash: number;
@@ -28,7 +35,7 @@ interface Expected {
 }
 
 export class TableScrub {
-  readonly #env: Environment;
+  readonly #host: ScrubHost;
   /** A key is absent while it is being written, and after its write has failed. */
   readonly #expected = new Map<string, Expected>();
   readonly #storing = new Map<Ticket, Writes>();
@@ -37,8 +44,8 @@ export class TableScrub {
   #reading: { readonly ticket: Ticket; readonly values: readonly Expected[] } | undefined;
   #dueAt: Millis | undefined;
 
-  constructor(env: Environment, saved: SavedTables) {
-    this.#env = env;
+  constructor(host: ScrubHost, saved: SavedTables) {
+    this.#host = host;
     this.#expect(saved);
   }
 
@@ -55,8 +62,8 @@ export class TableScrub {
   }
 
   advance(): void {
-    const env = this.#env;
-    if (env.now < (this.#dueAt ??= env.now + PAUSE_MS) || this.#reading !== undefined) return;
+    const host = this.#host;
+    if (host.now < (this.#dueAt ??= host.now + PAUSE_MS) || this.#reading !== undefined) return;
     if (this.#unread.length === 0) this.#unread = [...this.#expected.keys()];
     const values: Expected[] = [];
     for (let length = 0; this.#unread.length > 0 && values.length < READ_KEYS_MAX && length < READ_LENGTH_MAX;) {
@@ -64,10 +71,10 @@ export class TableScrub {
       if (value !== undefined) values.push(value);
       length += value?.length ?? 0;
     }
-    this.#dueAt = env.now + (this.#unread.length > 0 ? env.config.scrubMs : PAUSE_MS);
+    this.#dueAt = host.now + (this.#unread.length > 0 ? host.config.scrubMs : PAUSE_MS);
     if (values.length === 0) return;
-    this.#reading = { ticket: env.nextTicket(), values };
-    env.emit({ kind: "load-table", ticket: this.#reading.ticket, keys: values.map(({ key }) => key) });
+    this.#reading = { ticket: host.nextTicket(), values };
+    host.emit({ kind: "load-table", ticket: this.#reading.ticket, keys: values.map(({ key }) => key) });
   }
 
   /** Returns the keys whose values are wrong. A key that has been written since the read began is not judged. */

@@ -27,6 +27,7 @@ import { backupMutants } from "./backup-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { logReplicaMutants } from "./log-replica-mutants.ts";
+import { serverMutants } from "./server-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { streamMutants } from "./stream-mutants.ts";
@@ -200,7 +201,7 @@ const ofTopics = [
         ...backupMutants,
       ]
     : []),
-  ...(line.has("tables") ? logReplicaMutants : []),
+  ...(line.has("tables") ? [...logReplicaMutants, ...serverMutants] : []),
   ...(line.has("guests") ? guestMutants : []),
   ...(line.has("splits") ? splitMutants : []),
   ...(line.has("archive") ? archiveMutants : []),

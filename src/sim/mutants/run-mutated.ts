@@ -23,6 +23,7 @@ import { writeMutants } from "./write-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
 import { logReplicaMutants } from "./log-replica-mutants.ts";
+import { serverMutants } from "./server-mutants.ts";
 import { capacityMutants } from "./capacity-mutants.ts";
 import { indexMutants } from "./index-mutants.ts";
 import { streamMutants } from "./stream-mutants.ts";
@@ -67,6 +68,7 @@ export const mutants = [
   ...capacityMutants,
   ...historyMutants,
   ...logReplicaMutants,
+  ...serverMutants,
   ...backupMutants,
   ...linkMutants,
   ...slowRequestMutants,

@@ -234,7 +234,7 @@ export const tableMutants = mutantsIn<Mutant>({
       trap: STUCK,
       bug: "Learners are promoted to voters before they have caught up.",
       ...by("newcomers-without-a-copy"),
-      find: "voters.every(({ node }) => leader.hasCaughtUp(node))",
+      find: "awaited.every(({ node }) => leader.hasCaughtUp(node))",
       replace: "true",
     },
   },

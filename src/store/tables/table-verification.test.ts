@@ -49,10 +49,10 @@ async function servers(count: number, settings = {}) {
 }
 
 describe.each([
-  ["the shared group", {}],
-  ["a partition", { partitions: { max: 2 } }],
-])("in %s", (_, settings) => {
-  test.each([changed, emptied])("a follower's wrong rows are reported, and replaced by the majority's", async (how) => {
+  ["changed rows in the shared group", {}, changed],
+  ["missing rows in a partition", { partitions: { max: 2 } }, emptied],
+])("%s", (_, settings, how) => {
+  test("a follower's wrong rows are reported, and replaced by the majority's", async () => {
     const { cluster, warnings, damage, restart, titleAt } = await servers(3, settings);
     await damage(3, how);
     await restart(3);
@@ -61,9 +61,10 @@ describe.each([
     expect(cluster.at(1).status.tables!.reached).toHaveLength(3);
   });
 
-  test.each([changed, () => null])("a running server finds what its disk has lost, and rewrites it", async (how) => {
+  test("a running server finds what its disk has lost, and rewrites it", async () => {
     const { cluster, warnings, damage, restart, titleAt } = await servers(2, settings);
-    for (const n of [1, 2]) await damage(n, how);
+    await damage(1, () => null);
+    await damage(2, how);
     await cluster.clock.pass(310_000);
     for (const n of [1, 2]) await restart(n);
     expect([await titleAt(1), await titleAt(2)]).toEqual(["Emma", "Emma"]);

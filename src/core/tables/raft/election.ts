@@ -74,7 +74,7 @@ export class Election {
   }
 
   /**
-   * Whether a server is about to ask for this node's vote. Acknowledging an old leader that returns at this moment would
+   * Whether a server is about to ask for this node's vote. Acknowledging an old leader that returns now would
    * not stop the election, but would make its winner wait out a whole new lease.
    */
   get expectsCandidate(): boolean {

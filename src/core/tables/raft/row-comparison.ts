@@ -1,6 +1,6 @@
 /**
  * Decides which replica's rows are wrong (DynamoDB, ATC 2022, section 5.3). Each `append` carries the digest of the
- * leader's rows at its commit index. A follower at that index replies with the **difference** of its own digest. Digests
+ * leader's rows at its commit index. A follower at that index replies with the **difference** of its own. Digests
  * are sums, so applying the same entries preserves a difference, and replies at different indexes can be compared.
  *
  * Limits: a replica that has copied wrong rows agrees with their source.

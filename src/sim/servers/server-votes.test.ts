@@ -1,0 +1,131 @@
+/** Who votes while servers fail, stop, leave and are replaced. */
+
+import { expect, test } from "vitest";
+import { DynamoNode } from "../../core/dynamo-node.ts";
+import type { Config } from "../../core/protocol/config.ts";
+import type { NodeId } from "../../core/protocol/identifiers.ts";
+import * as release from "../older-builds/release-node.ts";
+import { LOG_ONLY, ServerCluster } from "./server-cluster.ts";
+
+/** The first server leads. */
+function threeServers(third: Partial<Config> = {}, all: Partial<Config> = {}) {
+  const cluster = new ServerCluster(1, {
+    makeNode: (own) => (own.config.protocolMax === 5 ? new release.DynamoNode(own) : new DynamoNode(own)),
+  });
+  const { simulator } = cluster;
+  const a = cluster.add(all);
+  cluster.pass(3_000);
+  cluster.define(a, "stock");
+  const [b, c] = [cluster.add(all), cluster.add({ ...all, ...third })];
+  cluster.pass(8_000);
+  const statusAt = (node: NodeId) => simulator.inspect(node)!.tables!;
+  return { cluster, simulator, a, b, c, statusAt };
+}
+
+/** Writes an item, and returns the number of disks that have it at the acknowledgement. */
+function write(cluster: ServerCluster, node: NodeId): number {
+  const id = `<${cluster.operation()}>`;
+  cluster.put(node, "stock", { id });
+  return cluster.disksWith(id).length;
+}
+
+function swap(cluster: ServerCluster, killed: NodeId, restarted: NodeId): void {
+  cluster.simulator.crash(killed);
+  cluster.simulator.restart(restarted);
+  cluster.untilLinked(cluster.simulator.running);
+}
+
+test.each([
+  ["three servers", {}, {}],
+  ["a log replica", LOG_ONLY, {}],
+  ["shared votes", {}, { tableVotes: "shared" }],
+] as const)("a killed server keeps its vote, and serves once the leader is killed: %s", (_, third, all) => {
+  const { cluster, simulator, a, b, statusAt } = threeServers(third, all);
+  simulator.crash(b);
+  cluster.pass(8_000);
+  expect(write(cluster, a)).toBe(2);
+  expect(statusAt(a)).toMatchObject({ needed: 2, missing: [{ node: b, votes: 1 }] });
+  swap(cluster, a, b);
+  expect(write(cluster, b)).toBe(2);
+});
+
+test("a leader that stops transfers leadership and keeps its vote, even while another server is down", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers();
+  simulator.crash(c);
+  cluster.pass(5_000);
+  cluster.ask(a, { kind: "resign" });
+  cluster.pass(100);
+  expect(statusAt(b)).toMatchObject({ role: "leading", needed: 2 });
+  swap(cluster, a, c);
+  expect(write(cluster, c)).toBe(2);
+});
+
+test("a server that is down when the first table is created gets a vote", () => {
+  const cluster = new ServerCluster(1);
+  const [a, , c] = [cluster.add(), cluster.add(), cluster.add()];
+  cluster.pass(8_000);
+  cluster.simulator.crash(c);
+  cluster.pass(5_000);
+  cluster.define(a, "stock");
+  expect(cluster.disksWith("partition")).toHaveLength(2);
+  cluster.pass(1_000);
+  swap(cluster, a, c);
+  expect(write(cluster, c)).toBe(2);
+});
+
+test("a group that 0.4.0 has shrunk to one voter writes to two disks after an upgrade", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers({}, { protocolMax: 5 });
+  const upgrade = (node: NodeId) => {
+    simulator.reconfigure(node, { ...simulator.configOf(node), protocolMax: 6 });
+    simulator.restart(node);
+    cluster.untilLinked(simulator.running);
+  };
+  simulator.crash(c);
+  cluster.pass(8_000);
+  expect(statusAt(a).needed).toBe(1);
+  for (const node of [b, a]) {
+    simulator.crash(node);
+    upgrade(node);
+  }
+  expect(write(cluster, a)).toBe(2);
+  expect(statusAt(a)).toMatchObject({ needed: 2, missing: [{ node: c }] });
+  cluster.pass(1_000);
+  simulator.crash(a);
+  upgrade(c);
+  expect(write(cluster, c)).toBe(2);
+});
+
+test.each(["before", "after"])("an empty server replaces a dead one %s its removal", (when) => {
+  const { cluster, simulator, a, b, c } = threeServers();
+  simulator.crash(c);
+  cluster.servers.delete(c);
+  cluster.pass(5_000);
+  if (when === "after") {
+    cluster.remove(c, a);
+    cluster.until("one of two servers votes", () => cluster.hasVoters(1));
+  }
+  cluster.add();
+  cluster.until("the new server votes", () => cluster.hasVoters(3));
+  simulator.crash(a);
+  expect(write(cluster, b)).toBe(2);
+});
+
+test("three servers become one when two leave", () => {
+  const { cluster, simulator, a, b, c } = threeServers();
+  for (const node of [a, b]) {
+    simulator.changeMembership(node, { kind: "leave", planned: undefined }, () => undefined);
+    cluster.until("the server has left", () => !simulator.running.includes(node));
+    cluster.servers.delete(node);
+  }
+  expect(write(cluster, c)).toBe(1);
+});
+
+test("every server reports the vote of one whose disk fails as missing, until that disk works", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers();
+  simulator.diskOf(c).failCommits(1_000, "table", false);
+  write(cluster, a);
+  cluster.pass(8_000);
+  for (const node of [a, b, c]) expect(statusAt(node).missing).toEqual([{ node: c, votes: 1 }]);
+  simulator.diskOf(c).failCommits(0, "table", false);
+  cluster.until("all three vote", () => cluster.hasVoters(3));
+});
