@@ -44,6 +44,8 @@ const TABLE_WORDS: Readonly<Record<Extract<Note, { what: "table" }>["change"], s
   "left-behind": "The tables were recovered without this node. It hands in what the others may lack",
   doubtful: "Its copy of the tables is damaged or too old, so it has no vote until another node takes its seat",
   diverged: "Has met a copy of the tables with another history, because a disk was restored from a backup",
+  "copies-differ": "Its copy of the tables has other items than another node’s",
+  "disk-repaired": "Its disk had lost or changed a part of the tables, which it writes again",
   recovered: "Has recovered the tables from its own copy, without the missing votes",
 };
 
