@@ -13,6 +13,7 @@ import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
 const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   create: async () => (await import("./create.ts")).create,
   status: async () => (await import("./status.ts")).status,
+  invite: async () => (await import("./invite.ts")).invite,
   get: async () => (await import("./get.ts")).get,
   put: async () => (await import("./put.ts")).put,
   delete: async () => (await import("./put.ts")).remove,

@@ -21,6 +21,7 @@ export const NODE_FLAGS = {
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
   dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
   "enforce-capacity": ["", "with --dynamodb, throttle requests beyond the provisioned throughput of their tables"],
+  replaces: ["ID", "with --invite, take the place of the server with this id, whose disk is lost"],
   leave: ["", "hand the data and the tables to another server with --keep, leave the cluster for good, and exit"],
 } as const;
 
@@ -47,6 +48,7 @@ export type NodeOptions = Pick<
   | "metrics"
   | "dynamodb"
   | "enforceCapacity"
+  | "replaces"
   | "leave"
 >;
 
@@ -116,6 +118,7 @@ export function nodeOptionsOf(
     metrics: given.metrics === undefined ? undefined : true,
     dynamodb: given.dynamodb === undefined ? undefined : true,
     enforceCapacity: given["enforce-capacity"] === undefined ? undefined : true,
+    replaces: given.replaces,
     leave: given.leave === undefined ? undefined : true,
   };
 }

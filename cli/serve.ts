@@ -89,7 +89,8 @@ export async function serve(args: readonly string[]): Promise<void> {
     spa: settings.spa === true,
     onNotice: say,
     onFailure: fail,
-    ...(address === undefined ? {} : { address }),
+    address,
+    peerAddress: settings.peerAddress,
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });
   const { store } = server;

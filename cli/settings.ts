@@ -39,6 +39,7 @@ export interface Settings {
   /** Whether the links go to a file in the data folder instead of the output. */
   readonly hideSecret: true | undefined;
   readonly address: string | undefined;
+  readonly peerAddress: string | undefined;
   /** If `true`, the server generates a self-signed certificate. */
   readonly https: Certificate | true | undefined;
   readonly iceServers: IceServers | undefined;
@@ -57,6 +58,7 @@ const FLAGS = {
   "own-cluster-only": ["", "refuse the tabs of all clusters except this server's own"],
   "hide-secret": ["", "write the invite links to tabring.invite in the data folder, and print no links or keys"],
   address: ["URL", "public URL of this server, such as https://example.org/shop/ behind a proxy"],
+  "peer-address": ["URL", "URL at which other servers reach this one, if they share --address behind a balancer"],
   https: ["", "also accept HTTPS, so that phones can be full members; self-signed unless --cert is given"],
   cert: ["FILE", "HTTPS certificate, in PEM format"],
   key: ["FILE", "private key of the certificate, in PEM format"],
@@ -93,11 +95,12 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
   const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
   if (invite?.grant !== undefined)
     throw new UsageError("--invite is a guest link, but a server is a member", 'Use a link that contains "secret="');
-  if (given.address !== undefined && publicAddressOf(given.address) === undefined)
-    throw new UsageError(
-      `--address has the invalid value ${JSON.stringify(given.address)}`,
-      "Use a URL such as https://example.org or https://example.org/shop/",
-    );
+  for (const flag of ["address", "peer-address"] as const)
+    if (given[flag] !== undefined && publicAddressOf(given[flag]) === undefined)
+      throw new UsageError(
+        `--${flag} has the invalid value ${JSON.stringify(given[flag])}`,
+        "Use a URL such as https://example.org or https://example.org/shop/",
+      );
   return {
     port: Number(port),
     host: given.host ?? DEFAULT_HOST,
@@ -111,6 +114,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     ownClusterOnly: given["own-cluster-only"] === undefined ? undefined : true,
     hideSecret: given["hide-secret"] === undefined ? undefined : true,
     address: given.address,
+    peerAddress: given["peer-address"],
     https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
     iceServers: given.ice === undefined ? undefined : iceServersOf(given.ice),
   };

@@ -2,10 +2,14 @@
 
 import { readIdentityFile } from "../signaling/node/seed-identity.ts";
 import { recordedClock } from "../signaling/node/server-clock.ts";
+import { redundancySummary } from "../signaling/node/redundancy.ts";
+import { parseRedundancy } from "../signaling/node/server-report.ts";
 import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
 import { distanceOf, serverAdvice } from "../src/driver/guarded-clock.ts";
+import type { TabringStore } from "../src/store.ts";
+import { INTERNALS } from "../src/store/internals.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
@@ -30,6 +34,8 @@ export const status: Command = {
     const role = guest?.role;
     const tables = await tablesOf(store, call);
     const clockJumpMs = await clockJumpOf(cluster, call);
+    // Only a server knows how the servers are linked to each other.
+    const redundancy = parseRedundancy((store as TabringStore)[INTERNALS][0].parts().transport.serverReport);
     if (call.isJson) {
       const counts = { members, reachable, dormant };
       await call.terminal.json({
@@ -43,6 +49,7 @@ export const status: Command = {
         forgetAfterMs,
         nodes,
         tables,
+        redundancy,
         clockJumpMs,
       });
     } else {
@@ -56,6 +63,8 @@ export const status: Command = {
         ["Tables:", shownTables(tables)],
       ];
       if (tables.voters !== undefined) facts.push(["Voters:", tables.voters.map(shownVoter).join(", ")]);
+      if (redundancy !== undefined) facts.push(["Spare:", redundancySummary(redundancy)]);
+      for (const text of redundancy?.missing ?? []) facts.push(["Missing:", harmless(text)]);
       if (clockJumpMs !== undefined)
         facts.push(["Clock:", `${distanceOf(clockJumpMs)} the server's own time. ${serverAdvice(Date.now())}`]);
       const rows = nodes.map(({ node, kind, state, partitionsHeld, lastContact, label = "" }) => [

@@ -7,6 +7,15 @@ groups:
       - alert: TabringUnhealthy
         expr: up{job="tabring"} == 0 or absent(up{job="tabring"}) or tabring_health{state="ok"} == 0
         for: 5m
+      - alert: TabringDegraded
+        expr: tabring_degraded == 1
+        for: 15m
+      - alert: TabringNoServerMayFail
+        # With fewer than three servers, that is the normal state.
+        expr: >-
+          tabring_servers_may_fail{data="all"} < 1
+          and on (instance) sum by (instance) (tabring_members{kind="server"}) >= 3
+        for: 5m
       - alert: TabringTablesUnavailable
         expr: tabring_tables_available == 0
         for: 5m

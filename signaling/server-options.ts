@@ -42,7 +42,12 @@ export interface ServerOptions {
    */
   readonly http?: Server;
   /** The public URL, such as "https://example.org/shop/" behind a proxy. Defaults to the listening address. */
-  readonly address?: string | URL;
+  readonly address?: string | URL | undefined;
+  /**
+   * The URL at which the cluster's other servers reach this one, such as "http://10.0.0.1:8787/". Servers that share
+   * one `address` behind a load balancer need it. Pages are never given it, so it requires `address`.
+   */
+  readonly peerAddress?: string | URL | undefined;
   /**
    * Also accepts HTTPS on the same port, so that other devices can be full members. Pass a certificate and its key as
    * PEM strings. With `true`, the server generates a self-signed certificate and stores it in the data folder; browsers
@@ -178,8 +183,13 @@ export interface ServerOptions {
    */
   readonly leave?: boolean | undefined;
   /**
-   * Serves metrics for Prometheus at /metrics, to every client that does not come through a proxy. With `http`, serve
-   * the result of `metrics()` yourself. False by default.
+   * The id of a server whose disk is lost, or at least its first six digits. Once this server has joined, it removes
+   * that one from the cluster, unless it is running. Afterwards the option has no effect.
+   */
+  readonly replaces?: string | undefined;
+  /**
+   * Serves metrics for Prometheus at /metrics, to every client that does not come through a proxy. With `http`, pass
+   * requests to the server's `monitoring`. False by default.
    */
   readonly metrics?: boolean | undefined;
   /**
@@ -228,6 +238,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   host: NAME,
   http: kind('a listening node:http or node:https server; wait for its "listening" event', isListening),
   address: { wanted: 'an address without "?" or "#", such as "https://example.org/shop/"', own: publicAddressOf },
+  peerAddress: { wanted: 'an address without "?" or "#", such as "http://10.0.0.1:8787/"', own: publicAddressOf },
   https: { wanted: "true, or { cert, key } with a certificate and its key as PEM strings", own: httpsOf },
   staticFolder: kind("the path of a folder that exists", isFolder),
   spa: FLAG,
@@ -251,6 +262,10 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
     (given) => typeof given === "boolean" || (typeof given === "string" && SECRET_LABEL.test(given)),
   ),
   leave: FLAG,
+  replaces: kind(
+    'the first 6 to 32 digits of a server\'s id, as "tabring status" shows it',
+    (given) => typeof given === "string" && /^[0-9a-f]{6,32}$/.test(given),
+  ),
   metrics: FLAG,
   dynamodb: FLAG,
   enforceCapacity: FLAG,
@@ -270,6 +285,13 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
     new InvalidArgumentError(`${fault}. ${NOTHING_STARTED} ${advice}.`);
   if (http !== undefined && staticFolder !== undefined)
     throw refusal("With `http`, your own server serves the static files", "Omit `staticFolder`");
+  if (options.peerAddress !== undefined && address === undefined)
+    throw refusal(
+      "`peerAddress` (--peer-address) is only for other servers, so pages need another address",
+      "Set `address` (--address) to the public URL",
+    );
+  if (/^https?:\/\/(0\.0\.0\.0|\[::\])[:/]/.test(String(options.peerAddress)))
+    throw refusal("`peerAddress` (--peer-address) names no particular computer", "Use this computer's own address");
   if (options.spa === true && (staticFolder === undefined || !existsSync(resolve(staticFolder, "index.html"))))
     throw refusal(
       "`spa` (--spa) serves index.html for unknown routes, but that file was not found",

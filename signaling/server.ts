@@ -32,7 +32,7 @@ import { isLoopback } from "../src/wire/signaling-news.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import { type Certificate, namesOf } from "./http/certificate.ts";
 import { ConnectionLimit } from "./http/connection-limit.ts";
-import type { Health } from "./http/health.ts";
+import type { ServerHealth } from "./http/health.ts";
 import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./http/listening.ts";
 import {
   Admission,
@@ -107,7 +107,7 @@ export interface ServerOptions {
   /** An existing server that is already listening. Only its path `/signal` is handled. */
   readonly http?: Server;
   /** The public URL, `http(s)://host/path/`, if it differs from the listening address. */
-  readonly address?: string | URL;
+  readonly address?: string | URL | undefined;
   /** If set, the port also accepts HTTPS. */
   readonly certificate?: Certificate | undefined;
   /** Files in this folder are never served. */
@@ -119,7 +119,7 @@ export interface ServerOptions {
   /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
   readonly relay?: boolean;
   /** What `/health` reports; "ok" by default. */
-  readonly health?: () => Health;
+  readonly health?: () => ServerHealth;
   /** Returns the body of `/metrics`. Without it, that path is like any other. */
   readonly metrics?: (() => string) | undefined;
   /** Answers the requests of DynamoDB's clients. */
@@ -155,6 +155,8 @@ export interface SeedRoom {
   bufferedBytes(to: NodeId): number;
   /** Reserves the place of a node that has completed the members' handshake, or that the gate has admitted. */
   proved?(node: NodeId): void;
+  /** Called when the link to this node has ended because the node did not answer. */
+  onSilent?(node: NodeId): void;
   detach(): void;
 }
 
@@ -289,8 +291,9 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
   const socketOptions = {
     noServer: true,
     maxPayload: FRAME_BYTES_MAX,
-    maxFragments: 16,
-    maxBufferedChunks: 256,
+    // A proxy may split a message anywhere (RFC 6455, 5.4). The limit bounds the bookkeeping for one message.
+    maxFragments: 16_384,
+    maxBufferedChunks: 16_384,
     perMessageDeflate: false,
     clientTracking: false,
     // The types of `ws` lack this option, so the options cannot be passed as an inline literal.
@@ -312,6 +315,7 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
     }
     sockets.handleUpgrade(request, stream, head, (socket) => {
       host.connections?.onUpgraded(request);
+      limitUnfinished(socket, stream);
       signaling.accept(socket);
     });
   };
@@ -331,6 +335,17 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
     countConnections: () => signaling.countConnections(),
     close: () => (closed ??= close()),
   };
+}
+
+/** In `ws`, each fragment keeps the whole chunk in which it arrived, so `maxPayload` does not bound the memory. */
+function limitUnfinished(socket: WebSocket, stream: Duplex): void {
+  // Bun reads the connection with its own implementation of `ws`.
+  if (process.versions["bun"] !== undefined) return;
+  let bytes = 0;
+  socket.on("message", () => (bytes = 0));
+  stream.on("data", ({ length }: Buffer) => {
+    if ((bytes += length) > 8 * FRAME_BYTES_MAX) socket.terminate();
+  });
 }
 
 const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained: () => {} };

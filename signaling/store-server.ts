@@ -5,6 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Invite, Store } from "../src/api.ts";
 import { nodeChecks } from "../src/bindings/checks/node-checks.ts";
 import * as keeperCode from "../src/core/keeper-parts.ts";
@@ -15,7 +16,6 @@ import { Gateway } from "../src/dynamodb/gateway.ts";
 import { TabringStore } from "../src/store.ts";
 import { removeLeftovers } from "../src/files/leftovers.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
-import { isLoopback, isServerAddress } from "../src/wire/signaling-news.ts";
 import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";
 import { credentialsOf, requiringSignature } from "./dynamodb/signature.ts";
@@ -25,7 +25,11 @@ import { ClusterRooms } from "./rooms/cluster-rooms.ts";
 import { originOf } from "./storage/restored-folder.ts";
 import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
-import { type Health, healthOf } from "./http/health.ts";
+import { type Health, type ServerHealth, healthOf } from "./http/health.ts";
+import { answerMonitor } from "./http/routes.ts";
+import { joinThroughBalancer, replaceServer } from "./node/joining.ts";
+import { ServerDirectory } from "./node/server-directory.ts";
+import { NO_REDUNDANCY, ServerWatch } from "./node/server-watch.ts";
 import { iceServersOf, refreshIceServers } from "./rooms/ice-refresh.ts";
 import { RequestMeter } from "./metrics/request-meter.ts";
 import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
@@ -44,6 +48,7 @@ import { noticeTables } from "./node/table-notices.ts";
 
 export { type Check, type CheckOptions, type GuestWrite, type Writer, check } from "../src/bindings/checks/check.ts";
 export { ListenError, PortTakenError } from "./http/listening.ts";
+export type { ServerHealth } from "./http/health.ts";
 export type { ServerOptions } from "./server-options.ts";
 
 /** How to reach a server's DynamoDB endpoint. It can be passed to `new DynamoDBClient` as it is. */
@@ -78,6 +83,21 @@ export interface TabringServer {
    * ```
    */
   metrics(): string;
+  /**
+   * Returns what /health reports: this server's state, how many more servers may fail, and what is missing.
+   *
+   * ```ts
+   * const server = await startServer();
+   * const { mayFail, missing } = server.health();
+   * console.log(mayFail, missing);
+   * ```
+   */
+  health(): ServerHealth;
+  /**
+   * Middleware for the server in the `http` option, as in Express's `app.use(server.monitoring)`. It answers /health
+   * and, with `metrics: true`, /metrics. For any other request, it calls `next`.
+   */
+  readonly monitoring: (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
   /**
    * Closes every connection and unlocks the data folder. The data is kept, and a second call does nothing. If the
    * tables need this server's vote and another server is connected, the vote is transferred first.
@@ -118,19 +138,21 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   const made = own.https === true ? await ownCertificate(dataFolder, ownAddresses()) : undefined;
   const certificate = typeof own.https === "object" ? own.https : made;
   let health = (): Health => "starting";
+  let watch: ServerWatch | undefined;
+  const fullHealth = (): ServerHealth => ({ state: health(), ...(watch?.redundancy ?? NO_REDUNDANCY) });
   const meter = own.metrics === true ? new RequestMeter() : undefined;
   let metricsOfNode = (): Metric[] => [];
   const metrics = (): string => {
     if (meter === undefined)
       throw new InvalidArgumentError("This server collects no metrics. Start it with the option `metrics: true`.");
     return formatMetrics([
-      ...processMetrics(health(), server.countConnections(), limits.server.membersMax),
+      ...processMetrics(fullHealth(), server.countConnections(), limits.server.membersMax),
       ...metricsOfNode(),
       ...meter.metrics,
     ]);
   };
   const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
-  const routes = { health: () => health(), metrics: meter && metrics, dynamoDb: endpoint?.serve };
+  const routes = { health: fullHealth, metrics: meter && metrics, dynamoDb: endpoint?.serve };
   const server = await startSignaling({ port: 8787, ...own, ...routes, certificate, limits: limits.server });
   if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
@@ -158,8 +180,10 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         .finally(() => storage.close());
     const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
-    const isOwn = (other: string) => other === address || other === server.signalAddress;
-    const remember = () => rememberServers(storage, rooms.addresses).catch((error: unknown) => notice(String(error)));
+    const peer = own.peerAddress === undefined ? undefined : signalAddressOf(String(own.peerAddress));
+    const addresses = { local: server.signalAddress, announced: address, peer };
+    const directory = new ServerDirectory(rooms, addresses);
+    const remember = () => rememberServers(storage, directory.toStore).catch((error: unknown) => notice(String(error)));
     const transport = new SeedTransport({
       self: node,
       cluster,
@@ -169,10 +193,10 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       random,
       address,
       meter,
-      onServer: (seed, at) => {
-        // A server with a loopback address cannot be dialled from another computer. It connects to this server itself.
-        if (isOwn(at) || (isLoopback(at) && !isLoopback(address))) return;
-        if (rooms.visit(at, seed)) void remember();
+      isBalanced: peer !== undefined,
+      peerReport: () => JSON.stringify(watch?.report),
+      onNews: (news) => {
+        if (directory.onNews(node, news)) void remember();
       },
     });
     transport.handOut(firstIceServers);
@@ -185,7 +209,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
       node,
       cluster,
       get invite() {
-        return { cluster, secret, seeds: [server.signalAddress, ...rooms.addresses] };
+        return { cluster, secret, seeds: directory.forPages };
       },
       storage,
       transport,
@@ -227,6 +251,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     const stopCheckNotices = noticeChecks(store, checks, notice);
     closeNode = async () => {
       stopCheckNotices();
+      watch?.close();
       tableArchive.stop();
       if (endpoint !== undefined) await endpoint.drain();
       await store.resign().catch(onKeptVote);
@@ -235,6 +260,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     };
     health = () => healthOf(store.status.state, storage.trouble);
     metricsOfNode = () => nodeMetrics(store, storage);
+    watch = new ServerWatch({ store, transport, rooms, addresses, health, notice });
     watchServers(store, (seed, wasLast) => {
       rooms.forget(seed, wasLast);
       void remember();
@@ -245,11 +271,20 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
     noticeTables(store, notice);
     // A node that already knows its cluster ignores the bootstrap parameters.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
-    const others = [...(servers ?? []), ...(own.invite?.seeds ?? [])].filter((at) => isServerAddress(at) && !isOwn(at));
-    for (const other of others) rooms.visit(other);
-    if (others.length > 0) await remember();
+    directory.open([...(servers ?? []), ...(own.invite?.seeds ?? [])]);
+    if (directory.toStore.length > 0) await remember();
     await leftStarting(store, () => storage.trouble === "failing");
     await onStarted(notice);
+    watch.check();
+    if (own.address !== undefined && own.invite?.seeds.includes(address) && store.status.state === "waiting") {
+      if (peer !== undefined) void joinThroughBalancer(store, rooms, address);
+      else if (directory.toStore.length === 0)
+        notice(
+          "The invite leads only to this server's own address, so the server waits for a tab. If that address is a " +
+            "load balancer's, give each server its own --peer-address (the option `peerAddress`).",
+        );
+    }
+    if (own.replaces !== undefined) void replaceServer(store, transport, own.replaces, notice);
     const credentials = credentialsOf(cluster, secretBytes);
     endpoint?.open(new Gateway(store, savedWrites), requiringSignature(credentials, own.address));
     if (own.leave === true) {
@@ -272,6 +307,10 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         credentials: { ...credentials },
       },
       metrics,
+      health: fullHealth,
+      monitoring: (request, response, next) => {
+        if (!answerMonitor(routes, request, response)) next();
+      },
       close,
     };
   } catch (error) {

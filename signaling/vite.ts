@@ -17,6 +17,8 @@ const NOT_FOR_PLUGIN = [
   "host",
   "http",
   "address",
+  "peerAddress",
+  "replaces",
   "https",
   "staticFolder",
   "invite",

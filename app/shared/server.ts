@@ -45,7 +45,7 @@ export function post(path: string, body: object): ReturnType<typeof request> {
 
 /** Whether the server responds. It can still connect tabs even if its own node is unhealthy. */
 export async function serverAnswers(): Promise<boolean> {
-  return /^(ok$|(starting|waiting|full|failing|closed): the server)/.test(await ask("health"));
+  return /^(ok$|ok but degraded|(starting|waiting|full|failing|closed): the server)/.test(await ask("health"));
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The responses of `/health`. The endpoint is public, so paths and causes appear only in the server's notices. */
 
 import type { StoreStatus } from "../../src/api.ts";
+import { type Redundancy, redundancySummary } from "../node/redundancy.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
 
 export const HEALTH_TEXTS = {
@@ -13,6 +14,20 @@ export const HEALTH_TEXTS = {
 } as const;
 
 export type Health = keyof typeof HEALTH_TEXTS;
+
+/** What `/health` reports. */
+export interface ServerHealth extends Redundancy {
+  /** The state of this server alone. It stays "ok" while other servers are missing. */
+  readonly state: Health;
+}
+
+/** Monitors compare the first word or the whole answer, so a healthy answer has details only on request. */
+export function healthText(health: ServerHealth, isVerbose: boolean): string {
+  const { state, missing } = health;
+  if (missing.length === 0 && !isVerbose) return HEALTH_TEXTS[state];
+  const first = state === "ok" && missing.length > 0 ? "ok but degraded" : HEALTH_TEXTS[state];
+  return [first, redundancySummary(health), ...missing].join("\n");
+}
 
 /** Absent members do not make the server unhealthy, because tabs close all the time. */
 export function healthOf(state: StoreStatus["state"], trouble: FileStorage["trouble"]): Health {

@@ -8,7 +8,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from "node:http
 import { isLoopback } from "../../src/wire/signaling-news.ts";
 import { serveDisabled } from "../dynamodb/endpoint.ts";
 import { METRICS_TYPE } from "../metrics/text-format.ts";
-import { HEALTH_TEXTS, type Health } from "./health.ts";
+import { type ServerHealth, healthText } from "./health.ts";
 import type { JoinCodes } from "./join-codes.ts";
 import { type Site, answerText, requestedPath, serveFallback, serveStatic } from "./static-files.ts";
 
@@ -20,7 +20,7 @@ export interface Routes {
   readonly network: () => readonly string[];
   /** Only a server of the demo has short codes. */
   readonly joinCodes?: JoinCodes | undefined;
-  readonly health?: (() => Health) | undefined;
+  readonly health?: (() => ServerHealth) | undefined;
   readonly metrics?: (() => string) | undefined;
   readonly dynamoDb?: RequestListener | undefined;
 }
@@ -33,7 +33,7 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const { site, base, network } = routes;
   const { url = "/", method } = request;
   const path = requestedPath(url);
-  if (path === "/health") return answerHealth(routes, response);
+  if (path === "/health") return answerHealth(routes, request, response);
   // The path does not matter, because some clients drop the path of their endpoint.
   const isDynamoDb = "x-amz-target" in request.headers || /\/dynamodb\/*$/.test(path ?? "");
   if (method === "POST" && isDynamoDb) return (routes.dynamoDb ?? serveDisabled)(request, response);
@@ -46,7 +46,7 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   const within = `${path}/`.startsWith(base) ? path.slice(base.length - 1) : path;
   if (site !== undefined)
     for (const each of new Set([path, within])) if (await serveStatic(site, each, request, response)) return;
-  if (path.endsWith("/health")) return answerHealth(routes, response);
+  if (path.endsWith("/health")) return answerHealth(routes, request, response);
   if (joinCodes !== undefined) return answerText(response, 302, "Redirecting.", { Location: "./#/join" });
   if (path.endsWith("/addresses")) {
     const folder = within
@@ -65,9 +65,23 @@ export async function answer(routes: Routes, request: IncomingMessage, response:
   answerText(response, 404, site === undefined ? "This server serves no pages." : "There is no such file.");
 }
 
-function answerHealth({ health }: Routes, response: ServerResponse): void {
-  const state = health?.() ?? "ok";
-  answerText(response, state === "ok" ? 200 : 503, HEALTH_TEXTS[state], FRESH);
+type Monitored = Pick<Routes, "health" | "metrics">;
+
+/** Answers `/health` and `/metrics` for an application's HTTP server. Returns false for any other request. */
+export function answerMonitor(routes: Monitored, request: IncomingMessage, response: ServerResponse): boolean {
+  const path = request.method === "GET" || request.method === "HEAD" ? requestedPath(request.url ?? "/") : undefined;
+  if (path === "/health") answerHealth(routes, request, response);
+  else if (path === "/metrics" && routes.metrics !== undefined) answerMetrics(routes.metrics, request, response);
+  else return false;
+  return true;
+}
+
+function answerHealth(routes: Monitored, { url = "" }: IncomingMessage, response: ServerResponse): void {
+  const health = routes.health?.() ?? { state: "ok", mayFail: 0, missing: [] };
+  const headers = { ...FRESH, "Tabring-Servers-May-Fail": String(health.mayFail) };
+  // Servers with the same data become full together. They still serve reads and deletes, so a balancer must keep them.
+  const isFine = health.state === "ok" || (/[?&]serving\b/.test(url) && ["full", "failing"].includes(health.state));
+  answerText(response, isFine ? 200 : 503, healthText(health, /[?&]verbose\b/.test(url)), headers);
 }
 
 /** A proxy connects from this computer on behalf of anybody, so only its headers can tell the two apart. */

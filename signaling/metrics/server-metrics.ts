@@ -5,7 +5,7 @@
 
 import type { NodeInfo, Store } from "../../src/api.ts";
 import { isServer } from "../../src/core/membership/acquaintance.ts";
-import { HEALTH_TEXTS, type Health } from "../http/health.ts";
+import { HEALTH_TEXTS, type ServerHealth } from "../http/health.ts";
 import { hasAllData } from "../node/keeping-notices.ts";
 import type { ConnectionCounts } from "../server.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
@@ -14,13 +14,25 @@ import { type Metric, type Sample, counter, gauge } from "./text-format.ts";
 const MEMBER_STATES: readonly NodeInfo["state"][] = ["active", "joining", "absent", "dormant", "leaving"];
 
 /** These are available while the server is still loading its data. */
-export function processMetrics(health: Health, connections: ConnectionCounts, connectionsMax: number): Metric[] {
+export function processMetrics(health: ServerHealth, connections: ConnectionCounts, connectionsMax: number): Metric[] {
   const { user, system } = process.cpuUsage();
   return [
     gauge(
       "tabring_health",
       "1 for the state that /health reports, and 0 for the others.",
-      Object.keys(HEALTH_TEXTS).map((state) => [Number(state === health), { state }]),
+      Object.keys(HEALTH_TEXTS).map((state) => [Number(state === health.state), { state }]),
+    ),
+    gauge(
+      "tabring_servers_may_fail",
+      "How many more servers may fail before this kind of data loses its quorum; -1 if it has lost it.",
+      Object.entries({ all: health.mayFail, buckets: health.buckets, tables: health.tables }).flatMap(
+        ([data, count]): Sample[] => (count === undefined ? [] : [[count, { data }]]),
+      ),
+    ),
+    gauge(
+      "tabring_degraded",
+      "1 if a server, a link or a vote is missing. /health names it.",
+      health.missing.length > 0,
     ),
     gauge(
       "tabring_connections",

@@ -86,7 +86,7 @@ async function serverWithGuest() {
     room: { ...room, proved: () => story.push("proved") },
     clock,
     random: randomBytes,
-    onServer: (_, address) => story.push(address),
+    onNews: ({ servers }) => story.push(...servers.map(({ address }) => address)),
   });
   await server.open({
     connected: (_, { guest }) => story.push(guest?.role),

@@ -10,6 +10,7 @@
  */
 
 import { unreachable } from "../../src/base/assert.ts";
+import { mayBeMember } from "../../src/browser/light-ids.ts";
 import type { GuestPass } from "../../src/core/access/guest-protocol.ts";
 import { isGuestId } from "../../src/core/access/person.ts";
 import type { Lane } from "../../src/core/protocol/effect.ts";
@@ -55,8 +56,12 @@ export interface SeedTransportOptions {
   readonly random: (count: number) => Uint8Array;
   /** The WebSocket address at which others reach this server. */
   readonly address?: string;
-  /** Called when a linked server announces its own address or that of another server. */
-  readonly onServer?: (node: NodeId, address: string) => void;
+  /** Whether that address may be a load balancer's, even while no linked server shares it. */
+  readonly isBalanced?: boolean;
+  /** Called with each update from a linked server. */
+  readonly onNews?: (news: ServerNews) => void;
+  /** Returns the report that only other servers get. */
+  readonly peerReport?: () => string;
   /** Sees every message to and from the node. It must not keep the bytes. */
   readonly meter?: Record<"onReceived" | "onSent", (peer: NodeId, bytes: Uint8Array) => void> | undefined;
 }
@@ -72,8 +77,11 @@ interface SeedLink {
   readonly role: Role;
   /** The last update sent to the peer, as JSON. Undefined for an older build or a guest that is not admitted. */
   lastUpdate?: string | undefined;
-  /** The peer's address, if the peer is a server. */
+  /** Whether the peer is a light client with the secret, as the command line is. */
+  readonly mayOperate: boolean;
+  /** The peer's public address and its last update, if the peer is a server. */
   address?: string | undefined;
+  news?: ServerNews;
   readonly session: Session;
   readonly runner: LinkRunner;
 }
@@ -94,6 +102,7 @@ export class SeedTransport implements StoreTransport {
   #handlers: TransportHandlers | undefined;
   #cut: Parameters<StoreTransport["setCut"]>[0] = "none";
   #iceServers: readonly IceServer[] = [];
+  #redundancy = "";
   #lastSession = 0;
   #cancelLossUpdate: (() => void) | undefined;
   readonly #redials = new Map<NodeId, () => void>();
@@ -112,6 +121,19 @@ export class SeedTransport implements StoreTransport {
   handOut(iceServers: readonly IceServer[]): void {
     this.#iceServers = iceServers;
     this.#sendUpdates();
+  }
+
+  /** The last update of each linked server. */
+  get serverNews(): ReadonlyMap<NodeId, ServerNews> {
+    const all = new Map<NodeId, ServerNews>();
+    this.#up.forEach(({ news }, node) => news && all.set(node, news));
+    return all;
+  }
+
+  /** Sends the redundancy to the command line, and the current report to the servers, if they have changed. */
+  publish(redundancy: string): void {
+    this.#redundancy = redundancy;
+    if (this.#cancelLossUpdate === undefined) this.#sendUpdates();
   }
 
   open(handlers: TransportHandlers): Promise<void> {
@@ -312,7 +334,7 @@ export class SeedTransport implements StoreTransport {
         closed: (reason, error) => this.#onClosed(peer, link, reason, error),
       },
     );
-    const link: SeedLink = { role, session, runner };
+    const link: SeedLink = { role, session, runner, mayOperate: !mayBeMember(peer) && !isGuestId(peer) };
     this.#opened.set(peer, link);
   }
 
@@ -332,16 +354,29 @@ export class SeedTransport implements StoreTransport {
     const { self, address: own } = this.#options;
     const servers = own === undefined ? [] : [{ node: self, address: own }];
     this.#up.forEach(({ address }, node) => address === undefined || servers.push({ node, address }));
-    const news = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
-    const text = JSON.stringify(news);
-    for (const link of links)
+    const isBalanced = this.#options.isBalanced === true || servers.slice(1).some(({ address }) => address === own);
+    const common = { iceServers: this.#iceServers, servers: servers.slice(0, SERVERS_MAX) };
+    const update = (report: string | undefined) => {
+      const news = { ...common, balanced: isBalanced || undefined, report };
+      return { news, text: JSON.stringify(news) };
+    };
+    // The empty report tells a server that is not yet known as one to wait for the peer addresses.
+    const [forPages, forOperators] = [update(""), update(this.#redundancy)];
+    for (const link of links) {
+      const { news, text } = link.news
+        ? update(this.#options.peerReport?.())
+        : link.mayOperate
+          ? forOperators
+          : forPages;
       if ((link.lastUpdate ?? text) !== text && link.runner.send(encodeServerNews(news), "foreground", "signals"))
         link.lastUpdate = text;
+    }
   }
 
-  #onUpdate(peer: NodeId, link: SeedLink, { servers }: ServerNews): void {
-    link.address = servers.find(({ node }) => node === peer)?.address;
-    for (const { node, address } of servers) if (node !== this.#options.self) this.#options.onServer?.(node, address);
+  #onUpdate(peer: NodeId, link: SeedLink, news: ServerNews): void {
+    link.address = news.servers.find(({ node }) => node === peer)?.address;
+    link.news = news;
+    this.#options.onNews?.(news);
     this.#sendUpdates();
   }
 
@@ -367,6 +402,7 @@ export class SeedTransport implements StoreTransport {
     if (this.#up.get(peer) !== link) return;
     this.#up.delete(peer);
     this.#onGone(link);
+    if (reason === "silent") this.#options.room.onSilent?.(peer);
     this.#handlers?.lost(peer, reason);
   }
 

@@ -84,21 +84,52 @@ export class ClusterRooms implements SeedRoom {
 
   /** A link through another server proves nothing about a socket with the same id in this server's room. */
   proved(node: NodeId): void {
-    if (this.#heardInOwn.has(node)) this.#own.proved?.(node);
+    if (!this.#heardInOwn.has(node)) return;
+    this.#own.proved?.(node);
+    // The caller is in the middle of reporting the link.
+    queueMicrotask(() => this.#endDetour(node));
   }
 
-  /** Joins the room at `address` and stays connected. Returns false if the server is known or the limit is reached. */
-  visit(address: string, seed?: NodeId): boolean {
-    if (this.#listeners === undefined || this.#visits.has(address) || this.isVisited(seed)) return false;
+  /** Whether frames for this node pass through no other server. */
+  isDirect(node: NodeId): boolean {
+    const route = this.#routes.get(node);
+    return route === "own" || route?.seed === node;
+  }
+
+  /** A frozen server keeps its sockets open, and would hold up every route through its room. */
+  onSilent(seed: NodeId): void {
+    for (const visit of this.#visits.values()) if (visit.seed === seed && visit.nodes) visit.socket?.terminate();
+  }
+
+  addressesOf(seed: NodeId): string[] {
+    return this.addresses.filter((address) => this.#visits.get(address)!.seed === seed);
+  }
+
+  /** Joins the room at `address` and stays connected, unless the limit is reached. `seed` is said to run there. */
+  visit(address: string, seed?: NodeId): void {
+    if (this.#listeners === undefined) return;
+    const known = this.#visits.get(address);
+    if (known !== undefined) {
+      if (seed === undefined || known.nodes !== undefined) return;
+      known.seed = seed;
+      return this.#hurry(known);
+    }
     const silent = [...this.#visits.values()].filter(({ nodes }) => nodes === undefined);
     if (this.#visits.size >= SERVERS_MAX) {
-      if (silent[0] === undefined) return false;
+      if (silent[0] === undefined) return;
       this.#end(silent[0]);
     }
     const visit: Visit = { address, seed, retryMs: RETRY_MS_MIN };
     this.#visits.set(address, visit);
     this.#connect(visit);
-    return true;
+  }
+
+  leave(address: string): void {
+    const visit = this.#visits.get(address);
+    if (visit === undefined) return;
+    this.#end(visit);
+    this.#setNodes(visit, undefined);
+    for (const other of this.#visits.values()) this.#hurry(other);
   }
 
   /**
@@ -127,7 +158,7 @@ export class ClusterRooms implements SeedRoom {
       this.#routes.set(to, "own");
       return true;
     }
-    const visit = typeof known === "object" ? known : [...this.#visits.values()].find(({ nodes }) => nodes?.has(to));
+    const visit = typeof known === "object" ? known : this.#roomWith(to);
     if (visit === undefined) return false;
     this.#routes.set(to, visit);
     visit.socket?.send(encodeRelay(to, payload), (error) => {
@@ -147,6 +178,22 @@ export class ClusterRooms implements SeedRoom {
     this.#listeners = undefined;
     for (const visit of this.#visits.values()) this.#end(visit);
     this.#own.detach();
+  }
+
+  #roomWith(node: NodeId): Visit | undefined {
+    const rooms = [...this.#visits.values()].filter(({ nodes }) => nodes?.has(node));
+    return rooms.find(({ seed }) => seed === node) ?? rooms[0];
+  }
+
+  /** Ends a link that passes through a third server, so that the next one takes the direct route. */
+  #endDetour(node: NodeId): void {
+    const route = this.#routes.get(node);
+    if (route !== undefined && !this.isDirect(node)) this.#onAbsent(route, node);
+  }
+
+  /** Skips the rest of the backoff. */
+  #hurry(visit: Visit): void {
+    if ((visit.socket?.readyState ?? WebSocket.CLOSED) === WebSocket.CLOSED) this.#connect(visit);
   }
 
   #connect(visit: Visit): void {
@@ -195,6 +242,7 @@ export class ClusterRooms implements SeedRoom {
       visit.retryMs = RETRY_MS_MIN;
       visit.seed = seed ?? undefined;
       this.#setNodes(visit, new Set(seed === null ? members : [seed, ...members]));
+      if (seed !== null) this.#endDetour(seed);
       // If the remote server has no node in this cluster, dial the tabs in its room instead.
       for (const node of seed === null ? members : [seed]) this.#listeners?.dial?.(node);
     } else if (message.type === "present") visit.nodes?.add(message.node);

@@ -10,6 +10,9 @@
  *   moving     The home reaches a server that comes earlier in the client's rendezvous order. After a random delay the
  *              client connects to it, and leaves the old home only when the new one is usable.
  *
+ * Behind a load balancer, the client cannot choose. It stays with the server that it gets, and dials again if that one
+ * is cut off from most others or is no member.
+ *
  * Limits: the configured addresses, and SERVERS_MAX learned ones.
  */
 
@@ -17,7 +20,8 @@ import { hash52 } from "../base/hash52.ts";
 import { rendezvousOrder } from "../base/rendezvous.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Clock, ClientServers, ServerState } from "../driver/ports.ts";
-import { SERVERS_MAX, type ServerNews, isLoopback } from "../wire/signaling-news.ts";
+import { SERVERS_MAX, type ServerNews } from "../wire/signaling-news.ts";
+import { dialable } from "./server-addresses.ts";
 import type { ServerMemory } from "./server-memory.ts";
 
 export const ONE_SERVER_SINCE_PROTOCOL = 5;
@@ -35,7 +39,7 @@ const MOVE_AGAIN_DOUBLINGS_MAX = 6;
 /** Enough keys for an even spread, and too few to identify a browser by the remembered one. */
 const KEYS = 4_096;
 
-type Timer = "search" | "visit" | "linger" | "move" | "again";
+type Timer = "search" | "visit" | "linger" | "move" | "again" | "redial";
 
 export interface ServerChoiceOptions {
   readonly self: NodeId;
@@ -44,6 +48,8 @@ export interface ServerChoiceOptions {
   readonly random: (count: number) => Uint8Array;
   /** A page's record of its last visit. */
   readonly memory?: ServerMemory;
+  /** Replaces the connection to this address. */
+  readonly redial?: (address: string) => void;
   /** Tests shorten this. */
   readonly moveWithinMs?: number;
 }
@@ -58,6 +64,9 @@ export class ServerChoice implements ClientServers {
   readonly #joined = new Set<string>();
   /** For each linked server, the servers that it reaches, including itself. */
   readonly #reach = new Map<NodeId, readonly NodeId[]>();
+  /** The linked servers that are behind a load balancer. */
+  readonly #balanced = new Set<NodeId>();
+  #redials = 0;
   readonly #failedMoves = new Map<NodeId, { readonly count: number; readonly until: number }>();
   readonly #timers = new Map<Timer, () => void>();
   #state: ServerState = { members: [], up: [], needsAll: false };
@@ -128,15 +137,15 @@ export class ServerChoice implements ClientServers {
     this.#evaluateSoon();
   }
 
-  onNews(from: NodeId, { servers }: ServerNews, protocol: number): void {
+  onNews(from: NodeId, news: ServerNews, protocol: number): void {
     const { seeds } = this.#options;
     const before = [...this.#reach.values()].flat();
-    const reached = [...new Set([from, ...servers.map(({ node }) => node)])];
-    for (const { node, address } of servers) {
+    const reached = [...new Set([from, ...news.servers.map(({ node }) => node)])];
+    if (news.balanced === true) this.#balanced.add(from);
+    for (const { node, address } of dialable(news, [...seeds, ...this.#joined])) {
       // A server that has returned deserves a new attempt.
       if (!before.includes(node)) this.#failedMoves.delete(node);
-      // A server's "localhost" address means a different machine on another device.
-      if (this.#joined.has(address) || (isLoopback(address) && !seeds.some(isLoopback))) continue;
+      if (this.#joined.has(address)) continue;
       this.#forget((other, at) => other === node && at !== address);
       if (this.#known.size >= seeds.length + SERVERS_MAX) this.#forget((other) => !reached.includes(other!));
       if (this.#known.size < seeds.length + SERVERS_MAX || this.#known.has(address)) this.#known.set(address, node);
@@ -146,6 +155,7 @@ export class ServerChoice implements ClientServers {
   }
 
   onLinkLost(peer: NodeId): void {
+    this.#balanced.delete(peer);
     if (this.#reach.delete(peer)) this.#evaluateSoon();
   }
 
@@ -170,7 +180,21 @@ export class ServerChoice implements ClientServers {
     else if (before !== undefined) this.#beginSearch(before);
     else if (this.#mayVisit) for (const address of this.#unusedAddresses()) this.#used.add(address);
     else if (this.#trial === undefined && this.#unusedAddresses().length > 0) this.#tryNext();
+    this.#planRedial();
     this.#onChange([...this.#used]);
+  }
+
+  #planRedial(): void {
+    const isServed = this.#home !== undefined && 2 * this.#standing(this.#home) >= this.#state.members.length;
+    const [address] = [...this.#balanced].flatMap((node) => this.#roomOf(node) ?? []);
+    if (isServed) this.#redials = 0;
+    if (isServed || address === undefined) return this.#cancel("redial");
+    if (this.#timers.has("redial")) return;
+    // The wait grows, because the other servers may really be down.
+    this.#after("redial", LINK_MS * 2 ** Math.min(this.#redials, MOVE_AGAIN_DOUBLINGS_MAX), () => {
+      this.#redials++;
+      this.#options.redial?.(address);
+    });
   }
 
   /** How many servers this one reaches; Infinity for any majority. */

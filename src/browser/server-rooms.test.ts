@@ -64,10 +64,12 @@ test("if two addresses lead to one server, one is suspended until the other fail
 test("learned servers are bounded in number, and exclude duplicates and another computer's localhost", () => {
   const { rooms, clock, joins, addresses } = world(ONE);
   joins(ONE);
-  rooms.learn(seed, TWO);
-  rooms.learn(ada, "ws://localhost:1/signal");
+  const learn = (node: NodeId, address: string) => rooms.learn(seed, { iceServers: [], servers: [{ node, address }] });
+  learn(seed, TWO);
+  learn(ada, "ws://localhost:1/signal");
+  learn(ada, "ws://172.17.0.2:1/signal");
   expect(addresses()).toEqual([ONE]);
-  for (let port = 1; port <= 20; port++) rooms.learn(ada, `${TWO}:${port}`);
+  for (let port = 1; port <= 20; port++) learn(ada, `${TWO}:${port}`);
   expect(addresses()).toHaveLength(1 + SERVERS_MAX);
   rooms.close();
   expect([addresses(), clock.pending]).toEqual([[], 0]);

@@ -8,8 +8,9 @@
  */
 
 import type { NodeId } from "../core/protocol/identifiers.ts";
-import { SERVERS_MAX, isLoopback } from "../wire/signaling-news.ts";
+import { SERVERS_MAX, type ServerNews } from "../wire/signaling-news.ts";
 import { mayBeMember } from "./light-ids.ts";
+import { dialable } from "./server-addresses.ts";
 import { ServerChoice, type ServerChoiceOptions } from "./server-choice.ts";
 import { SignalingClient, type SignalingClientOptions, nodeKeyOf } from "./signaling-client.ts";
 import type { Signaling, SignalingHandlers } from "./signaling.ts";
@@ -47,7 +48,9 @@ export class ServerRooms implements Signaling {
   constructor(options: ServerRoomsOptions) {
     // Two addresses may lead to one server, which must recognize both connections as this node's.
     this.#options = { ...options, nodeKey: nodeKeyOf(options) };
-    if (!mayBeMember(options.self)) this.choice = new ServerChoice(options, (addresses) => this.#use(addresses));
+    const redial = (address: string) => this.#rooms.get(address)?.client.restart();
+    if (!mayBeMember(options.self))
+      this.choice = new ServerChoice({ ...options, redial }, (addresses) => this.#use(addresses));
   }
 
   get refusal(): Signaling["refusal"] {
@@ -69,12 +72,15 @@ export class ServerRooms implements Signaling {
     for (const address of new Set(this.#options.seeds)) this.#enter(address);
   }
 
-  learn(node: NodeId, address: string): void {
+  learn(from: NodeId, news: ServerNews): void {
+    for (const { seed, client } of this.#rooms.values()) if (seed === from) client.isBalanced = news.balanced === true;
+    for (const { node, address } of dialable(news, [...this.#rooms.keys()])) this.#add(node, address);
+  }
+
+  #add(node: NodeId, address: string): void {
     const { seeds } = this.#options;
     if (this.#handlers === undefined || this.#suspended || this.choice !== undefined) return;
     if (this.#rooms.has(address) || this.#routes.get(node)?.seed === node) return;
-    // A server's "localhost" address means a different machine on another device.
-    if (isLoopback(address) && !seeds.some(isLoopback)) return;
     const learned = [...this.#rooms].filter(([known]) => !seeds.includes(known));
     if (learned.length >= SERVERS_MAX) {
       const silent = learned.find(([, { members }]) => members === undefined);

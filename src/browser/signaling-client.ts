@@ -58,6 +58,8 @@ export interface SignalingClientOptions {
 const JOIN_WITHIN_MS = 5_000;
 /** Every third attempt in a row that times out gets this long, in case the line is very slow rather than dead. */
 const JOIN_SLOWLY_WITHIN_MS = 15_000;
+/** A load balancer may pick the frozen server again, so the first attempts get this long beyond the usual time. */
+const OPEN_BALANCED_WITHIN_MS = 1_250;
 const QUIET_MS = 30_000;
 const ANSWER_MS = 10_000;
 /** How long the server has to answer after `wake`. */
@@ -79,6 +81,10 @@ export class SignalingClient implements Signaling {
   readonly #address: string;
   readonly #nodeKey: string;
   refusal: SignalingError | undefined;
+  /** Whether the address may lead to another server each time. */
+  isBalanced = false;
+  /** How long the last socket took to open. */
+  #openedInMs = 0;
   /** The error that the current socket received last, unless another message followed. */
   #lastError: SignalingError | undefined;
   #handlers: SignalingHandlers | undefined;
@@ -163,8 +169,10 @@ export class SignalingClient implements Signaling {
     this.#socket = socket;
     socket.binaryType = "arraybuffer";
     const isCurrent = (): boolean => this.#socket === socket;
+    const dialledAt = this.#options.clock.now();
     socket.addEventListener("open", () => {
       if (!isCurrent()) return;
+      this.#openedInMs = this.#options.clock.now() - dialledAt;
       const { self, cluster, secret } = this.#options;
       this.#awaitJoining();
       this.#put(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: self }));
@@ -178,12 +186,14 @@ export class SignalingClient implements Signaling {
     });
     // A failed socket also emits `close`. This listener only keeps the error from being reported as unhandled.
     socket.addEventListener("error", () => {});
-    this.#awaitJoining();
+    const isHurried = this.isBalanced && this.#timeouts < 4;
+    this.#awaitJoining(
+      isHurried ? Math.min(JOIN_WITHIN_MS, OPEN_BALANCED_WITHIN_MS + 2 * this.#openedInMs) : undefined,
+    );
   }
 
-  #awaitJoining(): void {
+  #awaitJoining(withinMs = this.#timeouts % 3 === 2 ? JOIN_SLOWLY_WITHIN_MS : JOIN_WITHIN_MS): void {
     this.#stopTimer();
-    const withinMs = this.#timeouts % 3 === 2 ? JOIN_SLOWLY_WITHIN_MS : JOIN_WITHIN_MS;
     this.#stopTimer = deadline(this.#options.clock, withinMs, () => {
       this.#timeouts++;
       // The attempt has waited already. A backoff on top of that would delay the return from a tunnel.

@@ -2,6 +2,7 @@
 
 import { TabringError } from "../base/errors.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { ServerNews } from "../wire/signaling-news.ts";
 import type { ServerChoice } from "./server-choice.ts";
 
 /** The server, or this browser's room, refused this node. The node's data is not affected. */
@@ -46,8 +47,8 @@ export interface Signaling {
   readonly refusal?: TabringError | undefined;
   /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
-  /** Additionally connects to the server at `address`, whose own node is `node`. */
-  learn?(node: NodeId, address: string): void;
+  /** Additionally connects to the servers that the server `from` has announced. */
+  learn?(from: NodeId, news: ServerNews): void;
   /** Drops all connections and reconnects at once. With `serverOf`, only the one to that server, if it is silent. */
   restart(serverOf?: NodeId): void;
   /** Checks the connections and reopens missing ones immediately. The device may have slept or changed networks. */

@@ -115,6 +115,7 @@ export class WebRtcTransport implements Transport {
   #serverCut = false;
   #lastNumber = 0;
   #stopGreeting: () => void = () => {};
+  serverReport: string | undefined;
   /** Totals since the transport was created. */
   readonly counters = { connectionsMade: 0, attempts: 0 };
 
@@ -348,10 +349,9 @@ export class WebRtcTransport implements Transport {
   #onServerUpdate(link: PeerLink, news: ServerNews): void {
     const { servers, iceServers } = news;
     this.#signaling?.choice?.onNews(link.peer, news, link.protocol.max);
-    for (const { node, address } of servers) {
-      this.#noteSeed(node);
-      this.#signaling?.learn?.(node, address);
-    }
+    for (const { node } of servers) this.#noteSeed(node);
+    this.#signaling?.learn?.(link.peer, news);
+    if (link.peer === this.seedNode) this.serverReport = news.report;
     this.#ice.handedOut(iceServers);
     this.#greet();
   }

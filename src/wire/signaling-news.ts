@@ -30,7 +30,9 @@ const iceServer = where(
 );
 const iceServers = list(16, iceServer);
 const address = where(text(1, CHARACTERS_MAX, /^wss?:\/\/[^\s#]+$/), isUrl);
-const news = object({ iceServers, servers: list(SERVERS_MAX, object({ node, address })) });
+const report = or(undefined, text(0, 65_536));
+const balanced: Shape<boolean> = (given) => given === true;
+const news = object({ iceServers, servers: list(SERVERS_MAX, object({ node, address })), balanced, report });
 
 /** Declared here because every runtime has `URL`, and it has no side effects. */
 declare const URL: new (text: string) => { readonly host: string };
@@ -58,6 +60,10 @@ export interface ServerNews {
   readonly iceServers: readonly IceServer[];
   /** The sender, and the servers to which it has a link. */
   readonly servers: readonly { readonly node: NodeId; readonly address: string }[];
+  /** True if the sender's address may be that of a load balancer, so that dialling it again can find another server. */
+  readonly balanced?: boolean | undefined;
+  /** JSON for other servers and for the command line; see `signaling/node/server-report.ts`. Pages do not read it. */
+  readonly report?: string | undefined;
 }
 
 export function isServerAddress(given: unknown): given is string {
