@@ -178,7 +178,8 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
         .close()
         .finally(closeClock)
         .finally(() => storage.close());
-    const rooms = new ClusterRooms(server.attachSeed(cluster, node, secretBytes), cluster, node, nodeKey, secretBytes);
+    const attach = () => server.attachSeed(cluster, node, secretBytes);
+    const rooms = new ClusterRooms(attach, cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const peer = own.peerAddress === undefined ? undefined : signalAddressOf(String(own.peerAddress));
     const addresses = { local: server.signalAddress, announced: address, peer };

@@ -62,6 +62,8 @@ test("metrics count a client's requests, failures and connection, and the data o
   const full = await scrape(server);
   expect(full).toMatchObject({ 'tabring_health{state="ok"}': 0, 'tabring_health{state="full"}': 1 });
   expect(full['tabring_request_failures_total{operation="put",role="coordinator",reason="quorum"}']).toBeGreaterThan(0);
+  const statusOf = async (path: string) => (await fetch(new URL(path, server.address))).status;
+  expect(await Promise.all(["health", "health?serving"].map(statusOf))).toEqual([503, 200]);
   expect(Object.keys(full)).toEqual(Object.keys(before));
 });
 
@@ -112,10 +114,12 @@ test("without the option, /metrics belongs to the application", async () => {
   expect([settingsFrom([]).node.metrics, settingsFrom(["--metrics"]).node.metrics]).toEqual([undefined, true]);
 });
 
-test("an application with its own HTTP server serves the result of metrics()", async () => {
-  const http = createServer((_, response) => response.end(server.metrics()));
+test("an application with its own HTTP server serves metrics and health, and keeps its other routes", async () => {
+  const http = createServer((request, response) => server.monitoring(request, response, () => response.end("mine")));
   await listen(http, 0, "127.0.0.1");
   onTestFinished(() => http.close().closeAllConnections());
   const server: TabringServer = await start({ http, metrics: true });
   expect(await scrape(server)).toMatchObject({ 'tabring_health{state="ok"}': 1 });
+  const ask = async (path: string) => (await fetch(new URL(path, server.address))).text();
+  expect(await Promise.all(["health", "pets/health"].map(ask))).toEqual(["ok\n", "mine"]);
 });

@@ -197,6 +197,8 @@ export class SeedTransport implements StoreTransport {
   disconnect(peer: NodeId): void {
     this.#drop(this.#opened, peer);
     const link = this.#drop(this.#up, peer);
+    // The node's failure detector may give up on a server before the link does.
+    if (link?.news !== undefined && !this.#isCut(peer)) this.#options.room.onSilent?.(peer);
     // Report the loss asynchronously, because the caller may be in the middle of a step.
     if (link !== undefined) queueMicrotask(() => this.#handlers?.lost(peer, "disconnected"));
   }

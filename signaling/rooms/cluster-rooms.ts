@@ -39,7 +39,8 @@ interface Visit {
 }
 
 export class ClusterRooms implements SeedRoom {
-  readonly #own: SeedRoom;
+  readonly #attach: () => SeedRoom;
+  #own: SeedRoom | undefined;
   readonly #node: NodeId;
   readonly #join: string;
   readonly #ticket: string;
@@ -50,8 +51,9 @@ export class ClusterRooms implements SeedRoom {
   readonly #heardInOwn = new Set<NodeId>();
   #listeners: SeedListeners | undefined;
 
-  constructor(own: SeedRoom, cluster: string, node: NodeId, nodeKey: string, secret: Uint8Array) {
-    this.#own = own;
+  /** `attach` is called when the node listens. Whoever dialled it sooner would wait for a handshake to time out. */
+  constructor(attach: () => SeedRoom, cluster: string, node: NodeId, nodeKey: string, secret: Uint8Array) {
+    this.#attach = attach;
     this.#node = node;
     this.#ticket = formatMessage(ticketMessage(cluster, node, nodeKey, secret));
     this.#join = formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node });
@@ -69,6 +71,7 @@ export class ClusterRooms implements SeedRoom {
 
   listen(listeners: SeedListeners): void {
     this.#listeners = listeners;
+    this.#own = this.#attach();
     this.#own.listen({
       ...listeners,
       relay: (from, payload) => {
@@ -85,7 +88,7 @@ export class ClusterRooms implements SeedRoom {
   /** A link through another server proves nothing about a socket with the same id in this server's room. */
   proved(node: NodeId): void {
     if (!this.#heardInOwn.has(node)) return;
-    this.#own.proved?.(node);
+    this.#own?.proved?.(node);
     // The caller is in the middle of reporting the link.
     queueMicrotask(() => this.#endDetour(node));
   }
@@ -154,7 +157,7 @@ export class ClusterRooms implements SeedRoom {
 
   send(to: NodeId, payload: Uint8Array): boolean {
     const known = this.#routes.get(to);
-    if (typeof known !== "object" && this.#own.send(to, payload)) {
+    if (typeof known !== "object" && this.#own?.send(to, payload) === true) {
       this.#routes.set(to, "own");
       return true;
     }
@@ -171,13 +174,13 @@ export class ClusterRooms implements SeedRoom {
 
   bufferedBytes(to: NodeId): number {
     const route = this.#routes.get(to);
-    return typeof route === "object" ? (route.socket?.bufferedAmount ?? 0) : this.#own.bufferedBytes(to);
+    return typeof route === "object" ? (route.socket?.bufferedAmount ?? 0) : (this.#own?.bufferedBytes(to) ?? 0);
   }
 
   detach(): void {
     this.#listeners = undefined;
     for (const visit of this.#visits.values()) this.#end(visit);
-    this.#own.detach();
+    this.#own?.detach();
   }
 
   #roomWith(node: NodeId): Visit | undefined {

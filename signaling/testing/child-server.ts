@@ -45,9 +45,13 @@ export class ChildServer {
   }
 
   /** Runs Node with these arguments, for a server other than Tabring's. */
-  constructor(args: readonly string[]) {
+  constructor(args: readonly string[], cwd = ROOT, variables: NodeJS.ProcessEnv = {}) {
     const { PORT: _, ...env } = process.env;
-    this.process = spawn(process.execPath, args, { cwd: ROOT, env, stdio: ["ignore", "pipe", "pipe"] });
+    this.process = spawn(process.execPath, args, {
+      cwd,
+      env: { ...env, ...variables },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
     this.process.stdout?.setEncoding("utf8").on("data", (text: string) => (this.output += text));
     this.process.stderr?.setEncoding("utf8").on("data", (text: string) => (this.errors += text));
     // An interrupted test run never reaches its cleanup code.

@@ -151,3 +151,23 @@ test("a client uses all servers while a call needs them, and if they run an olde
   await older.pass(60);
   expect(older.counts).toEqual([1, 1, 1]);
 });
+
+test.each([true, false])(
+  "a client redials a server that stops answering only behind a balancer (%s)",
+  async (balanced) => {
+    const { clock, members } = new World("abc", 0);
+    const [home, address] = [members[0]!, addressOf("all")];
+    const redialled: string[] = [];
+    const options = { self: "client" as NodeId, seeds: [address], clock, random: () => Uint8Array.of(0) };
+    const choice = new ServerChoice({ ...options, redial: (at) => redialled.push(at) }, () => {});
+    choice.start();
+    choice.onJoined(address, home);
+    choice.onNews(home, { iceServers: [], servers: members.map((node) => ({ node, address })), balanced }, 6);
+    choice.update({ members, up: [home], needsAll: false });
+    await clock.pass(60_000);
+    expect(redialled).toEqual([]);
+    choice.update({ members, up: [], needsAll: false });
+    await clock.pass(1_000);
+    expect(redialled).toEqual(balanced ? [address] : []);
+  },
+);

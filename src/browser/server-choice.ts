@@ -11,7 +11,7 @@
  *              client connects to it, and leaves the old home only when the new one is usable.
  *
  * Behind a load balancer, the client cannot choose. It stays with the server that it gets, and dials again if that one
- * is cut off from most others or is no member.
+ * stops answering, is cut off from most others, or is no member.
  *
  * Limits: the configured addresses, and SERVERS_MAX learned ones.
  */
@@ -28,6 +28,8 @@ export const ONE_SERVER_SINCE_PROTOCOL = 5;
 /** How long an address may take to join before the next one is added, and how long its link may take after that. */
 const JOIN_MS = 1_000;
 const LINK_MS = 4_000;
+/** Behind a load balancer, a home that has become suspect gets this long to answer after all. */
+const SUSPECT_MS = 250;
 /** A server that is no longer needed stays connected this long, so that its replies can arrive. */
 const LINGER_MS = 2_000;
 /** Moves are spread over this time, so that a restarted server gets its clients back gradually. */
@@ -180,18 +182,19 @@ export class ServerChoice implements ClientServers {
     else if (before !== undefined) this.#beginSearch(before);
     else if (this.#mayVisit) for (const address of this.#unusedAddresses()) this.#used.add(address);
     else if (this.#trial === undefined && this.#unusedAddresses().length > 0) this.#tryNext();
-    this.#planRedial();
+    this.#planRedial(home === undefined && before !== undefined);
     this.#onChange([...this.#used]);
   }
 
-  #planRedial(): void {
+  #planRedial(hasLostHome: boolean): void {
     const isServed = this.#home !== undefined && 2 * this.#standing(this.#home) >= this.#state.members.length;
     const [address] = [...this.#balanced].flatMap((node) => this.#roomOf(node) ?? []);
     if (isServed) this.#redials = 0;
     if (isServed || address === undefined) return this.#cancel("redial");
     if (this.#timers.has("redial")) return;
     // The wait grows, because the other servers may really be down.
-    this.#after("redial", LINK_MS * 2 ** Math.min(this.#redials, MOVE_AGAIN_DOUBLINGS_MAX), () => {
+    const waitMs = (hasLostHome ? SUSPECT_MS : LINK_MS) * 2 ** Math.min(this.#redials, MOVE_AGAIN_DOUBLINGS_MAX);
+    this.#after("redial", waitMs, () => {
       this.#redials++;
       this.#options.redial?.(address);
     });

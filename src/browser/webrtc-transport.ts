@@ -112,6 +112,8 @@ export class WebRtcTransport implements Transport {
     (peer, notice) => this.#relay(peer, notice),
     (peer, isCut) => this.#handlers?.cut?.(peer, isCut),
   );
+  /** The node of the connected server, if that is behind a load balancer. */
+  #balancedSeed: NodeId | undefined;
   #serverCut = false;
   #lastNumber = 0;
   #stopGreeting: () => void = () => {};
@@ -218,6 +220,9 @@ export class WebRtcTransport implements Transport {
   disconnect(peer: NodeId): void {
     this.#search.take(peer);
     this.#dropAttempt(peer);
+    // The node may give up on a frozen server before the link does, and a new socket can lead to another server.
+    if (peer === this.#balancedSeed && this.#links.has(peer) && this.#cuts.current === "none")
+      queueMicrotask(() => this.#meetServer(peer));
     this.#dropLink(peer, "disconnected");
   }
 
@@ -351,7 +356,10 @@ export class WebRtcTransport implements Transport {
     this.#signaling?.choice?.onNews(link.peer, news, link.protocol.max);
     for (const { node } of servers) this.#noteSeed(node);
     this.#signaling?.learn?.(link.peer, news);
-    if (link.peer === this.seedNode) this.serverReport = news.report;
+    if (link.peer === this.seedNode) {
+      this.serverReport = news.report;
+      this.#balancedSeed = news.balanced === true ? link.peer : undefined;
+    }
     this.#ice.handedOut(iceServers);
     this.#greet();
   }
