@@ -6,13 +6,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { test } from "vitest";
 import { COUNTERS } from "../../src/dynamodb/testing/requests.ts";
 import { inviteLink, parseInvite } from "../../src/open/invite.ts";
-import { findProxy } from "../support/proxy-programs.ts";
+import { findProxy, freePort, nginxConfiguration } from "../support/proxy-programs.ts";
 import { notes, world } from "../support/server-world.ts";
 
 const manual = await readFile(new URL("../../docs/deployment.md", import.meta.url), "utf8");
@@ -22,24 +21,11 @@ function snippetOf(file: string, upstreamPort: number): string {
   return snippet.replace("127.0.0.1:8787", `127.0.0.1:${upstreamPort}`);
 }
 
-async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), "close");
-  return port;
-}
-
 const PROXIES = {
   nginx: {
     args: (file: string, folder: string) => ["-p", folder, "-c", file],
-    configuration: (port: number, upstreamPort: number) => `
-      daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-      http {
-        access_log off;
-        ${["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path temp;`).join(" ")}
-        server { listen 127.0.0.1:${port}; ${snippetOf("nginx.conf", upstreamPort)} }
-      }`,
+    configuration: (port: number, upstreamPort: number) =>
+      nginxConfiguration(`server { listen 127.0.0.1:${port}; ${snippetOf("nginx.conf", upstreamPort)} }`),
   },
   caddy: {
     args: (file: string) => ["run", "--adapter", "caddyfile", "--config", file],
