@@ -33,14 +33,23 @@ export const newToken = (): string => randomBytes(16).toString("hex");
 
 /** Returns the name of the signed-in user. Throws if there is none. */
 export async function userOf(store: Store, { headers: { cookie } }: Request): Promise<string> {
-  const { value } = await sessionsOf(store).get(sessionKey(cookieOf(cookie, "session"), cookieOf(cookie, "account")));
+  const key = sessionKey(cookieOf(cookie, "session"), cookieOf(cookie, "account"));
+  const { value, reached } = await sessionsOf(store).get(key);
+  // A server that is cut off from the others may not know the session, which must not sign its user out.
+  if (value === undefined && !reached) throw new Error("Too few servers are reachable to check a session.");
   if (value === undefined) throw new Refusal(401, "Your session has ended. Reload the page and sign in again.");
   return value;
 }
 
-export async function accountRoutes(store: Store): Promise<Router> {
-  // A table orders its writes, so two people cannot both get one name.
-  await store.setTable("accounts", { partition: "name", partitionType: "string" });
+export function accountRoutes(store: Store): Router {
+  // A table orders its writes, so two people cannot both get one name. It needs a majority of the servers, so the start
+  // does not wait for it, and a request tries again.
+  let hasTable = false;
+  async function createTable(): Promise<void> {
+    if (!hasTable) await store.setTable("accounts", { partition: "name", partitionType: "string" });
+    hasTable = true;
+  }
+  createTable().catch(() => undefined);
   const accounts = store.table<{ name: string; salt: string; hash: string }>("accounts");
   const attempts = rateLimit({ windowMs: 600_000, limit: 30, message: { error: "Too many attempts. Try later." } });
   const routes = Router();
@@ -49,6 +58,7 @@ export async function accountRoutes(store: Store): Promise<Router> {
     const { name, password } = Credentials.parse(request.body);
     const salt = newToken();
     const hash = (await hashOf(password, salt)).toString("hex");
+    await createTable();
     const { written } = await accounts.put({ name, salt, hash }, { if: "absent" });
     if (!written) throw new Refusal(409, "That name is taken.");
     await startSession(store, name, response);
@@ -56,6 +66,7 @@ export async function accountRoutes(store: Store): Promise<Router> {
 
   routes.post("/sign-in", attempts, async (request, response) => {
     const { name, password } = Credentials.parse(request.body);
+    await createTable();
     const { item } = await accounts.get({ name });
     if (item === undefined || !timingSafeEqual(await hashOf(password, item.salt), Buffer.from(item.hash, "hex")))
       throw new Refusal(401, "Wrong name or password.");

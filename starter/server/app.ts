@@ -4,7 +4,8 @@ import type { Server } from "node:http";
 import { fileURLToPath } from "node:url";
 import compression from "compression";
 import express, { type ErrorRequestHandler, type RequestHandler } from "express";
-import { check, startServer, type TabringServer } from "tabring/server";
+import { NobodyThereError, type Store } from "tabring";
+import { check, type ServerOptions, startServer, type TabringServer } from "tabring/server";
 import { ZodError } from "zod";
 import { EXPENSES } from "../shared/data.ts";
 import { accountRoutes } from "./accounts.ts";
@@ -18,9 +19,12 @@ interface Setup {
   readonly dataFolder: string;
   /** Serves the page. The default serves the result of `npm run build`. */
   readonly pages?: RequestHandler | undefined;
+  /** For one of several servers. */
+  readonly cluster?: Pick<ServerOptions, "address" | "peerAddress" | "invite" | "replaces">;
 }
 
-export async function startApp({ http, dataFolder, pages = express.static(DIST) }: Setup): Promise<TabringServer> {
+export async function startApp(setup: Setup): Promise<TabringServer> {
+  const { http, dataFolder, pages = express.static(DIST), cluster } = setup;
   // A page can be altered, so the server applies the schema too, and checks the payer.
   const expenses = check({
     ...EXPENSES,
@@ -29,10 +33,10 @@ export async function startApp({ http, dataFolder, pages = express.static(DIST) 
       (value.id === key && writer.isUser(value.payer)) ||
       "You can enter only your own expenses.",
   });
-  const options = { capacity: 1, checks: { expenses }, ownClusterOnly: true, onNotice: console.warn };
-  const server = await startServer({ http, dataFolder, ...options });
+  const options = { capacity: 1, checks: { expenses }, ownClusterOnly: true, metrics: true, onNotice: console.warn };
+  const server = await startServer({ http, dataFolder, ...options, ...cluster });
   const { store } = server;
-  await store.ready();
+  await joined(store);
 
   // {scope} stands for each of the user's groups, and {self} for the user. Whatever is not listed is refused.
   await store.setRole("user", {
@@ -45,11 +49,20 @@ export async function startApp({ http, dataFolder, pages = express.static(DIST) 
   const app = express();
   // Behind a proxy, the visitor's address and protocol come from the proxy's headers.
   app.set("trust proxy", Number(process.env["PROXIES"]) || false);
-  app.use(compression(), express.json({ limit: "2kb" }));
-  app.use("/api", await accountRoutes(store), groupRoutes(store));
+  app.use(server.monitoring, compression(), express.json({ limit: "2kb" }));
+  app.use("/api", accountRoutes(store), groupRoutes(store));
   app.use(pages, answerError);
   http.on("request", app);
   return server;
+}
+
+/** An invited server with an empty folder can do nothing until one of the others is running. */
+function joined(store: Store): Promise<void> {
+  return store.ready().catch((error: unknown) => {
+    if (!(error instanceof NobodyThereError)) throw error;
+    console.warn("No other server has answered at the address in INVITE. Still trying.");
+    return joined(store);
+  });
 }
 
 const answerError: ErrorRequestHandler = (error: Error & { status?: number }, _request, response, _next) => {

@@ -2,7 +2,7 @@
  * Groups. A group's id is a scope of each of its members, and open pages gain or lose access when their scopes change.
  *
  * A user is listed before getting the scope, and loses the scope before being unlisted. So even after a crash, nobody
- * has access who is not listed.
+ * has access who is not listed. Two servers can change a group at the same moment, so each checks again afterwards.
  */
 
 import { Router } from "express";
@@ -20,12 +20,18 @@ const MEMBERS_MAX = 500;
 const Id = z.string().regex(/^[0-9a-f]{32}$/, "This link is incomplete. Ask for a new one.");
 const Name = z.string().trim().min(1, "A group needs a name.").max(60);
 
+/** Merges concurrent changes. Nobody who has joined is dropped, and an invitation that was ended stays ended. */
+function merge(versions: readonly Group[]): Group {
+  const newest = versions.reduce((a, b) => ((b.renewals ?? 0) > (a.renewals ?? 0) ? b : a));
+  return { ...newest, members: [...new Set([newest, ...versions].flatMap(({ members }) => members))] };
+}
+
 export function groupRoutes(store: Store): Router {
-  const groups = store.bucket<Group>("groups");
+  const groups = store.bucket<Group>("groups", { reconcile: merge });
   const receipts = files(store, "receipts");
   const routes = Router();
 
-  // Changes run one at a time, so that a removal cannot come between the two steps of a join.
+  // This server's changes run one at a time, so that a removal cannot come between the two steps of a join.
   let last: Promise<unknown> = Promise.resolve();
   function route<Body>(path: string, Body: z.ZodType<Body>, change: (user: string, body: Body) => Promise<string>) {
     routes.post(path, async (request, response) => {
@@ -35,12 +41,21 @@ export function groupRoutes(store: Store): Router {
     });
   }
 
+  /** Reads a group, and stores the merge of concurrent changes so that pages show it. */
+  async function settle(id: string): Promise<Group | undefined> {
+    const { value, values } = await groups.get(id);
+    if (value !== undefined && values.length > 1) await groups.put(id, value);
+    return value;
+  }
+
   async function admit(user: string, id: string, group: Group): Promise<string> {
     if ((await store.scopes(user)).length >= GROUPS_MAX) throw new Refusal(409, "You are in too many groups.");
     if (group.members.length >= MEMBERS_MAX) throw new Refusal(409, "This group is full.");
     await groups.put(id, { ...group, members: [...new Set([...group.members, user])] });
     await store.addScopes(user, [id]);
-    return id;
+    if ((await settle(id))?.members.includes(user)) return id;
+    await store.removeScopes(user, [id]);
+    throw new Refusal(409, "You have just been removed from this group.");
   }
 
   route("/groups/create", z.object({ name: Name }), (user, { name }) =>
@@ -60,9 +75,11 @@ export function groupRoutes(store: Store): Router {
     await store.removeScopes(member, [id]);
     const members = group.members.filter((other) => other !== member);
     // A removed member knows the invitation, and could return with it.
-    const invitation = user === member ? group.invitation : newToken();
-    if (members.length > 0) await groups.put(id, { ...group, members, invitation });
+    const renewed = user === member ? {} : { invitation: newToken(), renewals: (group.renewals ?? 0) + 1 };
+    if (members.length > 0) await groups.put(id, { ...group, members, ...renewed });
     else await deleteGroup(id);
+    await store.removeScopes(member, [id]);
+    await settle(id);
     return id;
   });
 

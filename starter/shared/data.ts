@@ -10,6 +10,8 @@ export interface Group {
   readonly members: readonly string[];
   /** Whoever has this code can join. */
   readonly invitation: string;
+  /** How often the invitation has been replaced. */
+  readonly renewals?: number;
 }
 
 export const Expense = z.object({
