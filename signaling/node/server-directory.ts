@@ -69,7 +69,7 @@ export class ServerDirectory {
       const isShared = servers.some((other) => other.node !== node && other.address === address);
       // A server with a loopback address cannot be dialled from another computer. It connects to this server itself.
       const isElsewhere = isLoopback(address) && !isLoopback(this.#own.announced);
-      const at = peer ?? (isElsewhere || this.#rooms.isVisited(node) ? undefined : address);
+      const at = peer ?? (isElsewhere || isShared || this.#rooms.isVisited(node) ? undefined : address);
       if (at !== undefined && !this.#isOwn(at)) this.#rooms.visit(at, node);
       for (const visited of this.#rooms.addressesOf(node))
         if (visited === address) this.#hidden.delete(visited);
