@@ -86,6 +86,7 @@ const PROJECTS = { e2e: ["shops", "lab", "stores"], package: ["package"], site: 
 
 /** The parts share one run of Playwright, which builds its pages once and keeps both of its workers busy. */
 async function browserTests(command, parts) {
+  if (parts.includes("package")) await fetchProxies();
   const projects = parts.flatMap((part) => PROJECTS[part]).map((name) => `--project=${name}`);
   const result = await playwright([...projects, ...BROWSER_FILTERS[command]], QUIET);
   if (parts.includes("package")) await program(["e2e/package/run.ts", "--clean"], QUIET);

@@ -9,7 +9,7 @@
  */
 
 import { randomInt } from "node:crypto";
-import { requireChromium, requireFirefox, requireWebKit } from "./install-browsers.mjs";
+import { fetchProxies, requireChromium, requireFirefox, requireWebKit } from "./install-browsers.mjs";
 import { installPackages, root } from "./packages.mjs";
 import {
   DAILY_SEED,
@@ -88,6 +88,12 @@ function classroom() {
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
 }
 
+/** Needs the starter that the step before it has installed. */
+async function threeServers() {
+  await fetchProxies();
+  return browserTests(["--project=package", "three-servers"], { ...FULL_SIZE, minutes: 25 });
+}
+
 async function otherBrowser(name, requireBrowser) {
   await requireBrowser();
   return browserTests(["--project=full", `${name}.full.e2e.ts`], FULL_SIZE);
@@ -136,6 +142,7 @@ const STEPS = [
   ["chaos", "ten minutes of edits by guests, and ten by members", editsInTabs],
   ["full", "slow browser tests, and those at full size", classroom],
   ["package", "the package, also from git and with source maps", () => program(["e2e/package/run.ts"], FULL_SIZE)],
+  ["package", "the starter behind nginx, with every fault on every server", threeServers],
   ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
   ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
   ["terraform", "the manual's recipe for Terraform", () => program(["e2e/package/run-terraform.ts"])],

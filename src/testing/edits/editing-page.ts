@@ -14,6 +14,7 @@ export const keysOfRound = (round: number): string[] => [`list-${round}.`, `mixe
 export interface PageOptions {
   readonly page: string;
   readonly device: string;
+  readonly bucket?: string;
   /** Returns a random whole number from 0 to `bound - 1`. */
   readonly below: (bound: number) => number;
   readonly isOpen: () => boolean;
@@ -33,7 +34,7 @@ export class EditingPage {
 
   constructor(store: Store, options: PageOptions) {
     this.#store = store;
-    this.#bucket = store.bucket<Items>(BUCKET);
+    this.#bucket = store.bucket<Items>(options.bucket ?? BUCKET);
     this.#options = options;
     store.unspread.subscribe(() => this.#logDrained());
     store.on("membership", () => this.#logReachable());
@@ -92,10 +93,15 @@ export class EditingPage {
   }
 
   refusals(): Refusal[] {
-    const { device } = this.#options;
+    const { device, bucket = BUCKET } = this.#options;
     return this.#store.refusedWrites.current
-      .filter(({ key, deleted }) => key.startsWith(`${BUCKET}/`) && !deleted)
-      .map(({ key, value, error: { code } }) => ({ device, key: key.split("/")[1]!, value: value as Items, code }));
+      .filter(({ key, deleted }) => key.startsWith(`${bucket}/`) && !deleted)
+      .map(({ key, value, error: { code } }) => ({
+        device,
+        key: key.slice(bucket.length + 1),
+        value: value as Items,
+        code,
+      }));
   }
 
   async #write(key: string, kind: EditKind, id: string): Promise<BucketPutResult> {
@@ -147,8 +153,8 @@ export class EditingPage {
   }
 }
 
-export async function readFinal(store: Store, key: string): Promise<FinalValue> {
-  const { value, values, reached } = await store.bucket<Items>(BUCKET).get(key);
+export async function readFinal(store: Store, key: string, bucket = BUCKET): Promise<FinalValue> {
+  const { value, values, reached } = await store.bucket<Items>(bucket).get(key);
   if (!reached) throw new Error(`The final read of ${key} has not reached its quorum.`);
   return { key, value, values };
 }
