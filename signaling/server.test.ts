@@ -172,6 +172,13 @@ describe("bad input", () => {
     await Client.joined(server, bob);
   });
 
+  test("a socket is closed if a megabyte arrives without completing a message", async () => {
+    const client = await Client.joined(await start(), ada);
+    client.socket.send("{", { fin: false });
+    for (let i = 0; i < 9_000; i++) client.socket.pong(new Uint8Array(125));
+    expect(await client.next()).toMatchObject({ type: "closed" });
+  });
+
   test("a node that finds the room full, or too many rooms, is refused with a specific error", async () => {
     const server = await start({ limits: { foreignRoomMax: 2, roomsMax: 2 } });
     await Client.joined(server, ada, "shop", { key: ada });

@@ -157,6 +157,7 @@ describe.concurrent("against a server", () => {
     }
     const status = await run(["--data", data, "--json", "status"], { env });
     expect(records(status.output)).toMatchObject([{ state: "online", reachable: 1, nodes: [{ kind: "server" }] }]);
+    expect(records(status.output)).toMatchObject([{ redundancy: { mayFail: 0, buckets: 0, missing: [] } }]);
     expect(status.output).not.toContain(server.invite.secret);
 
     const failure = async (TABRING_LINK: string) => {
@@ -186,6 +187,8 @@ describe.concurrent("against a server", () => {
     const codes = ["status", "list notes", "put box/1 1", "put notes/today 1", "list diary", "watch diary", "export -"];
     const results = await Promise.all(codes.map((args) => run(args, guest)));
     expect(results.map(({ code }) => code)).toEqual([0, 0, 0, 6, 6, 6, 6]);
+    expect(results[0]!.output).not.toContain("may fail");
+    expect((await run("invite https://one.test/", guest)).code).toBe(6);
 
     const seal = newSealKey();
     const [owner, other] = [seal, newSealKey()].map((seal) => ({

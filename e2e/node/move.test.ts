@@ -197,10 +197,14 @@ test.concurrent("a new server does not report all data while tabs still have the
   const notices: string[] = [];
   const onNotice = (text: string) => void notices.push(text);
   await server("new", { invite: old.invite, tableVotes: "servers", onNotice });
-  await expect.poll(() => notices.at(-1), SOON).toContain("votes for the tables have not all moved");
+  await expect
+    .poll(() => notices.findLast((text) => !text.includes("may fail")), SOON)
+    .toContain("votes for the tables have not all moved");
   expect(notices).not.toContain("This server has all data now.");
   for (const tab of tabs) tab.faults.heal();
-  await expect.poll(() => notices.at(-1), SOON).toBe("This server has all data now.");
+  await expect
+    .poll(() => notices.findLast((text) => !text.includes("may fail")), SOON)
+    .toBe("This server has all data now.");
 });
 
 test.concurrent("after a folder was copied, a server at the old address brings writes and votes back", async ({

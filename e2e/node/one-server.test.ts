@@ -107,7 +107,7 @@ test("four servers share the guests of one link and the keys, and one of them ca
     (await Promise.all(servers.map(({ store }) => store.inspector.recordsOf(key)))).filter(({ record }) => record);
   for (const key of keys) await expect.poll(() => holders(key), POLL).toHaveLength(3);
   await until(() => servers.every(({ store }) => Math.abs(store.status.partitionsHeld - 192) < 40));
-  expect(notices.at(-1)).toContain("a snapshot of one server is partial");
+  expect(notices.findLast((text) => !text.includes("may fail"))).toContain("a snapshot of one server is partial");
   for (const { store } of guests.splice(4)) await store.close();
 
   // An export and a survey ask every server, also one whose address the client cannot reach.

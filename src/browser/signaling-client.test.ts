@@ -326,3 +326,12 @@ test("waking skips the retry delay, unless the client is suspended", () => {
   client.wake();
   expect(sockets).toHaveLength(2);
 });
+
+test.each([true, false])("a socket that does not open is replaced early only behind a balancer (%s)", (isBalanced) => {
+  const { client, sockets, join, pass } = world();
+  join();
+  client.isBalanced = isBalanced;
+  client.restart();
+  pass(3_000);
+  expect(sockets).toHaveLength(isBalanced ? 3 : 2);
+});

@@ -59,7 +59,7 @@ const JOIN_WITHIN_MS = 5_000;
 /** Every third attempt in a row that times out gets this long, in case the line is very slow rather than dead. */
 const JOIN_SLOWLY_WITHIN_MS = 15_000;
 /** A load balancer may pick the frozen server again, so the first attempts get this long beyond the usual time. */
-const OPEN_BALANCED_WITHIN_MS = 1_250;
+const OPEN_BALANCED_WITHIN_MS = 2_000;
 const QUIET_MS = 30_000;
 const ANSWER_MS = 10_000;
 /** How long the server has to answer after `wake`. */
