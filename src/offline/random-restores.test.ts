@@ -32,9 +32,9 @@ test.each(SEEDS)("no edit disappears in restores, seed %i", async (seed) => {
     pages.set(n, page);
   };
   const edit = async () => {
-    for (let left = prng.below(5); left > 0; left--) await pages.get(prng.pick(DEVICES))!.act(prng.pick(keys)!);
-    await pass(prng.pick([0, 100, 5_000]));
-    const n = prng.pick(DEVICES);
+    for (let left = prng.below(5); left > 0; left--) await pages.get(prng.pick(DEVICES)!)!.act(prng.pick(keys)!);
+    await pass(prng.pick([0, 100, 5_000])!);
+    const n = prng.pick(DEVICES)!;
     if (prng.chance(0.3)) await reload(n).then(() => visit(n));
   };
   for (const n of DEVICES) nodes.throttle(n, { latencyMs: prng.pick([1, 20, 150]) });

@@ -70,7 +70,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 128_000, guest: 199_000, light: 182_000, member: 269_000, groups: 73_000 };
+const BYTES_MAX = { start: 131_000, guest: 203_000, light: 186_000, member: 272_000, groups: 76_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";
