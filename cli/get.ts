@@ -4,7 +4,6 @@ import type { GetResult, Store } from "../src/api.ts";
 import { isSealed } from "../src/store/buckets/value-cipher.ts";
 import { soleServerQuorum } from "../src/core/membership/sole-server.ts";
 import type { Key } from "../src/core/protocol/identifiers.ts";
-import { extensionHost } from "../src/store/extension-host.ts";
 import { assertOneOf, countOf, usageFailure } from "./arguments.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
@@ -76,7 +75,7 @@ export function read(store: Store, call: Call, key: string): Promise<GetResult> 
 
 /** Whether the key's requests may go on with one of two servers, as those of pages do. */
 export function hasSoleServer(store: Store, key: string): boolean {
-  return soleServerQuorum(extensionHost(store, "get").files().device.contact.view, key as Key) !== undefined;
+  return soleServerQuorum(store.inspector.view?.view, key as Key) !== undefined;
 }
 
 export function notFound(key: string): CommandFailure {
