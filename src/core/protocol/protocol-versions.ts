@@ -33,6 +33,7 @@
  *       dated grants; stored scopes in a guest's standing, which may be abridged
  *   6   a conditional put names the siblings that it leaves in place; the replies to a get have the ages of recent
  *       versions
+ *       tables: reserved votes, checkpoints in entries, and digests of the rows
  *
  * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
  * change to what nodes send each other, including the JSON inside table and access messages, belongs to version 6, with

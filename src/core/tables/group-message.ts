@@ -325,19 +325,21 @@ const failure = union<TableFailure>("code", {
 });
 
 const rows = list(LIST_MAX, tuple<Row>(anyText, or(null, anyText), count, finite));
+const outcomes = list(LIST_MAX, tuple<Outcome>(operation, count, integer(INVALID)));
+const stateFields = { rows, outcomes, digests: maybe(list(LIST_MAX, count)) };
 export const entry: Shape<Entry> = object({
   term: count,
   wall: finite,
   rows,
   seats: maybe(object(seatSets)),
+  checkpoint: maybe(object({ at: logPosition, seats: object({ ...seatSets, index: count }), ...stateFields })),
   operation: maybe(operation),
   digest: maybe(count),
   failed: maybe(count),
   failure: maybe(failure),
 });
 const entries = list(LIST_MAX, entry);
-const outcomes = list(LIST_MAX, tuple<Outcome>(operation, count, integer(INVALID)));
-export const page: Shape<Page> = object({ rows, outcomes, digests: maybe(list(LIST_MAX, count)), entries });
+export const page: Shape<Page> = object({ ...stateFields, entries });
 
 const attribute = text(1, 256);
 const keyType = oneOf("string", "number", "mixed");

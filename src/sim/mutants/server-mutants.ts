@@ -27,6 +27,35 @@ export const serverMutants = mutantsIn<Mutant>({
       find: "return voters !== undefined &&",
       replace: "return false &&",
     },
+    "no-vote-reserved-beside-a-log-replica": {
+      trap: STUCK,
+      bug: "A full server that is down gets no vote beside a log replica.",
+      caughtBy: ["test"],
+      test: {
+        file: "sim/servers/server-votes.test.ts",
+        title: "a server that is down when the first table is created",
+      },
+      find: "[...kept, ...reserved].filter(isFull)",
+      replace: "kept",
+    },
+  },
+  "core/tables/raft/election.ts": {
+    "rivals-both-back-off": {
+      trap: STUCK,
+      bug: "A server refuses a rival's pre-vote and does not repeat its own.",
+      caughtBy: ["test"],
+      test: { file: "sim/servers/server-votes.test.ts", title: "servers that lose their leader one after the other" },
+      find: "isPreVote && isRival &&",
+      replace: "false &&",
+    },
+    "returning-leader-delays-the-election": {
+      trap: STUCK,
+      bug: "A server acknowledges the old leader between its pre-vote and its vote.",
+      caughtBy: ["test"],
+      test: { file: "sim/servers/server-votes.test.ts", title: "an old leader that returns between" },
+      find: "return this.#granted?.term === term &&",
+      replace: "return false &&",
+    },
   },
   "core/tables/raft/replica.ts": {
     "reserved-voter-distrusts-its-disk": {
@@ -50,6 +79,25 @@ export const serverMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/raft/leader.ts": {
+    "log-replica-withholds-the-checkpoint": {
+      trap: STUCK,
+      bug: "A log replica sends no snapshot to a server that has never had the rows.",
+      caughtBy: ["test"],
+      test: {
+        file: "sim/servers/server-votes.test.ts",
+        title: "a server that is down when the first table is created",
+      },
+      find: "checkpointIn(log)",
+      replace: "undefined",
+    },
+    "log-replica-trims-beside-one-copy": {
+      trap: LOST,
+      bug: "A log replica drops entries that only the leader has.",
+      caughtBy: ["test"],
+      test: { file: "sim/servers/server-votes.test.ts", title: "a log replica keeps the writes while" },
+      find: "return voters.length === 2 &&",
+      replace: "return false &&",
+    },
     "outvoted-leader-keeps-its-rows": {
       trap: WRONG,
       bug: "The leader takes its own rows for the right ones.",

@@ -13,6 +13,16 @@ import type { ServerCluster } from "./server-cluster.ts";
 
 export const TABLES = { plain: {}, split: { partitions: { splitAtBytes: 1_500, max: 2 } } };
 const PAUSE_MS_MAX = 500;
+const QUORUM_MS = 2_000;
+
+type Answer<Result> = (result: Result | undefined) => void;
+type Send<Result> = (node: NodeId, answer: Answer<Result>) => void;
+type BucketAttempt = (
+  node: NodeId,
+  quorum: number | undefined,
+  timeoutMs: Millis | undefined,
+  answer: Answer<ClientResult>,
+) => void;
 
 interface Call {
   readonly node: NodeId;
@@ -66,15 +76,29 @@ export class ServerCallers {
     const { simulator } = this.#cluster;
     const operation = this.#cluster.operation() as OperationId;
     const key = `carts/${Number(operation)}` as Key;
-    // A log replica holds no bucket data, so the default quorum of two would need both other servers.
-    const quorum = simulator.nodes.some((node) => simulator.configOf(node).tableLogOnly) ? 1 : undefined;
-    const write = { value: Uint8Array.of(1), context: [], operation, at: simulator.now, w: quorum };
-    this.#call<ClientResult>(
-      `a put of ${key}`,
-      (node, answer) => simulator.put(node, key, write, {}, answer),
-      () =>
-        this.#call<ClientResult>(`a get of ${key}`, (node, answer) => simulator.get(node, key, { r: quorum }, answer)),
+    const write = { value: Uint8Array.of(1), context: [], operation, at: simulator.now };
+    const put = this.#kept((node, w, timeoutMs, answer) =>
+      simulator.put(node, key, { ...write, w }, { timeoutMs }, answer),
     );
+    const get = this.#kept((node, r, timeoutMs, answer) => simulator.get(node, key, { r, timeoutMs }, answer));
+    this.#call(`a put of ${key}`, put, () => this.#call(`a get of ${key}`, get));
+  }
+
+  /**
+   * Tries the default quorum and then one node, like a default bucket (`offline/kept-requests.ts`). Only a cluster with
+   * a log replica, which holds no bucket data, may need that. Three full servers must reach the quorum.
+   */
+  #kept(attempt: BucketAttempt): Send<ClientResult> {
+    const { simulator } = this.#cluster;
+    if (!simulator.nodes.some((node) => simulator.configOf(node).tableLogOnly))
+      return (node, answer) => attempt(node, undefined, undefined, answer);
+    return (node, answer) =>
+      attempt(node, undefined, QUORUM_MS, (result) => {
+        if (result?.outcome !== "failed" || result.failure.code !== "quorum") return answer(result);
+        simulator.after(0, () =>
+          simulator.running.includes(node) ? attempt(node, 1, undefined, answer) : answer(undefined),
+        );
+      });
   }
 
   #useTable(table: string): void {
@@ -97,7 +121,7 @@ export class ServerCallers {
 
   #call<Result extends TableResult | ClientResult>(
     what: string,
-    send: (node: NodeId, answer: (result: Result | undefined) => void) => void,
+    send: Send<Result>,
     then?: (result: Result) => void,
   ): void {
     const { simulator } = this.#cluster;

@@ -83,7 +83,7 @@ export class ServerSeed {
     const tableVotes = this.#prng.pick(["servers", "shared"] as const)!;
     const all = [{}, {}, this.#hasLogReplica ? LOG_ONLY : {}].map((config) => cluster.add({ ...config, tableVotes }));
     cluster.pass(8_000);
-    const absent = this.#prng.below(3) === 0 ? this.#prng.pick(this.#hasLogReplica ? all.slice(2) : all) : undefined;
+    const absent = this.#prng.below(3) === 0 ? this.#prng.pick(all) : undefined;
     if (absent !== undefined) cluster.simulator.crash(absent);
     cluster.pass(this.#prng.pick(DOWN_MS)!);
     const up = this.#allBut(absent);

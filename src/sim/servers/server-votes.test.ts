@@ -60,17 +60,44 @@ test("a leader that stops transfers leadership and keeps its vote, even while an
   expect(write(cluster, c)).toBe(2);
 });
 
-test("a server that is down when the first table is created gets a vote", () => {
+test.each([
+  ["three servers", {}, {}],
+  ["a log replica", LOG_ONLY, {}],
+  ["partitions and a log replica", LOG_ONLY, { partitions: { max: 2 } }],
+])("a server that is down when the first table is created gets a vote: %s", (_, second, settings) => {
   const cluster = new ServerCluster(1);
-  const [a, , c] = [cluster.add(), cluster.add(), cluster.add()];
+  const [a, , c] = [cluster.add(), cluster.add(second), cluster.add()];
   cluster.pass(8_000);
   cluster.simulator.crash(c);
   cluster.pass(5_000);
-  cluster.define(a, "stock");
+  cluster.define(a, "stock", settings);
   expect(cluster.disksWith("partition")).toHaveLength(2);
+  cluster.put(a, "stock", { id: "<early>" });
+  expect(cluster.disksWith("<early>")).toHaveLength(2);
   cluster.pass(1_000);
   swap(cluster, a, c);
   expect(write(cluster, c)).toBe(2);
+  const keys = [{ table: "stock", key: { id: "<early>" } }];
+  expect(cluster.ask(c, { kind: "get", keys, isEventual: false })).toMatchObject({
+    items: [{ text: '{"id":"<early>"}' }],
+  });
+});
+
+test("a log replica keeps the writes while a full server replaces its corrupt copy", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers(LOG_ONLY);
+  simulator.crash(b);
+  simulator.diskOf(b).damageTable("table/0/page/0");
+  simulator.restart(b);
+  const votes = () =>
+    [...statusAt(a).reached, ...statusAt(a).missing].some((seat) => seat.node === b && seat.votes > 0);
+  while (votes() && simulator.now < 60_000) simulator.step();
+  expect(votes()).toBe(false);
+  simulator.network.hold(a, b);
+  cluster.put(a, "stock", { id: "<meanwhile>" });
+  expect([write(cluster, a), write(cluster, a)]).toEqual([2, 2]);
+  expect(cluster.disksWith("<meanwhile>")).toEqual([a, c]);
+  simulator.network.release(a, b);
+  cluster.until("all three vote", () => cluster.hasVoters(3));
 });
 
 test("a group that 0.4.0 has shrunk to one voter writes to two disks after an upgrade", () => {
@@ -128,4 +155,31 @@ test("every server reports the vote of one whose disk fails as missing, until th
   for (const node of [a, b, c]) expect(statusAt(node).missing).toEqual([{ node: c, votes: 1 }]);
   simulator.diskOf(c).failCommits(0, "table", false);
   cluster.until("all three vote", () => cluster.hasVoters(3));
+});
+
+test("servers that lose their leader one after the other elect a new one without backing off", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers();
+  // The lower id wins a tie between two pre-candidates.
+  const [first, second] = b < c ? [b, c] : [c, b];
+  for (const node of [first, second]) {
+    simulator.network.cut(a, node);
+    simulator.network.disconnect(node, a);
+    simulator.noticeCut(node, a, true);
+    cluster.pass(150);
+    expect(statusAt(first).role).toBe(node === first ? "asking" : "leading");
+  }
+});
+
+test("an old leader that returns between the pre-vote and the vote does not delay its successor", () => {
+  const { cluster, simulator, a, b, c, statusAt } = threeServers();
+  for (const node of [b, c]) simulator.network.hold(a, node, "table-message");
+  const writes = [{ table: "stock", kind: "put", item: { id: "late" } }] as const;
+  simulator.table(b, { kind: "write", writes, operation: cluster.operation() }, undefined, () => undefined);
+  while (statusAt(b).role !== "standing" && simulator.now < 60_000) simulator.step();
+  for (const node of [a, c]) simulator.network.hold(b, node);
+  simulator.network.release(a, c);
+  cluster.pass(20);
+  simulator.network.release(b, c);
+  cluster.pass(150);
+  expect(statusAt(b).role).toBe("leading");
 });

@@ -18,6 +18,7 @@
 import { assert } from "../../../base/assert.ts";
 import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../../protocol/link-progress.ts";
+import { checkpointIn } from "./checkpoint.ts";
 import { eliderOf } from "./elided-entries.ts";
 import { type Entry, entryWeight } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";
@@ -252,6 +253,12 @@ export class Leader {
     return Math.min(log.commitIndex, ...full.map((node) => this.#followers.get(node)?.matchIndex ?? 0));
   }
 
+  /** The index up to which log replicas may drop entries. Beside a single full voter, theirs is the second disk. */
+  get #floor(): number {
+    const voters = votersOf(this.#replica.log.config);
+    return voters.length === 2 && voters.some((node) => this.isLogReplica(node)) ? 0 : this.#floorOf(this.#heirs);
+  }
+
   /** The voters, and the learners that may become voters at any moment. */
   get #heirs(): NodeId[] {
     const ready = this.followers.filter((node) => this.#answers(node) && this.hasCaughtUp(node));
@@ -354,7 +361,7 @@ export class Leader {
   }
 
   onReply(from: NodeId, { round, state, upTo, mayLead, wall, logOnly, difference }: MessageOf<"append-reply">): void {
-    const { host, log, logOnlyNodes, stranded } = this.#replica;
+    const { host, log, logOnlyNodes } = this.#replica;
     if (from === host.self) return void (this.#ownMatchIndex = upTo);
     const follower = this.#followers.get(from);
     if (state === "copying") return follower && this.#onPageTaken(follower, round, upTo, logOnly === undefined);
@@ -376,9 +383,8 @@ export class Leader {
     else if (state !== "empty") follower.feed = undefined;
     else if (logOnlyNodes.has(from)) follower.feed ??= new LogReplicaFeed();
     if (follower.feed !== undefined) follower.feed.isBegun = state !== "empty";
-    // As a log replica, this leader has no snapshot for a follower that lacks the beginning of its log.
     const lacksBase = state === "empty" || (state === "differs" && follower.nextIndex <= log.base.index + 1);
-    if (log.isLogOnly && lacksBase) return void stranded.add(from);
+    if (log.isLogOnly && lacksBase) return this.#offerCheckpoint(from, follower);
     if (state === "empty") {
       follower.matchIndex = undefined;
       if (follower.feed !== undefined) return void (follower.transfer = undefined);
@@ -393,6 +399,14 @@ export class Leader {
     else follower.sentCommitIndex = -1;
     // A follower reports its commit index, and may have more entries than that.
     if (log.isLogOnly) follower.nextIndex = Math.max(follower.nextIndex, log.base.index + 1);
+  }
+
+  /** A log replica has no other snapshot for a follower that lacks the beginning of its log, so it tries only once. */
+  #offerCheckpoint(node: NodeId, follower: Progress): void {
+    const { log, stranded } = this.#replica;
+    const snapshot = follower.transfer === undefined && follower.feed === undefined ? checkpointIn(log) : undefined;
+    follower.transfer = snapshot && { snapshot, page: 0 };
+    if (snapshot === undefined) stranded.add(node);
   }
 
   #onPageTaken(follower: Progress, round: number, received: number, mayHaveRows: boolean): void {
@@ -512,7 +526,7 @@ export class Leader {
         inFlight.retryAt = Math.max(inFlight.retryAt, this.movedAt([node]) + QUEUED_MS);
       const lacks =
         nextIndex <= lastToSend || matchIndex === undefined || transfer !== undefined || sentCommitIndex < 0;
-      const hasRoom = feed?.awaits(this.#floorOf(this.#heirs)) === true;
+      const hasRoom = feed?.awaits(this.#floor) === true;
       const isStale =
         (ackedRound?.number ?? 0) < this.#requestedRound || (isNoticeDue && sentCommitIndex < committed) || hasRoom;
       if (inFlight === undefined ? lacks || isStale : now >= inFlight.retryAt) this.#sendTo(node, follower, round);
@@ -566,7 +580,7 @@ export class Leader {
     follower.sentCommitIndex = Math.min(committed, index + entries.length);
     const before = { index, term: term! };
     const unchecked = (follower.history !== "accepted" || begins) && { history: log.history };
-    const orders = feed?.ordersFor(this.#floorOf(this.#heirs), this.#isUrgent);
+    const orders = feed?.ordersFor(this.#floor, this.#isUrgent);
     const optional = {
       ...unchecked,
       ...(log.hasRows && replica.host.allSpeakProtocol6?.() === true && { digest: log.rows.digest }),

@@ -15,6 +15,7 @@
 import { assert } from "../../../base/assert.ts";
 import type { Millis, NodeId } from "../../protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
+import { checkpointOf } from "./checkpoint.ts";
 import type { Leader } from "./leader.ts";
 import { type Configuration, isQuorum, sameVoters, votersOf } from "./quorum.ts";
 import type { Replica } from "./replica.ts";
@@ -159,7 +160,7 @@ export class Reconfiguration {
       const nodes = voters.map(({ node }) => node);
       this.#hurry(nodes);
       if (awaited.every(({ node }) => leader.hasCaughtUp(node)) && this.#hasEnoughCopies(nodes))
-        leader.append({ rows: [], seats: { ...this.#configOf(voters), old: log.config.now } });
+        this.#beginChange(voters);
       return;
     }
     if (log.config.reserved?.some((node) => leader.hasCaughtUp(node)))
@@ -189,12 +190,22 @@ export class Reconfiguration {
     this.#isSettled = awaited.every(({ node }) => leader.has(node, log.config.index) && isReady(node));
   }
 
+  #beginChange(voters: readonly Seat[]): void {
+    const { log, logOnlyNodes } = this.#replica;
+    const seats = { ...this.#configOf(voters), old: log.config.now };
+    const hasLogOnly = voters.some(({ node }) => logOnlyNodes.has(node) && !seats.reserved?.includes(node));
+    const checkpoint = hasLogOnly && seats.reserved !== undefined ? checkpointOf(log) : undefined;
+    this.#leader.append({ rows: [], seats, ...(checkpoint && { checkpoint }) });
+  }
+
   /** The selection for a cluster with three servers or more. Undefined if too few of them work to form a group. */
   #threeServers(incumbents: readonly NodeId[]): Selection | undefined {
     const { host, log, spares, logOnlyNodes, suspended } = this.#replica;
     const isBarred = (node: NodeId): boolean => logOnlyNodes.has(node) && host.logReplicaAboveBytes === Infinity;
     const servers = serversAmong(host.members()).filter(({ node }) => !isBarred(node));
     if (servers.length < 3) return undefined;
+    const isFull = (node: NodeId): boolean => !logOnlyNodes.has(node);
+    if (servers.filter(({ node }) => isFull(node)).length < 2) return undefined;
     // A node can drop its rows only after it has lost its vote. The other two servers vote meanwhile.
     const mustDropRows = (node: NodeId): boolean =>
       host.reachable(node) && (suspended.has(node) || (spares.has(node) && !logOnlyNodes.has(node)));
@@ -202,13 +213,11 @@ export class Reconfiguration {
     const logOnly = this.#logOnlyNode();
     const kept = able.filter((node) => votersOf(log.config).includes(node));
     const reserved = able.filter((node) => this.#isLost(node));
-    // A log replica could not bring a server without rows up to date, so no vote is reserved beside one.
-    const others = logOnly === undefined ? [...kept, ...reserved] : [logOnly, ...kept];
+    const others = logOnly === undefined ? [...kept, ...reserved] : [logOnly, ...[...kept, ...reserved].filter(isFull)];
     const selection = selectThreeServers(this.#eligible(), incumbents, others);
     const nodes = selection.voters.map(({ node }) => node);
     const working = nodes.filter((node) => !this.#isLost(node));
-    const full = nodes.filter((node) => !logOnlyNodes.has(node));
-    return working.length >= 2 && full.length >= 2 ? selection : undefined;
+    return working.length >= 2 && working.some(isFull) ? selection : undefined;
   }
 
   #configOf(now: readonly Seat[]): Configuration {
@@ -242,13 +251,19 @@ export class Reconfiguration {
     if (late !== undefined && others.length === 0) leader.makeLogReplica(late);
   }
 
-  /** At most one voter may be a log replica, beside at least two full ones whose logs reach its own. */
+  /**
+   * At most one voter may be a log replica, beside at least two full ones whose logs reach its own. A log-only node may
+   * also vote beside a single working copy, because writes would otherwise be on one disk.
+   */
   #hasEnoughCopies(voters: readonly NodeId[]): boolean {
     const leader = this.#leader;
     const logReplica = voters.find((node) => leader.isLogReplica(node));
     if (logReplica === undefined) return true;
     const full = voters.filter((node) => node !== logReplica);
-    return full.length >= 2 && full.every((node) => !leader.isLogReplica(node) && leader.canRelay(logReplica, node));
+    const isReached = (node: NodeId): boolean => !leader.isLogReplica(node) && leader.canRelay(logReplica, node);
+    const { log, logOnlyNodes } = this.#replica;
+    if (!logOnlyNodes.has(logReplica)) return full.length >= 2 && full.every(isReached);
+    return full.every((node) => isReached(node) || (this.#isLost(node) && !votersOf(log.config).includes(node)));
   }
 
   #dismiss(node: NodeId): void {

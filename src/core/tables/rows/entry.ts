@@ -21,12 +21,19 @@ export interface Entry {
   readonly rows: readonly Row[];
   /** Present in a configuration entry. */
   readonly seats?: Configuration | undefined;
+  readonly checkpoint?: Checkpoint | undefined;
   readonly operation?: string | undefined;
   /** A hash of the request that used this operation id; see `operations.ts`. Builds of protocol 3 drop it. */
   readonly digest?: number | undefined;
   /** Rejections are logged too. Otherwise a delayed duplicate could succeed after the caller was told it failed. */
   readonly failed?: number | undefined;
   readonly failure?: TableFailure | undefined;
+}
+
+/** The whole state at an earlier, committed position; see `raft/checkpoint.ts`. Builds before protocol 6 drop it. */
+export interface Checkpoint extends Omit<Page, "entries"> {
+  readonly at: LogPosition;
+  readonly seats: Configuration & { readonly index: number };
 }
 
 export interface LogPosition {
