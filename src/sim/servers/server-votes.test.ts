@@ -173,8 +173,8 @@ test("servers that lose their leader one after the other elect a new one without
 test("an old leader that returns between the pre-vote and the vote does not delay its successor", () => {
   const { cluster, simulator, a, b, c, statusAt } = threeServers();
   for (const node of [b, c]) simulator.network.hold(a, node, "table-message");
-  const writes = [{ table: "stock", kind: "put", item: { id: "late" } }] as const;
-  simulator.table(b, { kind: "write", writes, operation: cluster.operation() }, undefined, () => undefined);
+  const keys = [{ table: "stock", key: { id: "any" } }];
+  simulator.table(b, { kind: "get", keys, isEventual: false }, undefined, () => undefined);
   while (statusAt(b).role !== "standing" && simulator.now < 60_000) simulator.step();
   for (const node of [a, c]) simulator.network.hold(b, node);
   simulator.network.release(a, c);
