@@ -26,7 +26,8 @@ export function checkpointOf(log: Log): Checkpoint | undefined {
 
 /** The latest checkpoint that the log's entries continue, as a snapshot of one page. */
 export function checkpointIn(log: Log): Snapshot | undefined {
-  const { checkpoint } = log.entriesFrom(log.base.index + 1, Infinity).findLast((entry) => entry.checkpoint) ?? {};
+  const entries = log.entriesFrom(log.base.index + 1, Infinity);
+  const checkpoint = entries.flatMap((entry) => entry.checkpoint ?? []).at(-1);
   if (checkpoint === undefined || checkpoint.at.index < log.base.index) return undefined;
   const { at, seats, ...state } = checkpoint;
   return { at, base: at, seats, pages: [{ ...state, entries: [] }] };
