@@ -5,9 +5,11 @@ import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { nodeChecks } from "../bindings/checks/node-checks.ts";
 import { GuestRequests } from "../core/access/guest-requests.ts";
+import type { Actor, Key, NodeId } from "../core/protocol/identifiers.ts";
 import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
 import { files } from "../files.ts";
 import { quietProvider } from "../testing/application/kinds.ts";
+import { encodeContext } from "../wire/context.ts";
 import { deleteDocument } from "../yjs.ts";
 import { RECEIPTS_BYTES_MAX } from "./receipt-trimming.ts";
 import { RECEIPT } from "./receipts.ts";
@@ -291,3 +293,18 @@ test.each([60, 90, 110])(
     expect(at(ADA).unspread.current).toBe(0);
   },
 );
+
+test("witnesses count toward the quota, and a delete passes without those that do not fit", async () => {
+  const { at, pass } = await serverWithDevices();
+  await at(0).setRole("user", { write: ["notes/"], limits: { storedBytes: 4_000 } });
+  await pass(1_000);
+  const lost = Array.from({ length: 100 }, (_, n) => ({ actor: `${n}`.padStart(48, "0") as Actor, counter: 1 }));
+  const lengths = [];
+  for (const key of ["notes/a", "notes/b"] as Key[]) {
+    await at(ADA).put(key, Uint8Array.of(1));
+    const clock = [...lost, ...(await at(ADA).get(key)).clock];
+    await at(ADA).delete(key, { context: encodeContext({ key, clock, first: at(0).status.node as NodeId }) });
+    lengths.push((await at(0).get(key)).clock.length);
+  }
+  expect(lengths).toEqual([101, 1]);
+});

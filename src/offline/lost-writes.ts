@@ -145,7 +145,7 @@ export class LostWrites {
 
   #mayBeForgotten({ since, actor }: Receipt): boolean {
     const { stamps, contact } = this.#device;
-    // Reaping leaves no floor, but drops only the actors of members, one of which may have lent this one.
+    // Reaping leaves no floor, but drops only the actors of members, whose entries share this outbox.
     return since < stamps.floor || contact.view!.members.some(({ node }) => actor.startsWith(node));
   }
 

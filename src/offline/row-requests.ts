@@ -8,6 +8,7 @@
 
 import { crc32 } from "../base/crc32.ts";
 import type { WriteTooOldError } from "../base/errors.ts";
+import { personIn } from "../core/access/person.ts";
 import { pruned, withoutMarkers } from "../core/forgetting/markers.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
@@ -89,10 +90,10 @@ export class RowRequests {
     const plan = draft?.caller && draft.plan;
     const isCreation = draft?.terms.kind === "create";
     const arbiter = spared ? contact.arbiterOfUpdate(key) : isCreation ? contact.arbiterOf(key) : undefined;
-    const lost = host.guest() ? rows.flatMap((row) => row.lost ?? []) : [];
+    const lost = rows.flatMap((row) => row.lost ?? []);
     const write: ClientWrite = {
       ...last.write!,
-      context: withWitnesses(last.write!.context, lost),
+      context: withWitnesses(last.write!.context, lost, personIn(host.self())),
       ...{ operation, at, w: contact.writersOf(key, last.w), pw, dw, since: stampOf(last) },
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
       policy: plan === undefined ? "siblings" : plan.policy,

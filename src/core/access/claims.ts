@@ -5,7 +5,7 @@
 
 import { withoutMarkers } from "../forgetting/markers.ts";
 import type { ClientWrite, CoordinateGet, CoordinatePut, Denial } from "../protocol/message.ts";
-import { type Clock, type Dot, counterOf, covers } from "../replica/dvvset.ts";
+import { type Clock, type Dot, counterOf } from "../replica/dvvset.ts";
 import { isLentToGuest } from "../replica/lent-actors.ts";
 import { WITNESSES_MAX, isWitness, withWitnesses } from "../replica/witnesses.ts";
 import { operationPrefix, personIn } from "./person.ts";
@@ -38,17 +38,18 @@ export function denialOf(rights: Rights, asked: CoordinateGet | CoordinatePut): 
  * discard the writes that later get those dots. Lowering an honest context can only leave a sibling.
  *
  * The entry of the write's own actor stays, because it determines the write's dot, which every retry must share. So do
- * witnesses, which cover no version.
+ * the person's own witnesses, which cover no version.
  */
 export function verifiedContext({ context, actor: own, value }: ClientWrite, found: Clock): Clock {
   const counters = new Map(found.map(({ actor, counter }) => [actor, counter]));
   let room = WITNESSES_MAX - found.filter(isWitness).length;
   // A guest that deletes during an outage does not know that the server will return without the value.
-  const isLost = (dot: Dot) => dot.actor !== own && !covers(found, dot);
+  const isLost = (dot: Dot) => dot.actor !== own && dot.counter > (counters.get(dot.actor) ?? 0);
   const lost = value === null ? withoutMarkers(context).filter(isLost) : [];
-  return withWitnesses(context, lost).flatMap((entry) => {
+  const person = own && personIn(own);
+  return withWitnesses(context, lost, person).flatMap((entry) => {
     const { actor, counter: claimed } = entry;
-    if (isWitness(entry) && (counters.has(actor) || room-- > 0)) return [entry];
+    if (isWitness(entry) && personIn(actor) === person && (counters.has(actor) || room-- > 0)) return [entry];
     const counter = actor === own ? claimed : Math.min(claimed, counters.get(actor) ?? 0);
     return counter > 0 ? [{ actor, counter }] : [];
   });

@@ -26,7 +26,7 @@ import type {
   CoordinateReply,
   Denial,
 } from "../protocol/message.ts";
-import { type Clock, type Dot, type Sibling, clocksEqual, covers, joinClocks } from "../replica/dvvset.ts";
+import { type Clock, type Dot, type Sibling, clocksEqual, counterOf, covers, joinClocks } from "../replica/dvvset.ts";
 import { LentActors } from "../replica/lent-actors.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../replica/write-clock.ts";
@@ -285,7 +285,13 @@ export class GuestRequests {
       const write = underPolicy(this.#env.ring!.view, put.key, put.write);
       const growth = (histories: readonly string[]) => growthOf(put.key, write, { clock, siblings }, histories);
       const verdict = this.#node.quotas.admit(person, limit, request.arrivedAt, growth);
-      if (verdict === "full") return this.#onFull(request);
+      if (verdict === "full") {
+        // A delete must pass at the quota, so it goes without the witnesses that it has no room for.
+        const context = write.context.filter(({ actor }) => actor === write.actor || counterOf(clock, actor) > 0);
+        if (context.length < write.context.length)
+          return this.#admit(request, { ...put, write: { ...put.write, context } });
+        return this.#onFull(request);
+      }
       if (verdict === "wait") {
         const id = this.#env.nextRequest();
         this.#running.set(id, request);

@@ -31,8 +31,9 @@ export function growthOf(key: Key, write: ClientWrite, before: DvvSet, histories
   const isKept = histories.some((bucket) => composed(key).startsWith(`${composed(bucket)}/`));
   const kept = isKept ? (historyChargesOf(key, before).get(person) ?? 0) : 0;
   const bytes = (chargesOf(key, after).get(person) ?? 0) - (chargesOf(key, before).get(person) ?? 0) + kept;
+  const addsWitnesses = after.clock.length > before.clock.length + 1;
   // A tombstone can cost more than the value, for example if the value is another person's.
-  if (write.value === null && valuesIn(after) < valuesIn(before)) return { bytes, needed: 0 };
+  if (write.value === null && valuesIn(after) < valuesIn(before) && !addsWitnesses) return { bytes, needed: 0 };
   const isNewUpload = write.value !== null && valuesIn(before) === 0 && filesOfUpload(key).length > 0;
   const shrinks = (isCounted: (sibling: Sibling) => boolean) =>
     valueBytes(after.siblings.filter(isCounted)) < valueBytes(before.siblings.filter(isCounted));

@@ -13,6 +13,7 @@ import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { ChannelMessage, Message } from "../../core/protocol/message.ts";
 import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
+import { isWitness } from "../../core/replica/witnesses.ts";
 import { parseMessage } from "../../core/tables/group-message.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { keyAt } from "../checkers/record-checker.ts";
@@ -139,7 +140,8 @@ export class AuthorChecker {
     if (isSessionKey(key)) return;
     const isKnown = (actor: string) => this.#minted.has(`${key} ${actor}`) || this.#forks.isDerived(key, actor);
     if (!set.clock.every(({ actor }) => isKnown(actor))) this.#forks.addMerges(key);
-    for (const { actor, counter } of set.clock)
+    // A witness claims no dot, because nothing is minted under its actor.
+    for (const { actor, counter } of set.clock.filter((entry) => !isWitness(entry) || isKnown(entry.actor)))
       if (
         !Number.isSafeInteger(counter) ||
         counter > (this.#minted.get(`${key} ${actor}`) ?? Number(this.#forks.isDerived(key, actor)))
