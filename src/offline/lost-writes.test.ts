@@ -5,7 +5,7 @@ import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { nodeChecks } from "../bindings/checks/node-checks.ts";
 import { GuestRequests } from "../core/access/guest-requests.ts";
-import type { Actor, Key, NodeId } from "../core/protocol/identifiers.ts";
+import type { Actor, Key } from "../core/protocol/identifiers.ts";
 import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
 import { files } from "../files.ts";
 import { quietProvider } from "../testing/application/kinds.ts";
@@ -303,7 +303,7 @@ test("witnesses count toward the quota, and a delete passes without those that d
   for (const key of ["notes/a", "notes/b"] as Key[]) {
     await at(ADA).put(key, Uint8Array.of(1));
     const clock = [...lost, ...(await at(ADA).get(key)).clock];
-    await at(ADA).delete(key, { context: encodeContext({ key, clock, first: at(0).status.node as NodeId }) });
+    await at(ADA).delete(key, { context: encodeContext({ key, clock, first: at(0).status.node }) });
     lengths.push((await at(0).get(key)).clock.length);
   }
   expect(lengths).toEqual([101, 1]);
