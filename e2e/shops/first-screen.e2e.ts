@@ -37,11 +37,12 @@ const onRing = ({ page }: Tab, node: string): Locator => page.locator(`[data-tes
 /** Asserts that the whole element is in the viewport, and that nothing covers its centre. */
 async function expectInSight(part: Locator): Promise<void> {
   await expect(part).toBeInViewport({ ratio: 1 });
-  const isOnTop = await part.evaluate((element) => {
-    const { x, y, width, height } = element.getBoundingClientRect();
-    return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
-  });
-  expect(isOnTop, `${String(part)} is not covered`).toBe(true);
+  const isOnTop = () =>
+    part.evaluate((element) => {
+      const { x, y, width, height } = element.getBoundingClientRect();
+      return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+    });
+  await expect.poll(isOnTop, `${String(part)} is not covered`).toBe(true);
 }
 
 async function follow(tabs: Tabs, from: Tab, link: string): Promise<Tab> {
@@ -62,6 +63,9 @@ async function tabsTo(target: Locator): Promise<number> {
 test("the ring, a whole book and the controls are in sight, and the ring stays in sight at the cart", async () => {
   const { page } = first;
   await expect(page.getByTestId("book")).toHaveCount(8);
+  // The books can arrive before the cart has a key, and the sentence is empty until then.
+  await expect(page.getByTestId("ring-sentence")).not.toBeEmpty(PATIENT);
+  await expect(page.getByTestId("add-to-cart").first()).toBeEnabled(PATIENT);
   await portray(first, "first-screen");
   for (const size of [PHONE, HALF, LAPTOP]) {
     await page.setViewportSize(size);
