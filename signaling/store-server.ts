@@ -162,7 +162,7 @@ export async function startServer(options?: ServerOptions): Promise<TabringServe
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
-    const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0);
+    const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0, own.writesProtocol);
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);

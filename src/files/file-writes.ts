@@ -431,6 +431,7 @@ export class FileWrites {
       void delivery.countUntilSent(file).then(() => this.#unsent.delete(upload.id));
     }
     const manifest = { ...this.#manifestOf(put, upload, !reached || isUnsent), earlier };
+    delivery.device.receipts.noteDirectFile(file.key);
     const { local, ...result } = await this.#writeManifest(name, manifest, before.context);
     return {
       manifest,

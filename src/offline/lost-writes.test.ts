@@ -8,6 +8,8 @@ import { GuestRequests } from "../core/access/guest-requests.ts";
 import type { Actor, Key } from "../core/protocol/identifiers.ts";
 import { add, counter, excluding, including, record, setOf } from "../crdt.ts";
 import { files } from "../files.ts";
+import { FileTooLargeError } from "../files/file-errors.ts";
+import { LocalChunks } from "../files/local-chunks.ts";
 import { quietProvider } from "../testing/application/kinds.ts";
 import { encodeContext } from "../wire/context.ts";
 import { deleteDocument } from "../yjs.ts";
@@ -176,6 +178,32 @@ test("a file whose chunks the device has evicted is listed as refused, and not p
   expect(at(ADA).refusedWrites.current.map(({ error }) => error.message)).toEqual([
     expect.stringContaining("lost the file"),
   ]);
+});
+
+test("a sealed file that bypassed the outbox is listed, but a sealed value under `files/` returns", async () => {
+  const { at, backUp, restart, reload } = await serverWithDevices();
+  const backup = backUp();
+  const videos = (store: Store) => files(store, "videos", { autoCollect: false, seal: "A".repeat(43) });
+  vi.spyOn(LocalChunks.prototype, "admit").mockRejectedValueOnce(new FileTooLargeError("a", 1, 0, ""));
+  await videos(at(ADA)).put("a", new Blob([new Uint8Array(2 ** 20 + 1)]));
+  await sealed(at(ADA)).put("files/a", "secret");
+  await reload(ADA);
+  await restart(backup);
+  expect((await sealed(at(0)).get("files/a")).values).toEqual(["secret"]);
+  expect([...(await videos(at(0)).list())]).toEqual([]);
+  expect(at(ADA).refusedWrites.current.map(({ error }) => error.message)).toEqual([
+    expect.stringContaining('lost the file "videos/files/a"'),
+  ]);
+});
+
+test("writes return to a snapshot whose server holds the protocol back", async () => {
+  const { at, backUp, restart } = await serverWithDevices("guest", { writesProtocol: 4 });
+  await notes(at(0)).put("old", "text");
+  const backup = backUp();
+  await notes(at(ADA)).put("new", "text");
+  await notes(at(BOB)).delete("old");
+  await restart(backup, { startsFrom: "backup" });
+  expect(await keysOf(at(0))).toEqual(["new"]);
 });
 
 test.each(["a purge", "reaping", "a rewind"])("a restart after %s brings nothing back", async (how) => {

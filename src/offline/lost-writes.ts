@@ -6,7 +6,6 @@
  * A restore loses all writes after some moment, so a few reads of the latest ones show whether to look at the rest.
  */
 
-import { utf8Decode } from "../base/bytes.ts";
 import { AccessError, WriteTooOldError } from "../base/errors.ts";
 import { withoutMarkers } from "../core/forgetting/markers.ts";
 import { type Starts, startsOf } from "../core/membership/server-starts.ts";
@@ -27,7 +26,6 @@ const PROBED = { links: 4, writesOfLink: 8 };
 const READS_MAX = 8;
 const DOCUMENTS = "$yjs/";
 const DELETING = /deleting@\d+$/;
-const MANIFEST = /^$|^{"format":1,.*"chunkBytes":/s;
 
 /**
  * - "stored": the key has the write.
@@ -177,8 +175,8 @@ export class LostWrites {
   }
 
   async #hasChunks({ key, value, file }: Receipt): Promise<boolean> {
-    // A file that was too large for the device has bypassed the outbox. A sealed value may be such a manifest.
-    if (file === undefined) return !value || !isManifestKey(key) || !MANIFEST.test(utf8Decode(value) ?? "");
+    // A file that was too large for the device has bypassed the outbox.
+    if (file === undefined) return !value || !isManifestKey(key) || !(await this.#device.receipts.hasDirectFiles(key));
     for (let index = 0; index < file.count; index++)
       if ((await this.#device.files.get({ ...file, key }, index)) === undefined) return false;
     return true;

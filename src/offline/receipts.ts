@@ -20,6 +20,7 @@ import type { HoldsHost } from "./holds.ts";
 import { type Row, includes } from "./outbox-row.ts";
 
 export const RECEIPT = `${UNLISTED}receipt/`;
+const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";
 const TRIM_EVERY = { ms: 86_400_000, bytes: 4 * 2 ** 20 };
 /** Tabring's own keys, except those of documents. A file's chunks and upload record return with its manifest. */
@@ -49,6 +50,7 @@ interface Reviewed {
 }
 
 const prefixOf = (key: Key): string => `${RECEIPT}${key}\0`;
+const fileBucketOf = (key: Key): string => FILE_BUCKET + key.slice(0, key.indexOf("/") + 1);
 /** An actor's later write replaces its earlier ones, so it takes their place without a read. */
 const nameOf = ({ key, actor }: Receipt): string => prefixOf(key) + actor;
 
@@ -151,6 +153,15 @@ export class Receipts {
     const isFirst = this.#lastActors.get(key) !== actor;
     this.#lastActors.set(key, actor);
     if (receipt.clock.length > 1 && (isFirst || value === null)) this.#dropReplaced(receipt).catch(() => undefined);
+  }
+
+  /** Notes that this key's bucket has files that bypass the outbox. A sealed manifest looks like any sealed value. */
+  noteDirectFile(key: Key): void {
+    if (this.keeps(key)) this.#writer.set(fileBucketOf(key), { value: () => true, isOptional: true });
+  }
+
+  async hasDirectFiles(key: Key): Promise<boolean> {
+    return (await this.#disk()!.read(fileBucketOf(key))).length > 0;
   }
 
   #save(receipt: Receipt): void {

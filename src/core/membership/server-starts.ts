@@ -30,13 +30,24 @@ export function startsOf(view: View | undefined): Starts {
   return { latest: latestStartOf(view), restored, rolledBack };
 }
 
+/** What keeps a server from announcing its restart, if anything. */
+export function restartObstacle(
+  view: View,
+  {
+    writesProtocol = Infinity,
+    startsFrom,
+  }: { readonly writesProtocol?: number | undefined } & Pick<Config, "startsFrom">,
+): "protocol" | "buckets" | undefined {
+  // Builds before protocol 5 would list the entry as a bucket. Only a known restore is worth that.
+  if (writesProtocol < 5 && startsFrom === undefined) return "protocol";
+  // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
+  return latestStartOf(view) === 0 && userBucketsIn(view.buckets) >= BUCKETS_BESIDE_HORIZON_MAX ? "buckets" : undefined;
+}
+
 /** The entries that announce the restart of a keeping server. */
 export function restartEntries(view: View, config: Config, self: NodeId, wall: Millis): BucketEntry[] {
+  if (restartObstacle(view, config) !== undefined) return [];
   const before = startsOf(view);
-  // Builds before protocol 5 would list the entry as a bucket, so a cluster that stays readable for them has none.
-  if (config.writesProtocol < 5) return [];
-  // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
-  if (before.latest === 0 && userBucketsIn(view.buckets) >= BUCKETS_BESIDE_HORIZON_MAX) return [];
   const seconds = Math.min(SECONDS_MAX, Math.floor(wall / 1_000));
   const latest = Math.min(BUCKET_VERSION_MAX, Math.max(before.latest + 1, seconds));
   const restored = config.startsFrom === "backup" ? latest : before.restored;
