@@ -44,7 +44,7 @@ with the same --to.
       signal,
       partTimeoutMs: timeoutMs,
     });
-    const { keys, changed, deleted, broughtBack, expired = 0 } = report;
+    const { keys, changed, deleted, broughtBack, expired = 0, unread } = report;
     if (call.isJson) await terminal.json({ bucket, at, preview: isPreview, ...report });
     else if (!terminal.isQuiet || isPreview)
       await terminal.lines([
@@ -52,6 +52,8 @@ with the same --to.
           `${changed} changed, ${deleted} deleted and ${broughtBack} brought back.`,
       ]);
     if (expired > 0) terminal.note(`Left out ${counted(expired, "earlier value")} that expired since.`);
+    if (unread)
+      terminal.note(`Could not read ${counted(unread.length, "member")}. Writes stored only there were left out.`);
   },
 };
 

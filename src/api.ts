@@ -99,7 +99,8 @@ export interface Store extends AsyncDisposable {
    * Reads the values of a key as bytes. Concurrent writes leave several values (siblings): reconcile them, then write
    * the result with the context of this read. Use `bucket` to work with typed values instead of bytes.
    *
-   * Rejects with a `QuorumError` if fewer than r nodes reply in time.
+   * Rejects with a `QuorumError` if fewer than r nodes reply in time. By default, one of two servers is enough; see
+   * {@link GetResult.reached}.
    *
    * ```ts
    * const { values, context } = await store.get("carts/ada");
@@ -111,7 +112,7 @@ export interface Store extends AsyncDisposable {
    * replaces the versions you read.
    *
    * Rejects with a `QuorumError` if fewer than w nodes acknowledge the write in time. The write may still take effect
-   * in that case.
+   * in that case. By default, one of two servers is enough; see {@link PutResult.reached}.
    *
    * ```ts
    * await store.put("carts/ada", new TextEncoder().encode("Emma"), { context });

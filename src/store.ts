@@ -86,6 +86,7 @@ import { EXTENSION_HOST } from "./store/extension-host.ts";
 import { Founding } from "./store/membership/founding.ts";
 import { SIGNED_OUT } from "./values/live.ts";
 import { PersonalData } from "./store/access/personal-data.ts";
+import { loneServerFor } from "./store/lone-requests.ts";
 import { Listeners } from "./store/listeners.ts";
 import { InvalidClusterOptionsError } from "./store/open-options.ts";
 import { DepartedError } from "./store/membership/operator.ts";
@@ -203,7 +204,13 @@ export class TabringStore implements Store {
   }
 
   async get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
-    return this.#get(clientKey(key), requestOptions("get", options));
+    const parsed = clientKey(key);
+    const asked: ReadOptions = requestOptions("get", options);
+    const server = loneServerFor(this, this.#driver.view, parsed, asked);
+    if (server === undefined) return this.#get(parsed, asked);
+    const got = await this.#get(parsed, { ...asked, r: 1 });
+    // The other server may have just returned, and answered first with outdated data.
+    return got.report.answered.includes(server) ? { ...got, reached: false } : this.#get(parsed, asked);
   }
 
   async #get(key: Key, options: ReadOptions): Promise<GetResult> {
@@ -245,7 +252,11 @@ export class TabringStore implements Store {
   }
 
   #putAsCaller(key: Key, value: Uint8Array | null, options: WriteOptions): Promise<PutResult> {
-    const put = (left: WriteOptions) => this.#put(key, value, { ...left, isCallersId: true });
+    const put = (left: WriteOptions) => {
+      const asked = { ...left, isCallersId: true };
+      if (loneServerFor(this, this.#driver.view, key, left) === undefined) return this.#put(key, value, asked);
+      return this.#put(key, value, { ...asked, w: 1 }).then((result) => ({ ...result, reached: false }));
+    };
     return this.#parts.guest?.doubt?.hold(options, put) ?? put(options);
   }
 

@@ -254,6 +254,11 @@ export interface RewindPreview {
    * the bucket's whole lifetime.
    */
   readonly coveredFrom: number;
+  /**
+   * The ids of the members whose history could not be read, such as one of two servers. Writes that only they have
+   * stored are neither restored nor undone. Absent if there are none.
+   */
+  readonly unread?: readonly string[];
 }
 
 /** The result of {@link Store.rewind}. */

@@ -122,6 +122,8 @@ export interface GetResult {
   readonly context: Context;
   /** Details of the request, including which nodes replied. */
   readonly report: RequestReport;
+  /** False if one of two servers has answered alone, because the other is unreachable. Pass `r` to prevent that. */
+  readonly reached?: boolean;
 }
 
 /** The result of {@link Store.put} and {@link Store.delete}. */
@@ -136,6 +138,8 @@ export interface PutResult {
   readonly siblings: number;
   /** Details of the request, including which nodes replied. */
   readonly report: RequestReport;
+  /** False if only one of two servers has the write, because the other is unreachable. Pass `w` to prevent that. */
+  readonly reached?: boolean;
 }
 
 /** One node in a key's preference list. */

@@ -12,6 +12,7 @@
  * that are in progress.
  */
 
+import { soleServerQuorum } from "../core/membership/sole-server.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { Chunks, Upload } from "./chunks.ts";
 import { removeNotice } from "./deletion-notices.ts";
@@ -48,7 +49,23 @@ export class Collector {
     if (isAutomatic) void this.#runPasses();
   }
 
+  /** With one of two servers, this only counts: the other may have a manifest that needs the chunks. */
   async collect(options: CollectOptions): Promise<CollectReport> {
+    const bucket = this.#bucket;
+    const { reachable, members } = bucket.store.status;
+    if (reachable >= members || !soleServerQuorum(bucket.host.files().device.contact.view, bucket.keyOf("")))
+      return this.#pass(options);
+    const report = await this.#pass(options, async ({ name, id }) => {
+      const { versions } = await bucket.current(name, "keep", options.signal);
+      return versions.some(({ manifest }) => manifest.id === id) ? "used" : "waiting";
+    });
+    return { ...report, reached: false };
+  }
+
+  async #pass(
+    options: CollectOptions,
+    review = (upload: Upload) => this.#review(upload, options),
+  ): Promise<CollectReport> {
     const { prefix = "", signal } = options;
     const report = { collected: 0, bytes: 0, waiting: 0, undecided: 0 };
     const used = await this.#usedIds(prefix, signal);
@@ -56,7 +73,7 @@ export class Collector {
       signal?.throwIfAborted();
       const { dots, retiredAt } = upload.record;
       if (used.has(upload.id) && dots.length > 0 && retiredAt === 0) continue;
-      const outcome = await this.#review(upload, options).catch((error: unknown) => {
+      const outcome = await review(upload).catch((error: unknown) => {
         // One guest's value under another key must not stop the collection of all later names.
         if (codeOf(error) === "seal") return "undecided" as const;
         // A guest's folder `a/` also lists the records of the file `a`, which is not the guest's.
@@ -109,7 +126,7 @@ export class Collector {
       // Each pass starts elsewhere, also after a reload.
       const first = all.length > FOLDERS_PER_PASS_MAX ? Math.floor(bucket.host.wall()) % all.length : 0;
       for (const prefix of [...all.slice(first), ...all.slice(0, first)].slice(0, FOLDERS_PER_PASS_MAX)) {
-        const report = await this.collect({ prefix }).catch(() => undefined);
+        const report = await this.#pass({ prefix }).catch(() => undefined);
         isDone &&= report?.waiting === 0;
       }
       await bucket.pause(isDone ? PASS_MS : RETAIN_MS + 1_000);

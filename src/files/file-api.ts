@@ -107,6 +107,8 @@ export interface CollectReport {
   readonly waiting: number;
   /** The uploads that are kept because a device that cannot be reached may have completed them. */
   readonly undecided: number;
+  /** Present if one of two servers is unreachable. Nothing was removed, and the unused uploads count as `waiting`. */
+  readonly reached?: false;
 }
 
 /**

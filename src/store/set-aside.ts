@@ -50,7 +50,10 @@ function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: 
   };
   const read = async () => (await store.get(SET_ASIDE_VALUES + id)).values[0];
   const restore = async (): Promise<void> => {
-    const { values, expiresAt } = await store.get(SET_ASIDE_VALUES + id);
+    const got = await store.get(SET_ASIDE_VALUES + id);
+    // An entry without a value is discarded, which one of two servers must not decide alone.
+    const isInDoubt = got.reached === false && got.siblings.length === 0;
+    const { values, expiresAt } = isInDoubt ? await store.get(SET_ASIDE_VALUES + id, { r: 2 }) : got;
     const expiry = expiresAt !== undefined && { expiresMs: Math.max(1, Math.ceil(expiresAt - host.wall())) };
     if (values[0] !== undefined) await assertHasChunks(store, key, values[0]);
     if (values[0] !== undefined) await assertMerges(store, key, values[0]);

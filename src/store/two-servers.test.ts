@@ -5,15 +5,18 @@ import * as Y from "yjs";
 import type { Store } from "../api.ts";
 import { add, counter } from "../crdt.ts";
 import { files } from "../files.ts";
+import { MemoryCluster } from "../memory-cluster.ts";
 import { testCluster } from "../testing.ts";
 import { TabringProvider, deleteDocument } from "../yjs.ts";
 import { verifyArchive } from "./backup/archive-source.ts";
 import { notes, subscribed } from "./buckets/testing/guest-room.ts";
 
+const QUORUM = { name: "QuorumError" };
+const BYTES = Uint8Array.of(1);
 const INCOMPLETE = { name: "IncompleteGatheringError" };
 
-async function servers(count = 2) {
-  const cluster = await testCluster(count, { servers: count, partitions: 4 });
+async function servers(count = 2, quorum = {}) {
+  const cluster = await testCluster(count, { servers: count, partitions: 4, ...quorum });
   onTestFinished(() => cluster.close());
   const at = (index: number) => cluster.stores[index]!;
   const write = ["notes/", "photos/", "likes/{scope}"];
@@ -78,6 +81,7 @@ test("a server that has returned, but could not store what it missed, is not com
   await cluster.pass(10_000);
   await stop(0);
   expect(await listed(at(1))).toEqual(["a", false]);
+  await expect(at(1).get("notes/b")).rejects.toMatchObject(QUORUM);
 });
 
 test("one of three servers is not complete", async () => {
@@ -122,4 +126,73 @@ test("an archive is restored into one of two servers, unless its bucket insists 
   await notes(at(0)).delete("a");
   await at(0).setBucket("notes", { w: 2 });
   await expect(at(0).restore(new Blob(chunks))).rejects.toThrow(/2/);
+});
+
+test.each([0, 1])("with server %i down, get, put and delete work and say so, until it returns", async (down) => {
+  const { cluster, at, stop, start, signIn } = await servers();
+  const stores = [at(1 - down), await signIn(0), await cluster.add({ light: true })];
+  await stop(down);
+  for (const store of stores) {
+    // A reply makes a light client refresh its view.
+    await notes(store).get("a");
+    await cluster.pass(1_000);
+    expect(await store.put("notes/raw", BYTES)).toMatchObject({ reached: false });
+    const { values, context, reached } = await store.get("notes/raw");
+    expect([values, reached]).toEqual([[BYTES], false]);
+    expect(await store.delete("notes/raw", { context })).toMatchObject({ reached: false });
+  }
+  await start(down);
+  for (const store of stores) expect(await store.put("notes/raw", BYTES)).toMatchObject({ report: { needed: 2 } });
+});
+
+test("a quorum of the call, the bucket or the cluster needs both servers", async () => {
+  const { at, stop } = await servers();
+  await at(0).setBucket("strict", { w: 2 });
+  await stop(1);
+  await expect(at(0).get("notes/a", { r: 2 })).rejects.toMatchObject(QUORUM);
+  for (const options of [{ w: 2 }, { pw: 2 }, { dw: 2 }])
+    await expect(at(0).put("notes/b", BYTES, options)).rejects.toMatchObject(QUORUM);
+  await expect(at(0).put("strict/a", BYTES)).rejects.toMatchObject(QUORUM);
+  await expect(at(0).bucket("notes", { offline: "fail" }).get("a")).rejects.toMatchObject(QUORUM);
+  const other = await servers(2, { r: 1 });
+  await other.stop(1);
+  await expect(other.at(0).put("notes/b", BYTES)).rejects.toMatchObject(QUORUM);
+});
+
+test("one of two servers only counts unused uploads, even with force", async () => {
+  const { at, stop, start } = await servers();
+  const photos = files(at(0), "photos");
+  for (const name of ["cat", "dog"]) await photos.put(name, new Blob([name]));
+  await stop(1);
+  await photos.delete("dog");
+  const collect = () => photos.collect({ retainMs: 0, force: true });
+  expect(await collect()).toEqual({ collected: 0, bytes: 0, waiting: 1, undecided: 0, reached: false });
+  await start(1);
+  expect(await collect()).toEqual({ collected: 1, bytes: 3, waiting: 0, undecided: 0 });
+});
+
+test.each(["joined", "returned"])("one of two servers rewinds, but not to before it %s", async (how) => {
+  const cluster = new MemoryCluster("test", { partitions: 4 }, { history: { notes: { keepMs: 3_600_000 } } });
+  onTestFinished(() => cluster.close());
+  cluster.partsOf = (n) => ({ zone: `keeper:${n}`, device: undefined });
+  const { clock } = cluster;
+  const settled = <Result>(call: Promise<Result>) => clock.during(call).finally(() => clock.pass(10_000));
+  const first = await cluster.open(1);
+  const write = (value: string) => settled(notes(first).put("a", value)).then(() => clock.wall() - 1);
+  if (how === "returned") await settled((await cluster.open(2)).close());
+  const missed = await write("tea");
+  await write("jam");
+  const second = await cluster.open(2);
+  const seen = await write("milk");
+  await write("salt");
+  const unread = [first.status.node];
+  await settled(first.close());
+  const rewind = (at: number, options = {}) =>
+    clock.during(second.rewind("notes", at, { partTimeoutMs: 2_000, ...options }));
+  await expect(rewind(missed)).rejects.toMatchObject(INCOMPLETE);
+  await expect(rewind(seen, { w: 2 })).rejects.toMatchObject(INCOMPLETE);
+  const report = await rewind(seen);
+  expect(report).toMatchObject({ changed: 1, written: 1, unread });
+  expect(report.coveredFrom).toBeGreaterThan(missed);
+  expect(await clock.during(notes(second).get("a"))).toMatchObject({ value: "milk" });
 });

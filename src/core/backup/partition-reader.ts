@@ -17,7 +17,7 @@ import type { Gathered, GatheredRecord, Gathering } from "./partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../membership/membership.ts";
-import { hasReadSoleServer } from "../membership/sole-server.ts";
+import { hasReadSoleServer, soleHistoryFrom } from "../membership/sole-server.ts";
 import type { ArchivePage, ArchiveRequest } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { hasBacklog, silentMs } from "../load/silence.ts";
@@ -387,17 +387,24 @@ export class PartitionReader {
    * member hides at most one replica. However, if some quorum member was not read, there may be members that this node
    * does not know about yet. The result then guarantees only what a get with the same number of replies would: it
    * includes the writes whose quorums intersect the members that were read.
-   *
-   * One of two servers can stand for both, but not for their history: it may have been away at the requested time.
    */
-  #covers({ quorum, wanted }: Part, unread: ReadonlySet<NodeId>): number {
-    const view = this.#env.ring?.view;
-    if (view && !wanted.stores.includes("history") && hasReadSoleServer(view, [...quorum], (node) => !unread.has(node)))
-      return unread.size + 1;
-    const { n = 1 } = view?.parameters ?? {};
+  #covers(part: Part, unread: ReadonlySet<NodeId>): number {
+    if (this.#soleServerFrom(part, unread) !== undefined) return unread.size + 1;
+    const { quorum } = part;
+    const { n = 1 } = this.#env.ring?.view.parameters ?? {};
     const read = [...quorum].filter((node) => !unread.has(node)).length;
     const byQuorum = read === quorum.size ? 1 : Math.max(n, quorum.size) - read + 1;
     return Math.max(unread.size + 1, byQuorum);
+  }
+
+  /** If one of two servers stands for both in this read, the earliest moment for which it does. */
+  #soleServerFrom({ quorum, wanted }: Part, unread: ReadonlySet<NodeId>): Millis | undefined {
+    const view = this.#env.ring?.view;
+    if (!view || unread.size === 0 || !hasReadSoleServer(view, [...quorum], (node) => !unread.has(node)))
+      return undefined;
+    if (!wanted.stores.includes("history")) return 0;
+    const from = soleHistoryFrom(view);
+    return wanted.w === undefined && wanted.moment >= from ? from : undefined;
   }
 
   #demanded({ wanted }: Part): number {
@@ -488,7 +495,7 @@ export class PartitionReader {
         coversW,
         attempts,
         elapsedMs: this.#env.now - beganAt,
-        coveredFrom: late[spare] ?? late.at(-1) ?? 0,
+        coveredFrom: Math.max(late[spare] ?? late.at(-1) ?? 0, this.#soleServerFrom(part, unread) ?? 0),
       },
     });
   }

@@ -43,6 +43,7 @@ interface KeyStates {
 interface PartitionStates {
   readonly states: readonly KeyStates[];
   readonly coveredFrom: Millis;
+  readonly unread?: readonly string[];
 }
 
 export async function previewRewind(
@@ -53,7 +54,9 @@ export async function previewRewind(
 ): Promise<RewindPreview> {
   const counts = { keys: 0, changed: 0, deleted: 0, broughtBack: 0, unchanged: 0, coveredFrom: 0 };
   let expired = 0;
-  for await (const { states, coveredFrom } of statesOf(host, bucket, at, options)) {
+  const missed = new Set<string>();
+  for await (const { states, coveredFrom, unread = [] } of statesOf(host, bucket, at, options)) {
+    for (const node of unread) missed.add(node);
     counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
     for (const state of states) {
       counts.keys++;
@@ -61,7 +64,7 @@ export async function previewRewind(
       if (hasExpiredSince(at, host.wall(), state.then)) expired++;
     }
   }
-  return expired === 0 ? counts : { ...counts, expired };
+  return { ...counts, ...(expired > 0 && { expired }), ...(missed.size > 0 && { unread: [...missed].sort() }) };
 }
 
 export async function rewind(
@@ -153,11 +156,11 @@ async function readPartition(
   at: Millis,
   partition: Partition,
   w: number,
-  { partTimeoutMs = PART_TIMEOUT_MS, signal }: RewindOptions,
+  { partTimeoutMs = PART_TIMEOUT_MS, signal, w: asked }: RewindOptions,
 ): Promise<PartitionStates> {
   const sets = new Map<Key, DvvSet[]>();
   const stores = ["hints", "records", "history"] as const;
-  const wanted = { partition, stores, prefix: `${bucket}/`, moment: at, w, timeoutMs: partTimeoutMs };
+  const wanted = { partition, stores, prefix: `${bucket}/`, moment: at, w: asked, timeoutMs: partTimeoutMs };
   for await (const what of host.driver().gather(PartitionReader, wanted)) {
     signal?.throwIfAborted();
     if (what.outcome === "failed")
@@ -188,7 +191,7 @@ async function readPartition(
       then: stateAt(known, at),
       now: known.reduce((all, set) => sync(all, set), EMPTY),
     }));
-    return { states, coveredFrom };
+    return { states, coveredFrom, unread };
   }
   throw new NotReadyError("Reading the bucket ended early. This step changed nothing. Rewind again.");
 }
