@@ -15,7 +15,7 @@ import { type GroupMessage, type MessageOf, tableRequest } from "./group-message
 import { InternalRequests } from "./serving/internal-requests.ts";
 import { Leader } from "./raft/leader.ts";
 import { catalogVersion } from "./partitions/routes.ts";
-import { votersOf } from "./raft/quorum.ts";
+import { countOf, votersOf } from "./raft/quorum.ts";
 import { Reconfiguration } from "./raft/reconfiguration.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { Replica, type SavedTables } from "./raft/replica.ts";
@@ -124,7 +124,11 @@ export class Group {
     if (replica.era === "") return this.#requests.count;
     const count = replica.workingVotes;
     const [servers, voters] = [serversAmong(this.#host.members()), votersOf(replica.knownSeats)];
-    if (servers.length < 3 || voters.length >= 3) return count;
+    if (servers.length < 3) return count;
+    // A sole voter is still needed until another node has the entry that ends joint consensus.
+    const old = replica.knownSeats.old ?? (replica.leads ? replica.log.committedConfig.old : undefined);
+    if (old?.length === 1 && count.missing.length === 0) return countOf(old, (node) => replica.canVote(node));
+    if (voters.length >= 3) return count;
     const absent = servers.filter(({ node }) => !voters.includes(node) && !replica.canVote(node));
     return { ...count, missing: [...count.missing, ...absent.map(({ node }) => ({ node, votes: 0 }))] };
   }
