@@ -101,8 +101,8 @@ export class TablesWatch {
     // This runs after every step, so compare the inputs cheaply before building the status.
     const sources: unknown[] = [tables?.peerChanges, tables?.hosted?.routes, tables?.group?.replica.rule];
     for (const { replica } of tables?.groups.values() ?? []) {
-      const { era, leader, knownSeats, isDoubtful, suspended, stalled } = replica;
-      sources.push(era, leader, knownSeats, isDoubtful, suspended.size, stalled);
+      const { era, leader, knownSeats, isDoubtful, suspended, stalled, log } = replica;
+      sources.push(era, leader, knownSeats, log.committedConfig, isDoubtful, suspended.size, stalled);
     }
     if (sources.every((source, i) => source === this.#sources[i])) return false;
     this.#sources = sources;
