@@ -12,12 +12,18 @@ import { rateLimit } from "express-rate-limit";
 import type { Store } from "tabring";
 import { z } from "zod";
 import { cookieOf } from "../shared/data.ts";
+import { ensureDeleted, isFull } from "./full-disk.ts";
 import { Refusal } from "./refusal.ts";
 
 const SESSION_MS = 90 * 86_400_000;
 const GRANT_MS = 15 * 60_000;
 /** One of the settings that OWASP recommends for passwords. */
 const SCRYPT = { N: 2 ** 14, r: 8, p: 5 };
+
+/** The users of the sessions that began on a full disk. These end when the process does. */
+const unsaved = new Map<string, string>();
+const UNSAVED_MAX = 100_000;
+const UNSAVED_MS = 86_400_000;
 
 const Credentials = z.object({
   // Few characters are allowed, so that nobody can take a name that looks like another.
@@ -34,7 +40,7 @@ export const newToken = (): string => randomBytes(16).toString("hex");
 /** Returns the name of the signed-in user. Throws if there is none. */
 export async function userOf(store: Store, { headers: { cookie } }: Request): Promise<string> {
   const key = sessionKey(cookieOf(cookie, "session"), cookieOf(cookie, "account"));
-  const { value, reached } = await sessionsOf(store).get(key);
+  const { value = unsaved.get(key), reached } = await sessionsOf(store).get(key);
   // A server that is cut off from the others may not know the session, which must not sign its user out.
   if (value === undefined && !reached) throw new Error("Too few servers are reachable to check a session.");
   if (value === undefined) throw new Refusal(401, "Your session has ended. Reload the page and sign in again.");
@@ -76,7 +82,9 @@ export function accountRoutes(store: Store): Router {
   routes.post("/sign-out", async (request, response) => {
     // The page has deleted that cookie already, so it sends the value.
     const { account } = z.object({ account: z.string() }).parse(request.body);
-    await sessionsOf(store).delete(sessionKey(cookieOf(request.headers.cookie, "session"), account));
+    const key = sessionKey(cookieOf(request.headers.cookie, "session"), account);
+    unsaved.delete(key);
+    await ensureDeleted(sessionsOf(store), key);
     response.json({});
   });
 
@@ -90,7 +98,15 @@ export function accountRoutes(store: Store): Router {
 
 async function startSession(store: Store, user: string, response: Response): Promise<void> {
   const [session, account] = [newToken(), `${user}.${store.invite.cluster}.${newToken()}`];
-  await sessionsOf(store).put(sessionKey(session, account), user, { expiresMs: SESSION_MS });
+  const key = sessionKey(session, account);
+  try {
+    await sessionsOf(store).put(key, user, { expiresMs: SESSION_MS });
+  } catch (error) {
+    // Other servers could neither check nor end a session in this one's memory.
+    if (!isFull(error) || store.status.members > 1 || unsaved.size >= UNSAVED_MAX) throw error;
+    unsaved.set(key, user);
+    setTimeout(() => unsaved.delete(key), UNSAVED_MS).unref();
+  }
   const options = { maxAge: SESSION_MS, sameSite: "lax", secure: response.req.secure } as const;
   response.cookie("session", session, { ...options, httpOnly: true });
   response.cookie("account", account, options).json({});

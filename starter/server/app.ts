@@ -9,7 +9,9 @@ import { check, type ServerOptions, startServer, type TabringServer } from "tabr
 import { ZodError } from "zod";
 import { EXPENSES } from "../shared/data.ts";
 import { accountRoutes } from "./accounts.ts";
+import { isFull } from "./full-disk.ts";
 import { groupRoutes } from "./groups.ts";
+import { Refusal } from "./refusal.ts";
 
 const DIST = fileURLToPath(new URL("../dist", import.meta.url));
 
@@ -68,7 +70,9 @@ function joined(store: Store): Promise<void> {
 const answerError: ErrorRequestHandler = (error: Error & { status?: number }, _request, response, _next) => {
   if (error instanceof ZodError) return response.status(400).json({ error: error.issues[0]?.message });
   // A Refusal has a status, and so have Express's own errors, such as for a body that is not JSON.
-  if (Number(error.status) < 500) return response.status(error.status!).json({ error: error.message });
+  if (error instanceof Refusal || Number(error.status) < 500)
+    return response.status(error.status!).json({ error: error.message });
   console.error(error);
+  if (isFull(error)) return response.status(507).json({ error: "The server cannot save changes now. Try later." });
   return response.status(500).json({ error: "The server failed. Please try again." });
 };

@@ -11,11 +11,13 @@ import { files } from "tabring/files";
 import { z } from "zod";
 import type { Group } from "../shared/data.ts";
 import { newToken, userOf } from "./accounts.ts";
+import { ensureDeleted, isFull } from "./full-disk.ts";
 import { Refusal } from "./refusal.ts";
 
 /** The page follows the name of each group, and a role allows 64 live values by default. */
 const GROUPS_MAX = 50;
 const MEMBERS_MAX = 500;
+const RETRY_MS = 5_000;
 
 const Id = z.string().regex(/^[0-9a-f]{32}$/, "This link is incomplete. Ask for a new one.");
 const Name = z.string().trim().min(1, "A group needs a name.").max(60);
@@ -28,16 +30,18 @@ function merge(versions: readonly Group[]): Group {
 
 export function groupRoutes(store: Store): Router {
   const groups = store.bucket<Group>("groups", { reconcile: merge });
+  // The group of each valid invitation. A key can be deleted even when a full disk cannot update the group.
+  const invitations = store.bucket<string>("invitations");
   const receipts = files(store, "receipts");
   const routes = Router();
 
   // This server's changes run one at a time, so that a removal cannot come between the two steps of a join.
   let last: Promise<unknown> = Promise.resolve();
+  const inTurn = (change: () => Promise<unknown>) => (last = last.catch(() => undefined).then(change));
   function route<Body>(path: string, Body: z.ZodType<Body>, change: (user: string, body: Body) => Promise<string>) {
     routes.post(path, async (request, response) => {
       const [user, body] = [await userOf(store, request), Body.parse(request.body)];
-      last = last.catch(() => undefined).then(() => change(user, body));
-      response.json({ id: await last });
+      response.json({ id: await inTurn(() => change(user, body)) });
     });
   }
 
@@ -46,6 +50,15 @@ export function groupRoutes(store: Store): Router {
     const { value, values } = await groups.get(id);
     if (value !== undefined && values.length > 1) await groups.put(id, value);
     return value;
+  }
+
+  const hasAccess = async (user: string, id: string) => (await store.scopes(user)).includes(id);
+  const isValid = async (invitation: string) => (await invitations.get(invitation)).value !== undefined;
+
+  async function invite(id: string): Promise<string> {
+    const invitation = newToken();
+    await invitations.put(invitation, id);
+    return invitation;
   }
 
   async function admit(user: string, id: string, group: Group): Promise<string> {
@@ -58,30 +71,56 @@ export function groupRoutes(store: Store): Router {
     throw new Refusal(409, "You have just been removed from this group.");
   }
 
-  route("/groups/create", z.object({ name: Name }), (user, { name }) =>
-    admit(user, newToken(), { name, members: [], invitation: newToken() }),
-  );
+  route("/groups/create", z.object({ name: Name }), async (user, { name }) => {
+    const id = newToken();
+    return admit(user, id, { name, members: [], invitation: await invite(id) });
+  });
 
   route("/groups/join", z.object({ id: Id, invitation: Id }), async (user, { id, invitation }) => {
     const { value: group } = await groups.get(id);
-    if (group?.invitation !== invitation) throw new Refusal(403, "This invitation has ended. Ask for a new one.");
+    if (group?.invitation !== invitation || !(await isValid(invitation)))
+      throw new Refusal(403, "This invitation has ended. Ask for a new one.");
     return admit(user, id, group);
   });
 
   route("/groups/remove", z.object({ id: Id, member: z.string() }), async (user, { id, member }) => {
     const { value: group } = await groups.get(id);
-    if (!group?.members.includes(member) || (user !== member && user !== group.members[0]))
-      throw new Refusal(403, "You cannot remove this member.");
+    const isAllowed = user === member || (user === group?.members[0] && (await hasAccess(user, id)));
+    if (!group?.members.includes(member) || !isAllowed) throw new Refusal(403, "You cannot remove this member.");
     await store.removeScopes(member, [id]);
-    const members = group.members.filter((other) => other !== member);
     // A removed member knows the invitation, and could return with it.
-    const renewed = user === member ? {} : { invitation: newToken(), renewals: (group.renewals ?? 0) + 1 };
-    if (members.length > 0) await groups.put(id, { ...group, members, ...renewed });
-    else await deleteGroup(id);
-    await store.removeScopes(member, [id]);
-    await settle(id);
+    if (user !== member || group.members.length === 1) await ensureDeleted(invitations, group.invitation);
+    await unlist(member, id, group).catch((error: unknown) => {
+      if (!isFull(error)) throw error;
+      unlistLater(member, id);
+      throw new Refusal(507, `${member} has lost access, but is still listed, because the server cannot save now.`);
+    });
     return id;
   });
+
+  async function unlist(member: string, id: string, group: Group): Promise<void> {
+    const members = group.members.filter((other) => other !== member);
+    if (members.length === 0) await deleteGroup(id);
+    else if (await isValid(group.invitation)) await groups.put(id, { ...group, members });
+    else await groups.put(id, { ...group, members, invitation: await invite(id), renewals: (group.renewals ?? 0) + 1 });
+    await store.removeScopes(member, [id]);
+    await settle(id);
+  }
+
+  /** Tries until the disk has space. After a restart, the member stays listed until the removal is repeated. */
+  const waiting = new Set<string>();
+  function unlistLater(member: string, id: string): void {
+    const key = `${id} ${member}`;
+    if (waiting.has(key)) return;
+    waiting.add(key);
+    async function retry(): Promise<void> {
+      waiting.delete(key);
+      const { value: group } = await groups.get(id);
+      if (group?.members.includes(member) && !(await hasAccess(member, id))) await unlist(member, id, group);
+    }
+    const failed = (error: unknown) => (isFull(error) ? unlistLater(member, id) : console.error(error));
+    setTimeout(() => void inTurn(retry).catch(failed), RETRY_MS).unref();
+  }
 
   async function deleteGroup(id: string): Promise<void> {
     await groups.delete(id);

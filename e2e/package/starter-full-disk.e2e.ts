@@ -1,0 +1,95 @@
+/** The installed starter's server restarts on a full disk. Its users sign in, read, and lose access. */
+
+import { rm, writeFile } from "node:fs/promises";
+import { pathToFileURL } from "node:url";
+import { expect, test } from "@playwright/test";
+import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { openStore } from "../../src/node/index.ts";
+import { outside } from "./folders.ts";
+
+/** The fault of `signaling/storage/testing/full-disk.ts` for another process. It lasts while `flag` exists. */
+function fullDiskCode(flag: string): string {
+  const storage = pathToFileURL(outside("starter/node_modules/tabring/dist/signaling/storage")).href;
+  return `
+    import { existsSync } from "node:fs";
+    import { Database } from "${storage}/database.js";
+    import { WatermarkFile } from "${storage}/watermark.js";
+    const { commit } = Database.prototype;
+    let hasRoom = false;
+    WatermarkFile.prototype.releaseReserve = async () => void (hasRoom = true);
+    WatermarkFile.prototype.fillReserve = async () => void (hasRoom = false);
+    Database.prototype.commit = async function (writes) {
+      if (hasRoom || !existsSync(${JSON.stringify(flag)})) return commit.call(this, writes);
+      throw Object.assign(Error("injected"), { code: "ENOSPC" });
+    };`;
+}
+
+let server: ChildServer | undefined;
+let port = "";
+test.afterEach(() => server?.ended("SIGKILL"));
+
+async function restart(flag: string): Promise<void> {
+  await server?.ended("SIGTERM");
+  const preload = test.info().outputPath("preload.mjs");
+  await writeFile(preload, fullDiskCode(flag));
+  const args = ["--import", "tsx", "--import", pathToFileURL(preload).href, "server/main.ts"];
+  server = new ChildServer(args, outside("starter"), { PORT: "0", DATA_FOLDER: test.info().outputPath("data") });
+  port = await server.printed(/Open http:\/\/localhost:(\d+)\//);
+}
+
+async function post(cookie: string, path: string, body: object, status = 200) {
+  const response = await fetch(`http://127.0.0.1:${port}/api/${path}`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", Connection: "close", cookie },
+    body: JSON.stringify(body),
+  });
+  const result = (await response.json()) as Record<"id" | "grant" | "error", string>;
+  expect(response.status, `${path}: ${result.error}`).toBe(status);
+  return { ...result, cookies: response.headers.getSetCookie().map((each) => each.split(";")[0]) };
+}
+
+const enter = async (path: string, name: string) =>
+  (await post("", path, { name, password: "a long password" })).cookies.join("; ");
+const accountOf = (cookie: string) => /account=([^;]+)/.exec(cookie)![1]!;
+
+async function readGroup(cookie: string, id: string) {
+  const { grant } = await post(cookie, "grant", {});
+  const cluster = accountOf(cookie).split(".")[1]!;
+  const store = await openStore({ cluster, grant, seeds: [`ws://127.0.0.1:${port}/signal`] });
+  try {
+    await store.ready();
+    return (await store.bucket<{ members: string[]; invitation: string }>("groups").get(id)).value!;
+  } finally {
+    await store.close();
+  }
+}
+
+test("on a full disk, the starter restarts, signs users in and out, and removes members", async () => {
+  const flag = test.info().outputPath("full");
+  await restart(flag);
+  const [ada, bob, eve] = [await enter("sign-up", "ada"), await enter("sign-up", "bob"), await enter("sign-up", "eve")];
+  const { id } = await post(ada, "groups/create", { name: "Trip" });
+  const { invitation } = await readGroup(ada, id);
+  for (const user of [bob, eve]) await post(user, "groups/join", { id, invitation });
+
+  await writeFile(flag, "");
+  await restart(flag);
+  const phone = await enter("sign-in", "ada");
+  expect((await readGroup(phone, id)).members).toEqual(["ada", "bob", "eve"]);
+  await post(phone, "groups/create", { name: "Flat" }, 507);
+  for (const [member, cookie] of Object.entries({ eve, ada })) {
+    expect((await post(phone, "groups/remove", { id, member }, 507)).error).toContain(`${member} has lost access`);
+    await expect(readGroup(cookie, id)).rejects.toMatchObject({ name: "AccessError" });
+  }
+  await post(ada, "groups/remove", { id, member: "bob" }, 403);
+  await post(eve, "groups/join", { id, invitation }, 403);
+  for (const cookie of [ada, phone]) {
+    await post(cookie, "sign-out", { account: accountOf(cookie) });
+    await post(cookie, "grant", {}, 401);
+  }
+
+  await rm(flag);
+  await expect.poll(() => readGroup(bob, id), { intervals: [2_000] }).toMatchObject({ members: ["bob"] });
+  await post(eve, "groups/join", { id, invitation }, 403);
+  await post(eve, "groups/join", { id, invitation: (await readGroup(bob, id)).invitation });
+});
