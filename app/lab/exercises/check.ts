@@ -1,7 +1,7 @@
 /** Checks a student's code against an exercise. This blocks for seconds, so pages run it in a worker (`../jobs`). */
 
 import { Prng } from "../../../src/base/prng.ts";
-import type { Exercise, Finding } from "./exercise.ts";
+import type { Exercise, Finding, SearchOptions } from "./exercise.ts";
 import { Interpreter } from "./sandbox/interpreter.ts";
 import { type Globals, Solution } from "./sandbox/solution.ts";
 import { SolutionError } from "./sandbox/source.ts";
@@ -19,12 +19,13 @@ export async function check(
   source: string,
   seed: number,
   onProgress: (words: string) => void = () => undefined,
+  options: SearchOptions = {},
 ): Promise<Verdict> {
   const interpreter = await Interpreter.open();
   const copies: Solution[] = [];
   const compile = (globals?: Globals): Solution => copies[copies.push(new Solution(interpreter, source, globals)) - 1]!;
   try {
-    return exercise.judge({ compile, seed, random: Prng.fromNumber(seed), onProgress });
+    return exercise.judge({ ...options, compile, seed, random: Prng.fromNumber(seed), onProgress });
   } catch (error) {
     if (!(error instanceof SolutionError)) throw error;
     return { outcome: "error", summary: error.message, printed: copies.flatMap(({ printed }) => printed) };

@@ -3,6 +3,8 @@
 import type { Prng } from "../../../src/base/prng.ts";
 import type { Run } from "../../../src/lab/time/timeline.ts";
 import type { Costs, NodeHistory } from "./nodes/history.ts";
+import type { Plan } from "./nodes/plan.ts";
+import type { FaultKind, Problem } from "./nodes/problem.ts";
 import type { Globals, Solution } from "./sandbox/solution.ts";
 
 /** A run of real nodes in which the student's code goes wrong. */
@@ -25,16 +27,28 @@ export interface Finding {
   readonly summary: string;
   /** Present if the outcome is "failed". */
   readonly counterexample?: Counterexample;
-  /** Takes the place of `counterexample` in the exercises whose code is a node. */
+  /** Takes the place of `counterexample` in the exercises whose code is a node. A pass has a sample. */
   readonly history?: NodeHistory;
-  /** Present if a node has passed. */
+  /** The index of the plan among `earlier` that still fails. */
+  readonly replayed?: number;
+  /** Present if a node has passed, and its exercise has a benchmark. */
   readonly costs?: Costs;
   /** What the code passed to the console in the history that the finding is about. */
   readonly printed: readonly string[];
 }
 
+/** Only the exercises whose code is a node have these. */
+export interface SearchOptions {
+  /** The plans of earlier failures, which are replayed first. */
+  readonly earlier?: readonly Plan[];
+  /** Only these of the exercise's faults happen. */
+  readonly faults?: readonly FaultKind[];
+  /** Multiplies the length of the search. The default is 1. */
+  readonly effort?: number;
+}
+
 /** What a checker works with. */
-export interface Judging {
+export interface Judging extends SearchOptions {
   /** Returns a new copy of the student's code. A copy costs milliseconds and is never freed, so restart it instead. */
   compile(globals?: Globals): Solution;
   readonly seed: number;
@@ -51,6 +65,8 @@ export interface Exercise {
   readonly hint: string;
   /** Shown once the solution passes. */
   readonly lesson: string;
+  /** Present if the code is a node. */
+  readonly problem?: Problem;
   /** Throws `SolutionError` if the code cannot be checked. */
   judge(judging: Judging): Finding;
 }

@@ -9,9 +9,16 @@ export const EXERCISE_TITLES = {
   "choose-quorum": "Choose N, R and W within a budget",
   broadcast: "Broadcast over a lossy network",
   "count-once": "Count each request exactly once",
-  register: "Build a linearizable register",
   "small-dynamo": "Build a small Dynamo",
+  register: "Build a linearizable register",
+  "two-phase-commit": "Commit everywhere or nowhere",
+  "leader-election": "Elect a leader",
+  "replicated-log": "Replicate a log with Raft",
+  "first-dynamo": "Build a small Dynamo with W = 1",
 } as const;
+
+/** These remain for homework that was set with an earlier release, and lists do not offer them. */
+export const RETIRED_EXERCISES: readonly string[] = ["first-dynamo"];
 
 export type ExerciseId = keyof typeof EXERCISE_TITLES;
 

@@ -1,9 +1,9 @@
 /** The globals that a student's node can use. They check their arguments, and collect the effects of one handler. */
 
-import * as v from "valibot";
 import { listed } from "../../../shared/words.ts";
 import type { Judging } from "../exercise.ts";
-import { type Expected, type Solution, quote } from "../sandbox/solution.ts";
+import { type Solution, quote } from "../sandbox/solution.ts";
+import type { ExpectedReply, NodeFunction } from "./problem.ts";
 
 const VALUE_LENGTH_MAX = 20_000;
 const EFFECTS_MAX = 2_000;
@@ -12,14 +12,14 @@ const DISK_KEYS_MAX = 2_000;
 export type TimerName = string | number;
 
 export type Effect = { readonly printed: readonly string[] } & (
-  | { readonly kind: "send"; readonly to: string; readonly message: unknown }
+  | { readonly kind: "send"; readonly to: string; readonly message: unknown; readonly json: string }
+  | { readonly kind: "report"; readonly name: string; readonly args: readonly unknown[]; readonly result: unknown }
   | { readonly kind: "reply"; readonly id: string; readonly result: unknown }
   /** Values are JSON, and undefined stands for an absent key. */
   | {
       readonly kind: "disk";
       readonly key: string;
       readonly value: string | undefined;
-      readonly old: string | undefined;
     }
   | { readonly kind: "timer"; readonly name: TimerName; readonly ms: number | undefined }
 );
@@ -31,7 +31,7 @@ export class Machine {
   /** A write changes the disk at once, so that the handler can read it back. */
   readonly disk = new Map<string, string>();
   /** The requests that this node has received, with the number of replies that it may still give. */
-  readonly requests = new Map<string, { readonly expected: Expected<unknown>; repliesLeft: number }>();
+  readonly requests = new Map<string, { readonly expected: ExpectedReply | undefined; repliesLeft: number }>();
   /** What the running handler has done so far. */
   effects: Effect[] = [];
   /** How often the running handler has read the disk. */
@@ -42,14 +42,21 @@ export class Machine {
     judging: Judging,
     name: string,
     nodes: readonly string[],
-    more: Readonly<Record<string, (...args: unknown[]) => unknown>> = {},
+    functions: Readonly<Record<string, NodeFunction>> = {},
   ) {
     this.name = name;
     this.#nodes = nodes;
+    const offer =
+      (called: string, own: NodeFunction) =>
+      (...args: unknown[]) => {
+        const result = own.run?.(args, name, nodes);
+        if (own.isReported === true) this.#add({ kind: "report", name: called, args, result });
+        return result;
+      };
     this.solution = judging.compile({
       constants: { me: name, nodes, peers: nodes.filter((node) => node !== name) },
       functions: {
-        ...more,
+        ...Object.fromEntries(Object.entries(functions).map(([called, own]) => [called, offer(called, own)])),
         send: (to, message) => this.#send(to, message),
         reply: (request, result) => this.#reply(request, result),
         setTimer: (timer, ms) => this.#setTimer(nameOf("setTimer", timer), ms),
@@ -66,18 +73,10 @@ export class Machine {
     });
   }
 
-  /** Takes back all but the first `kept` effects, as if the node had crashed there. */
-  tear(kept: number): void {
-    const undone = this.effects.splice(kept);
-    this.solution.printed = undone[0]?.printed ?? this.solution.printed;
-    for (const effect of undone.reverse()) if (effect.kind === "disk") this.#store(effect.key, effect.old);
-  }
-
   #send(to: unknown, message: unknown): void {
     if (typeof to !== "string" || !this.#nodes.includes(to))
       throw new TypeError(`send was given ${quote(to ?? null)} as the node, but the nodes are ${listed(this.#nodes)}`);
-    jsonOf("send", "message", message);
-    this.#add({ kind: "send", to, message });
+    this.#add({ kind: "send", to, message, json: jsonOf("send", "message", message) });
   }
 
   #reply(request: unknown, result: unknown): void {
@@ -86,7 +85,7 @@ export class Machine {
     if (typeof id !== "string" || received === undefined)
       throw new TypeError(`reply needs a request that this node received, but was given ${quote(request ?? null)}`);
     if (received.repliesLeft === 0) throw new Error(`reply was called a second time for the request "${id}"`);
-    if (!v.is(received.expected.schema, result)) {
+    if (received.expected?.test(result) === false) {
       const given = result === undefined ? "no result" : quote(result);
       throw new TypeError(`reply needs ${received.expected.words} for this request, but was given ${given}`);
     }
@@ -103,11 +102,7 @@ export class Machine {
   #write(key: string, value: string | undefined): void {
     if (this.disk.size >= DISK_KEYS_MAX && value !== undefined && !this.disk.has(key))
       throw new RangeError(`The disk is full: it holds ${DISK_KEYS_MAX} keys, far more than this exercise needs`);
-    this.#add({ kind: "disk", key, value, old: this.disk.get(key) });
-    this.#store(key, value);
-  }
-
-  #store(key: string, value: string | undefined): void {
+    this.#add({ kind: "disk", key, value });
     if (value === undefined) this.disk.delete(key);
     else this.disk.set(key, value);
   }

@@ -1,254 +1,170 @@
-/** The student's nodes and the network between them, for one history. */
+/** The student's nodes with their clocks and timers, for one history. */
 
-import { Prng } from "../../../../src/base/prng.ts";
-import { SolutionError } from "../sandbox/source.ts";
-import type { Adversary } from "./adversary.ts";
-import { Agenda } from "./agenda.ts";
-import type { Effect, Machine, TimerName } from "./api.ts";
-import { type Fault, type Plan, derive, isOutage } from "./plan.ts";
-import { type Body, DELAY_MS, type Outage } from "./problem.ts";
+import type { Effect, TimerName } from "./api.ts";
+import { Network, type Packet } from "./network.ts";
+import { type Plan, derive } from "./plan.ts";
+import { DELAY_MS, type Violation } from "./problem.ts";
+import type { Input, Process } from "./process.ts";
 import type { Cause, Recorder } from "./recorder.ts";
 
 const EPOCH_MS = 1_700_000_000_000;
-const HISTORY_WORK_MAX = 100_000;
-/** The limits on floods grow with the number of requests, up to this number. */
-const LOAD_MAX = 64;
 
-interface Node {
-  readonly machine: Machine;
-  readonly offsetMs: number;
-  isUp: boolean;
+interface Timer {
+  readonly name: TimerName;
+  readonly id: number;
+  /** By the node's own clock. */
+  readonly dueMs: number;
+}
+
+export interface Node {
+  readonly name: string;
+  readonly process: Process;
+  state: "up" | "down" | "dead";
+  /** How far the node's clock is ahead. It only grows. */
+  offsetMs: number;
   starts: number;
-  /** A timer fires only if its token is still here. */
-  readonly timers: Map<TimerName, object>;
-  second: { readonly index: number; steps: number };
+  /** In the order in which they are due. */
+  timers: Timer[];
+  /** Where the node is going to crash; see the move "tear". */
+  tear: number | "promise" | undefined;
 }
 
 /** How the cluster reaches the rest of the history. */
-export interface Surroundings {
-  onReply(node: string, id: string, result: unknown, stepId: number): void;
+interface Surroundings {
+  /** Called for each message, reply and report. */
+  onEffect(node: string, effect: Effect): void;
   onCrash(node: string): void;
-  onSend(from: string, to: string): void;
-  fail(promise: string, says: string): void;
 }
 
 export class Cluster {
-  readonly agenda = new Agenda();
-  /** The faults that have happened. */
-  readonly faults: Fault[] = [];
-  readonly outages: Outage[] = [];
-  readonly disturbedAtMs: number[] = [];
-  /** When the faults that have begun will be over, apart from crashes without a restart. */
-  calmAtMs = 0;
-  /** The same, including the outages that are still to begin. */
-  plannedCalmAtMs = 0;
-  /** The calls into and out of the student's code, which take nearly all of the time. */
-  work = 0;
+  readonly network = new Network();
+  readonly nodes: readonly Node[];
+  readonly names: readonly string[];
+  nowMs = 0;
+  /** When a fault last began or ended. */
+  disturbedAtMs = -1;
   steps = 0;
-  /** A node that is cut off for a final request. */
-  alone: string | undefined;
-  adversary: Adversary;
-  readonly #nodes = new Map<string, Node>();
-  readonly #cuts = new Set<Extract<Outage, { kind: "cut" }>>();
-  readonly #plan: Plan<Body>;
+  /** The latest handler's node, and its effects other than timers. */
+  latest: { readonly node: string; readonly deeds: readonly Effect[] } = { node: "A", deeds: [] };
+  violation: Violation | undefined;
+  readonly #seed: number;
   readonly #around: Surroundings;
   readonly #recorder: Recorder | undefined;
-  #burst = { index: 0, messages: 0 };
 
-  constructor(
-    machines: readonly Machine[],
-    plan: Plan<Body>,
-    adversary: Adversary,
-    around: Surroundings,
-    recorder: Recorder | undefined,
-  ) {
-    [this.#plan, this.adversary, this.#around, this.#recorder] = [plan, adversary, around, recorder];
-    for (const machine of machines) {
-      machine.disk.clear();
-      machine.requests.clear();
-      const offsetMs = derive(plan.seed, `${machine.name} clock`) % (plan.skewMsMax + 1);
-      const node = { machine, offsetMs, isUp: false, starts: 0, timers: new Map(), second: { index: 0, steps: 0 } };
-      this.#nodes.set(machine.name, node);
-      this.agenda.at(0, () => this.#start(node), "recovery");
-    }
-    for (const fault of plan.faults) if (isOutage(fault)) this.#schedule(fault);
+  constructor(processes: readonly Process[], plan: Plan, around: Surroundings, recorder: Recorder | undefined) {
+    [this.#seed, this.#around, this.#recorder] = [plan.seed, around, recorder];
+    this.names = processes.map(({ name }) => name);
+    this.nodes = processes.map((process) => {
+      const { name } = process;
+      process.reset();
+      const offsetMs = derive(plan.seed, `${name} clock`) % (plan.skewMsMax + 1);
+      return { name, process, state: "down", offsetMs, starts: 0, timers: [], tear: undefined };
+    });
   }
 
-  isUp(name: string): boolean {
-    return this.#nodes.get(name)!.isUp;
+  get dead(): string | undefined {
+    return this.nodes.find(({ state }) => state === "dead")?.name;
   }
 
-  machineOf(name: string): Machine {
-    return this.#nodes.get(name)!.machine;
+  get steadyMs(): number {
+    return this.network.muted.length > 0 ? 0 : this.nowMs - this.disturbedAtMs;
   }
 
-  request(name: string, id: number, request: object, cause: Cause): void {
-    const node = this.#nodes.get(name)!;
-    this.#step(node, id, cause, () => node.machine.solution.run("onRequest", [request]));
+  node(name: string): Node {
+    return this.nodes[name.charCodeAt(0) - 65]!;
   }
 
-  /** Notes a fault whose consequences last for `forMs`. */
-  disturb(fault: Fault, forMs: number): void {
-    this.faults.push(fault);
-    if (fault.kind === "message" || fault.kind === "lost reply") this.disturbedAtMs.push(this.agenda.nowMs);
-    if (forMs !== Infinity) this.calmAtMs = Math.max(this.calmAtMs, this.agenda.nowMs + forMs);
-    this.plannedCalmAtMs = Math.max(this.plannedCalmAtMs, this.calmAtMs);
-  }
+  /** See `Observed`. */
+  readonly groupOf = (name: string): string[] => {
+    const sideOf = (one: string) =>
+      this.names.filter((other) => this.node(other).state === "up" && !this.network.isCut(one, other));
+    const side = sideOf(name);
+    return side.every((member) => sideOf(member).join() === side.join()) ? side : [];
+  };
 
-  #start(node: Node): void {
-    const { solution, name } = node.machine;
+  start(node: Node): void {
     const cause = { kind: node.starts === 0 ? "start" : "restart", offsetMs: node.offsetMs } as const;
-    node.isUp = true;
-    this.#step(node, derive(node.starts++, `${name} starts`), cause, () => {
-      solution.start(["onRequest"]);
-      if (solution.has("onStart")) solution.run("onStart", []);
-    });
+    node.state = "up";
+    // A restart takes time, so that the clock tells two lives of a node apart.
+    if (node.starts > 0) node.offsetMs++;
+    this.#step(node, derive(node.starts++, `${node.name} starts`), cause, "onStart", [], "");
   }
 
-  #step(node: Node, id: number, cause: Cause, handle: () => void): void {
-    const { machine } = node;
-    const { nowMs } = this.agenda;
+  request(node: Node, id: number, request: object, cause: Cause): void {
+    this.#step(node, id, cause, "onRequest", [request], JSON.stringify(request));
+  }
+
+  deliver(packet: Packet): void {
+    const { id, from, to, body, json, drawn } = packet;
+    const node = this.node(to);
+    this.network.remove(packet);
+    if (node.state !== "up") return drawn?.end("down");
+    this.#step(node, id, { kind: "message", message: drawn }, "onMessage", [from, body], from + json);
+  }
+
+  /** Fires the node's next timer. If that is early, the node's clock has run ahead. */
+  fire(node: Node): void {
+    const { name, id, dueMs } = node.timers.shift()!;
+    node.offsetMs = Math.max(node.offsetMs, dueMs - this.nowMs);
+    this.#step(node, id, { kind: "timer", name }, "onTimer", [name], `${typeof name} ${name}`);
+  }
+
+  crash(node: Node, state: "down" | "dead", undone?: Effect): void {
+    const { network, nowMs } = this;
+    Object.assign(node, { state, timers: [], tear: undefined });
+    this.disturbedAtMs = nowMs;
+    if (state === "dead") this.#recorder?.destroy(nowMs, node.name);
+    else this.#recorder?.crash(nowMs, node.process, undone);
+    for (const own of network.flying.filter(({ from, to }) => from === to && to === node.name)) this.deliver(own);
+    this.#around.onCrash(node.name);
+  }
+
+  #step(node: Node, id: number, cause: Cause, handler: Input["handler"], args: unknown[], key: string): void {
+    const { name, process } = node;
     // Each step has its own random numbers, so that removing one step does not change those of the others.
-    let random: Prng | undefined;
-    machine.solution.world = {
-      random: () => (random ??= Prng.fromNumber(derive(id, String(this.#plan.seed)))).uint32() / 2 ** 32,
-      now: () => EPOCH_MS + node.offsetMs + nowMs,
-    };
-    machine.solution.printed = [];
-    machine.effects = [];
-    machine.reads = 0;
+    const [seed, clockMs] = [(id ^ this.#seed) >>> 0, EPOCH_MS + node.offsetMs + this.nowMs];
+    const { effects: all, thrown } = process.react({ handler, args, key, clockMs, seed });
+    const deeds = all.filter(({ kind }) => kind !== "timer");
+    const undone = node.tear === undefined ? undefined : tornAt(deeds, node.tear);
+    const effects = undone === undefined ? all : all.slice(0, all.indexOf(undone));
     this.steps++;
-    try {
-      handle();
-    } catch (error) {
-      // An endless loop or a lack of memory is too slow to repeat while shrinking, and needs no history.
-      const thrown =
-        error instanceof SolutionError ? /^(?:(\w+)\(.*?\)|Your code) threw (.*)$/s.exec(error.message) : null;
-      if (thrown === null || (cause.kind === "start" && this.steps === 1)) throw error;
-      this.work += 1 + machine.effects.length + machine.reads;
-      this.#recorder?.step(nowMs, machine, cause);
-      const promise = `no error ${/\(line \d+\)/.exec(thrown[2]!)?.[0] ?? ""}`;
-      return this.#around.fail(promise, `At ${machine.name}, ${thrown[1] ?? "your code"} threw ${thrown[2]!}`);
+    this.latest = { node: name, deeds };
+    for (const effect of effects) {
+      if (effect.kind !== "disk") continue;
+      if (effect.value === undefined) process.disk.delete(effect.key);
+      else process.disk.set(effect.key, effect.value);
     }
-    this.work += 1 + machine.effects.length + machine.reads;
-    if (this.work > HISTORY_WORK_MAX) throw tooBusy();
-    const fault = this.adversary.strike(id, machine.name, machine.effects, nowMs);
-    const undone = fault?.kind === "torn" ? machine.effects[fault.effects] : undefined;
-    if (fault?.kind === "torn") machine.tear(fault.effects);
-    this.#recorder?.step(nowMs, machine, cause, undone);
-    const sent = new Map<string, number>();
-    for (const effect of machine.effects) this.#apply(node, id, effect, sent);
-    if (fault?.kind === "torn") {
-      this.disturb(fault, fault.forMs);
-      this.#crash({ kind: "crash", node: machine.name, atMs: nowMs, forMs: fault.forMs }, undone);
-    } else if (fault !== undefined && isOutage(fault)) this.#schedule(fault);
-    this.#limitSteps(node);
-  }
-
-  #apply(node: Node, stepId: number, effect: Effect, sent: Map<string, number>): void {
-    const { name, solution } = node.machine;
-    if (effect.kind === "reply") this.#around.onReply(name, effect.id, effect.result, stepId);
-    if (effect.kind === "send") {
-      const nth = sent.get(effect.to) ?? 0;
-      sent.set(effect.to, nth + 1);
-      this.#send(name, effect.to, effect.message, derive(stepId, `${effect.to}${nth}`));
-    }
-    if (effect.kind !== "timer") return;
-    if (effect.ms === undefined) return void node.timers.delete(effect.name);
-    requireHandler(node.machine, "onTimer", "sets a timer");
-    node.timers.set(effect.name, effect);
-    this.agenda.at(this.agenda.nowMs + effect.ms, () => {
-      if (node.timers.get(effect.name) !== effect) return;
-      node.timers.delete(effect.name);
-      const id = derive(stepId, `timer ${effect.name}`);
-      this.#step(node, id, { kind: "timer", name: effect.name }, () => solution.run("onTimer", [effect.name]));
-    });
-  }
-
-  #send(from: string, to: string, body: unknown, id: number): void {
-    const { nowMs } = this.agenda;
-    const node = this.#nodes.get(to)!;
-    requireHandler(this.machineOf(from), "onMessage", "sends a message");
-    const message = this.#recorder?.message(from, to, body);
-    if (from !== to) this.#around.onSend(from, to);
-    this.#limitMessages();
-    if (this.#isCut(from, to)) return message?.end("cut");
-    const delaysMs = from === to ? undefined : this.adversary.delaysOf(id, from, to, nowMs);
-    if (delaysMs !== undefined && (delaysMs.length !== 1 || delaysMs[0] !== DELAY_MS)) {
-      this.disturb({ kind: "message", id, delaysMs }, Math.max(1, ...delaysMs));
-      message?.strike(delaysMs.length === 0);
-    }
-    for (const [copy, delayMs] of (delaysMs ?? [DELAY_MS]).entries())
-      this.agenda.at(nowMs + delayMs, () => {
-        if (!node.isUp) return message?.end("down");
-        this.#step(node, copy === 0 ? id : derive(id, `copy ${copy}`), { kind: "message", message }, () =>
-          node.machine.solution.run("onMessage", [from, body]),
-        );
-      });
-  }
-
-  #isCut(from: string, to: string): boolean {
-    if (from === to) return false;
-    if (this.alone === from || this.alone === to) return true;
-    for (const { links } of this.#cuts) if (links.some((link) => link.includes(from) && link.includes(to))) return true;
-    return false;
-  }
-
-  #schedule(outage: Outage): void {
-    const endMs = outage.atMs + (outage.forMs === Infinity ? 0 : outage.forMs);
-    this.plannedCalmAtMs = Math.max(this.plannedCalmAtMs, endMs);
-    const begin = (): void => {
-      if (outage.kind === "crash" && !this.isUp(outage.node)) return;
-      this.disturb(outage, outage.forMs);
-      if (outage.kind === "crash") return this.#crash(outage);
-      this.outages.push(outage);
-      this.#cuts.add(outage);
-      this.#recorder?.links("cut", outage.atMs, outage.links);
-      const heal = (): void => {
-        this.#cuts.delete(outage);
-        const healed = outage.links.filter(([a, b]) => !this.#isCut(a, b));
-        if (healed.length > 0) this.#recorder?.links("heal", endMs, healed);
+    this.#recorder?.step(this.nowMs, process, cause, effects);
+    if (thrown !== undefined) {
+      this.violation ??= {
+        promise: `no error ${/\(line \d+\)/.exec(thrown)?.[0] ?? ""}`,
+        says: `At ${name}, ${thrown}`,
       };
-      if (outage.forMs !== Infinity) this.agenda.at(endMs, heal, "recovery");
-    };
-    this.agenda.at(outage.atMs, begin, "outage");
+      return;
+    }
+    const lastIds: Record<string, number> = {};
+    for (const effect of effects) {
+      if (effect.kind === "timer") this.#setTimer(node, id, effect);
+      else if (effect.kind !== "disk") this.#around.onEffect(name, effect);
+      if (effect.kind !== "send") continue;
+      const { to, message: body, json } = effect;
+      const [drawn, dueMs] = [this.#recorder?.message(name, to, body), this.nowMs + DELAY_MS];
+      lastIds[to] = lastIds[to] === undefined ? derive(id, to) : derive(lastIds[to], "next");
+      this.network.send({ id: lastIds[to], from: name, to, body, json, dueMs, drawn, copies: 0 });
+    }
+    if (undone !== undefined && this.violation === undefined) this.crash(node, "down", undone);
   }
 
-  #crash(outage: Extract<Outage, { kind: "crash" }>, undone?: Effect): void {
-    const node = this.#nodes.get(outage.node)!;
-    this.outages.push(outage);
-    node.isUp = false;
-    node.timers.clear();
-    // After a restart, a node cannot know whether it has replied.
-    for (const request of node.machine.requests.values()) request.repliesLeft = Infinity;
-    this.#recorder?.crash(outage.atMs, node.machine, undone);
-    if (outage.forMs !== Infinity) this.agenda.at(outage.atMs + outage.forMs, () => this.#start(node), "recovery");
-    this.#around.onCrash(outage.node);
-  }
-
-  #limitSteps(node: Node): void {
-    const index = Math.floor(this.agenda.nowMs / 1_000);
-    if (node.second.index !== index) node.second = { index, steps: 0 };
-    const limit = 700 + 200 * Math.min(LOAD_MAX, this.#plan.requests.length);
-    if (++node.second.steps <= limit) return;
-    const advice = "Use longer timers, and look for messages that answer each other without end.";
-    this.#around.fail("no flood", `${node.machine.name} ran over ${limit} handlers within a second. ${advice}`);
-  }
-
-  #limitMessages(): void {
-    const index = Math.floor(this.agenda.nowMs / DELAY_MS);
-    if (this.#burst.index !== index) this.#burst = { index, messages: 0 };
-    const limit = this.#nodes.size ** 2 * (10 + 4 * Math.min(LOAD_MAX, this.#plan.requests.length));
-    if (++this.#burst.messages <= limit) return;
-    const advice = "Look for messages that cause further messages without end.";
-    this.#around.fail("no flood", `The nodes flooded the network with over ${limit} messages at once. ${advice}`);
+  #setTimer(node: Node, stepId: number, { name, ms }: Extract<Effect, { kind: "timer" }>): void {
+    const timers = (node.timers = node.timers.filter((timer) => timer.name !== name));
+    if (ms === undefined) return;
+    const dueMs = this.nowMs + node.offsetMs + ms;
+    const place = timers.findLastIndex((timer) => timer.dueMs <= dueMs) + 1;
+    timers.splice(place, 0, { name, dueMs, id: derive(stepId, `timer ${name}`) });
   }
 }
 
-export function tooBusy(): SolutionError {
-  return new SolutionError("The nodes are too busy to be checked. Use longer timers, or send fewer messages.");
-}
-
-function requireHandler({ solution }: Machine, name: string, deed: string): void {
-  if (!solution.has(name)) throw new SolutionError(`The code ${deed}, but has no function named ${name}.`);
+/** The first effect that the crash prevents, if the handler has one. */
+function tornAt(deeds: readonly Effect[], after: number | "promise"): Effect | undefined {
+  return after === "promise" ? deeds.findLast(({ kind }, index) => kind === "disk" && index > 0) : deeds[after];
 }

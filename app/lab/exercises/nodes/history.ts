@@ -1,5 +1,10 @@
 /** A run of a student's nodes as the page shows it. It crosses from a worker to the page, so it is plain data. */
 
+import type { Plan } from "./plan.ts";
+
+/** A point in a history: within or after this many moves, of which the last has run this many handlers. */
+export type Position = readonly [moves: number, steps: number];
+
 /** Names with their values, formatted as in a console. */
 export type Entries = readonly (readonly [name: string, shown: string])[];
 
@@ -19,13 +24,28 @@ export interface Step {
    * "start", "restart", "request", "message" and "timer" call a handler. "timeout" is a client that stops waiting.
    * "skip" stands for steps that were left out because they repeat earlier ones or change nothing.
    */
-  readonly kind: "start" | "restart" | "request" | "message" | "timer" | "timeout" | "crash" | "cut" | "heal" | "skip";
+  readonly kind:
+    | "start"
+    | "restart"
+    | "request"
+    | "message"
+    | "timer"
+    | "timeout"
+    | "crash"
+    | "cut"
+    | "heal"
+    | "jump"
+    | "skip";
   readonly atMs: number;
-  /** Absent for "cut", "heal" and "skip". */
+  /** The point just after the step, from which a student can steer. */
+  readonly position?: Position | undefined;
+  /** The calls of the exercise's own functions among the effects, such as `commit(1, "x")`. */
+  readonly reports?: readonly string[] | undefined;
+  /** Absent for "cut", "heal", "jump" and "skip". */
   readonly node?: string | undefined;
   /** The step in one sentence. */
   readonly says: string;
-  /** A few words for a drawing: the request, such as "add 2", or the timer's name. */
+  /** A few words for a drawing: the request, such as "add 2", the timer's name, or "is lost for good". */
   readonly label?: string | undefined;
   /** The index of the message that a "message" step receives. */
   readonly message?: number | undefined;
@@ -58,7 +78,9 @@ export interface NodeHistory {
   readonly steps: readonly Step[];
   readonly messages: readonly Message[];
   readonly requests: readonly ClientRequest[];
-  /** The violated promise, in one sentence. */
+  /** Repeats the history. */
+  readonly plan?: Plan | undefined;
+  /** The violated promise, in one sentence. Empty if there is none. */
   readonly failure: string;
   /** The indexes of the steps that the failure is about. */
   readonly blamed: readonly number[];

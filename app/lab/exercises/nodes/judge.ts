@@ -1,190 +1,238 @@
 /**
- * Judges a student's node: searches random histories, small ones first, and shrinks the first that fails. All limits
- * count work, which is calls into and out of the student's code, so the verdict is the same on every computer.
+ * Judges a student's node. Earlier failures are replayed, and then the systematic and the random searches take turns.
+ * All limits count work instead of time, so the verdict is the same on every computer.
  */
 
-import { count } from "../../../shared/words.ts";
+import { count, listed } from "../../../shared/words.ts";
 import type { Finding, Judging } from "../exercise.ts";
 import { SolutionError } from "../sandbox/source.ts";
-import { randomAdversary, scriptedAdversary } from "./adversary.ts";
-import { Machine } from "./api.ts";
-import { tooBusy } from "./cluster.ts";
-import type { Costs, NodeHistory } from "./history.ts";
-import { type Plan, nodeNames, requestId } from "./plan.ts";
-import type { Body, Operation, PlannedRequest, Problem, Violation, Workload } from "./problem.ts";
+import { measure } from "./benchmark.ts";
+import { calm, play } from "./calm.ts";
+import type { NodeHistory } from "./history.ts";
+import { type Plan, isAllowed, nodeNames, requestId } from "./plan.ts";
+import type { FaultKind, Problem, Violation } from "./problem.ts";
+import { Process } from "./process.ts";
+import { RandomWalk, type Walk } from "./random-walk.ts";
 import { Recorder } from "./recorder.ts";
 import { shrink } from "./shrink.ts";
-import { type Outcome, type Playing, simulate } from "./simulation.ts";
+import { Simulation } from "./simulation.ts";
+import { BOUNDS, type Bound, explore } from "./systematic.ts";
+import { tooBusy } from "./traffic.ts";
 
-const SEARCH_WORK = 80_000;
-const SHRINK_WORK = 15_000;
-/** The search goes on beyond its work for a solution that is so busy that it has seen fewer histories. */
+/** A unit of work takes about as long as one call into or out of the student's code. */
+const SEARCH_WORK = 1_000_000;
+const SHRINK_WORK = 200_000;
+const WORK_OF = { history: 2, step: 0.15, iteration: 0.01 };
+/** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
+const SHARES = { systematic: 25, mixed: 50, whole: 5, slow: 10, crowded: 10 };
 const HISTORIES_MIN = 100;
-const WORK_MAX = 300_000;
-/** The classics and the benchmark run early, because a solution that is over its budget makes the search slow. */
-const BENCHMARK_AFTER = 20;
-const LONGEST_CUT_MS = 30_000;
-/** A counterexample with more steps is worth a search for a smaller one. */
-const SHORT_STEPS = 16;
+/** A failure with more steps is worth a search for a smaller one. */
+const SHORT_STEPS = 20;
+/** Up to this length, a history in which every step is needed is shown whole. */
+const WHOLE_STEPS_MAX = 70;
 
-export function judgeNodes<Request extends Body>(judging: Judging, problem: Problem<Request>): Finding {
+type Search = keyof typeof SHARES;
+
+export function judgeNodes(judging: Judging, problem: Problem): Finding {
   return new Judge(judging, problem).search();
 }
 
-class Judge<Request extends Body> {
+class Judge {
   readonly #judging: Judging;
-  readonly #problem: Problem<Request>;
-  readonly #machines = new Map<number, Machine[]>();
-  #work = 0;
-  /** The work of the histories that could end early, and of those that could not. */
-  readonly #spent = { probed: 0, whole: 0 };
-  #simulatedMs = 1;
+  readonly #problem: Problem;
+  readonly #faults: readonly FaultKind[];
+  /** The size of cluster for the systematic search, and for most random histories. */
+  readonly #usualCount: number;
+  readonly #clusters = new Map<string, Process[]>();
+  readonly #spent = { systematic: 0, mixed: 0, whole: 2_000, slow: 1_000, crowded: 5_000 };
+  readonly #explored: Bound[] = [];
+  readonly #exploring = this.#explore();
+  readonly #played = { systematic: 0, random: 0 };
+  #latest: Simulation | undefined;
+  #overhead = 0;
 
-  constructor(judging: Judging, problem: Problem<Request>) {
+  constructor(judging: Judging, problem: Problem) {
     [this.#judging, this.#problem] = [judging, problem];
+    this.#faults = problem.faults.filter((kind) => judging.faults?.includes(kind) !== false);
+    this.#usualCount = problem.nodeCounts.includes(3) ? 3 : problem.nodeCounts[0]!;
   }
 
   search(): Finding {
-    const { random } = this.#judging;
-    const { nodeCounts, classics = [] } = this.#problem;
-    let costs: Costs | undefined;
-    let histories = 0;
-    for (; this.#work < SEARCH_WORK || histories < HISTORIES_MIN; histories++) {
-      if (this.#work > WORK_MAX && histories < HISTORIES_MIN / 2) throw tooBusy();
-      if (this.#work > WORK_MAX) break;
-      if (histories % 10 === 0) this.#judging.onProgress(`Playing history ${histories + 1}…`);
-      if (histories === BENCHMARK_AFTER) {
-        for (const { nodeCount, workload } of classics) {
-          const failure = this.#try(nodeCount, { ...workload, faults: [] }, false);
-          if (failure !== undefined) return failed(this.#smallest(failure));
-        }
-        const measured = this.#benchmark();
-        if ("outcome" in measured) return measured;
-        costs = measured;
-      }
-      const size = random.between(1, Math.min(8, 1 + Math.floor(histories / 8)));
-      const sizes = nodeCounts.slice(0, random.between(1, 1 + Math.floor(histories / 10)));
-      const nodeCount = random.pick(sizes)!;
-      const failure = this.#tryRandom(nodeCount, size);
-      if (failure !== undefined) return failed(this.#smallest(failure));
+    const { earlier = [], effort = 1 } = this.#judging;
+    const { nodeCounts, benchmark } = this.#problem;
+    for (const [replayed, plan] of earlier.entries()) {
+      const moves = plan.moves.filter(({ kind }) => isAllowed(kind, this.#faults));
+      const failure = nodeCounts.includes(plan.nodeCount) ? this.#replay({ ...plan, moves }) : undefined;
+      if (failure?.hasFailed) return { ...this.#failed(this.#shrink(failure, this.#work + SHRINK_WORK)), replayed };
     }
-    const summary = `No counterexample in ${count(histories + classics.length, "history", "histories")}.`;
-    return { outcome: "passed", summary, printed: [], costs: costs! };
+    // The search has its own budget, so that earlier failures do not shorten it.
+    const [startWork, budget] = [this.#work, effort * SEARCH_WORK];
+    let failure = this.#searchUntil(startWork + Math.min(budget, SEARCH_WORK / 100));
+    if (failure !== undefined) return this.#failed(this.#smallest(failure));
+    // The benchmark runs early, because a solution that is over its budget makes the search slow.
+    const measured = benchmark && measure(this.#begin(this.#emptyPlan(benchmark.nodeCount)), benchmark);
+    if (measured?.excess !== undefined) return this.#failed(this.#sample(1), measured.excess);
+    failure = (measured && this.#confirmed(this.#latest!)) ?? this.#searchUntil(startWork + budget);
+    if (failure !== undefined) return this.#failed(this.#smallest(failure));
+    if (this.#played.random < effort * HISTORIES_MIN) throw tooBusy();
+    const sample = this.#sample(2);
+    if (sample.hasFailed) return this.#failed(sample);
+    const history = this.#record(sample);
+    return {
+      outcome: "passed",
+      summary: this.#summary(),
+      printed: [],
+      history,
+      ...(measured && { costs: measured.costs }),
+    };
   }
 
-  #tryRandom(nodeCount: number, size: number): Outcome<Request> | undefined {
-    const workload = this.#problem.workload(this.#judging.random, nodeNames(nodeCount), size);
-    // Ending early hides what goes wrong late, so a part of the work goes to whole histories.
-    const mode = this.#spent.whole * 3 < this.#spent.probed ? "whole" : "probed";
-    const before = this.#work;
-    const failure = this.#try(nodeCount, workload, mode === "probed");
-    this.#spent[mode] += this.#work - before;
-    return failure;
+  get #work(): number {
+    let [calls, iterations] = [0, 0];
+    for (const cluster of this.#clusters.values())
+      for (const process of cluster) [calls, iterations] = [calls + process.calls, process.iterations];
+    return calls + this.#overhead + WORK_OF.iteration * iterations + WORK_OF.step * (this.#latest?.cluster.steps ?? 0);
   }
 
-  /** Returns the history if it fails. */
-  #try(nodeCount: number, workload: Workload<Request>, mayProbe: boolean): Outcome<Request> | undefined {
+  #summary(): string {
+    const { systematic, random } = this.#played;
+    const widest = this.#explored.filter(
+      (one) => !this.#explored.some((other) => other !== one && other[0] >= one[0] && other[1] >= one[1]),
+    );
+    const bounds = widest
+      .sort((a, b) => b[0] - a[0])
+      .map(([inputs, deviations]) => `${count(inputs, "input")} with ${count(deviations, "deviation")}`);
+    const all = `No counterexample in ${systematic.toLocaleString("en")} systematic and ${random.toLocaleString("en")} random histories.`;
+    if (bounds.length === 0) return all;
+    const terms = "An input is a request or a timeout, and a deviation is a fault or a change of order.";
+    return `${all} On ${this.#usualCount} nodes, the search was complete up to ${listed(bounds)}. ${terms}`;
+  }
+
+  #searchUntil(workMax: number): Simulation | undefined {
+    const [spent, played] = [this.#spent, this.#played];
+    for (let work = this.#work; work < workMax;) {
+      const search = (Object.keys(SHARES) as Search[]).reduce((a, b) =>
+        spent[b] / SHARES[b] < spent[a] / SHARES[a] ? b : a,
+      );
+      if (search !== "systematic")
+        this.#judging.onProgress(`Playing history ${played.systematic + played.random + 1}…`);
+      const simulation = search === "systematic" ? this.#exploring.next().value : this.#walk(search);
+      const failure = simulation && this.#confirmed(simulation);
+      const before = work;
+      work = this.#work;
+      spent[search] += simulation === undefined ? Infinity : work - before;
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  *#explore(): Generator<Simulation, undefined> {
+    const begin = () => this.#begin(this.#emptyPlan(this.#usualCount), "systematic");
+    for (const bound of BOUNDS) {
+      for (const simulation of explore(begin, this.#faults, bound)) {
+        if (simulation.calmFrom !== undefined) this.#played.systematic++;
+        yield simulation;
+      }
+      this.#explored.push(bound);
+    }
+  }
+
+  #walk(search: Walk | "whole"): Simulation {
     const { random } = this.#judging;
-    // Only a long cut refutes a node that gives up, but the retries during it must not use up the search.
-    const affordableMs = Math.round((1_500 * this.#simulatedMs) / (this.#work + 1));
-    const isLong = workload.requests.length <= 2 && random.chance(0.5);
-    const longestMs = isLong ? Math.max(1_500, Math.min(LONGEST_CUT_MS, affordableMs)) : 1_500;
-    const kinds = workload.faults ?? this.#problem.faults;
-    const { adversary, outages } = randomAdversary(random, nodeNames(nodeCount), workload, kinds, longestMs);
-    const skewMsMax = random.pick([0, 100, 5_000])!;
-    const plan = { seed: random.uint32(), nodeCount, skewMsMax, requests: named(workload.requests), faults: outages };
-    const outcome = this.#play(plan, { adversary, mayProbe });
-    const replayed = outcome.violation && this.#replay(outcome.plan);
-    return replayed?.violation && replayed;
+    const { nodeCounts } = this.#problem;
+    const isLong = search === "slow" || search === "crowded";
+    const nodeCount = random.chance(0.4) ? random.pick(nodeCounts)! : isLong ? nodeCounts[0]! : this.#usualCount;
+    const skewMsMax = this.#faults.includes("delay") ? random.pick([0, 0, 100, 5_000])! : 0;
+    for (const process of this.#clusters.get(`random ${nodeCount}`) ?? []) process.clearCache();
+    const simulation = this.#begin({ seed: random.uint32(), nodeCount, skewMsMax, moves: [] });
+    const rounds = random.pick(isLong ? [1, 1, 2, 3] : [2, 3, 4, 6, 8, 12, 16, 24])!;
+    new RandomWalk(simulation, random, this.#faults).run(isLong ? search : "mixed", rounds);
+    calm(simulation, search !== "whole");
+    this.#played.random++;
+    return simulation;
   }
 
-  #benchmark(): Costs | Finding {
-    const { benchmark, budget, reference } = this.#problem;
-    const { nodeCount, latency = { of: "until the reply", measure: untilReply } } = benchmark;
-    const plan = { seed: 1, nodeCount, skewMsMax: 0, requests: named(benchmark.requests), faults: [] };
-    const probed = this.#play(plan, { adversary: scriptedAdversary([]), mayProbe: true });
-    const outcome = probed.violation === undefined ? probed : this.#replay(plan);
-    if (outcome.violation !== undefined) return failed(this.#smallest(outcome));
-    const latencies = latency.measure(outcome.operations);
-    const messagesPerRequest = Math.round((10 * outcome.messages) / latencies.length) / 10;
-    const latencyMs = Math.round(latencies.reduce((sum, each) => sum + each, 0) / latencies.length);
-    if (budget === undefined || messagesPerRequest <= budget.perRequest)
-      return { latencyOf: latency.of, yours: { messagesPerRequest, latencyMs }, reference };
-    const says =
-      `Without any fault, ${nodeCount} nodes sent ${messagesPerRequest} messages for each request, ` +
-      `but the budget is ${budget.perRequest}.`;
-    const sample = { ...outcome.plan, requests: outcome.plan.requests.slice(0, 1), finals: [] };
-    return failed(this.#record(sample, { promise: "budget", says, about: [] }));
+  /** Repeats a failure without the early final requests, or else with them as ordinary requests. */
+  #confirmed({ hasFailed, plan, moves }: Simulation): Simulation | undefined {
+    if (!hasFailed) return undefined;
+    const failure = [plan, { ...plan, moves, isOpen: true }]
+      .map((each) => this.#replay(each))
+      .find((each) => each.hasFailed);
+    if (failure !== undefined || plan.isOpen !== true) return failure;
+    throw new SolutionError("The code failed, but not again in the same history. Keep no state in built-in objects.");
   }
 
-  /** Shrinks the failure. Removing steps can get stuck, so a long result is compared with other small failures. */
-  #smallest(failure: Outcome<Request>): NodeHistory {
-    this.#judging.onProgress("Found a failure. Making it shorter…");
-    const { random } = this.#judging;
-    const workMax = this.#work + SHRINK_WORK;
-    let plan = this.#shrink(failure, workMax + Math.min(SHRINK_WORK, 5 * failure.work));
-    let best = this.#record(plan);
-    // Too many messages fill the picture in any history.
-    const isChatter = failure.violation!.promise === "rest" || failure.violation!.promise === "no flood";
-    while (!isChatter && best.steps.length > SHORT_STEPS && this.#work < workMax) {
-      const nodeCount = random.pick(this.#problem.nodeCounts.filter((each) => each <= plan.nodeCount))!;
-      const other = this.#tryRandom(nodeCount, random.between(1, Math.max(1, Math.min(4, plan.requests.length))));
-      if (other === undefined) continue;
+  /** Removing moves can get stuck, so a long result is compared with other failures. */
+  #smallest(failure: Simulation): Simulation {
+    const [work, effort] = [this.#work, Math.min(1, this.#judging.effort ?? 1)];
+    const workMax = work + effort * Math.min(SHRINK_WORK, 20_000 + 2 * work);
+    let best = this.#shrink(failure, work + SHRINK_WORK);
+    while (best.cluster.steps > SHORT_STEPS) {
+      const other = this.#searchUntil(workMax);
+      if (other === undefined) break;
       const shrunk = this.#shrink(other, workMax);
-      const history = this.#record(shrunk);
-      if (weightOf(shrunk, history) < weightOf(plan, best)) [plan, best] = [shrunk, history];
+      if (weightOf(shrunk) < weightOf(best)) best = shrunk;
     }
     return best;
   }
 
-  #shrink({ plan, violation }: Outcome<Request>, workMax: number): Plan<Request> {
-    return shrink(this.#problem, plan, (candidate) => {
+  #shrink(failure: Simulation, workMax: number): Simulation {
+    const replay = (plan: Plan): Simulation | undefined => {
       // The few final requests come last, and are worth trying even if the rest has used up the work.
-      if (this.#work > workMax + (candidate.finals === undefined ? 0 : SHRINK_WORK / 3)) return undefined;
+      if (this.#work > workMax + (plan.finals === undefined ? 0 : SHRINK_WORK / 10)) return undefined;
       this.#judging.onProgress("Found a failure. Making it shorter…");
-      const outcome = this.#replay(candidate);
-      return outcome.violation?.promise === violation!.promise ? outcome.plan : undefined;
-    });
+      return this.#replay(plan);
+    };
+    return shrink(failure, replay, this.#faults.includes("delay"));
   }
 
-  #record(plan: Plan<Request>, otherwise?: Violation<Request>): NodeHistory {
+  /** A short history without faults. */
+  #sample(requests: number): Simulation {
+    const simulation = this.#begin(this.#emptyPlan(this.#usualCount));
+    const { cluster, clients, problem } = simulation;
+    const isQuiet = () => cluster.network.flying.length + clients.calls.length === 0 && simulation.traffic.messages > 0;
+    simulation.wait(1_000, 300, isQuiet);
+    for (let index = 0; index < Math.min(requests, problem.requestsMax); index++) {
+      const [bodies, node] = [problem.requests(index), problem.entries?.[0] ?? simulation.speaker];
+      simulation.apply({ kind: "request", node, id: requestId(index), body: bodies[index % bodies.length]! });
+      simulation.wait(500, 60, isQuiet);
+    }
+    return simulation;
+  }
+
+  #failed(failure: Simulation, otherwise?: Violation): Finding {
+    const history = this.#record(failure, otherwise);
+    const printed = history.steps.flatMap(({ node, printed }) => printed.map((line) => `${node!}: ${line}`));
+    return { outcome: "failed", summary: history.failure, history, printed: printed.slice(-40) };
+  }
+
+  #record({ plan }: Simulation, otherwise?: Violation): NodeHistory {
     const recorder = new Recorder(nodeNames(plan.nodeCount));
-    const played = this.#play(plan, { adversary: scriptedAdversary(plan.faults), recorder });
-    const violation = otherwise ?? played.violation;
-    if (violation !== undefined) return recorder.finish(violation);
-    throw new SolutionError("The code failed, but not again in the same history. Keep no state in built-in objects.");
+    const { cluster, moves } = play(this.#begin(plan, "random", recorder), plan);
+    const isWhole = cluster.steps <= WHOLE_STEPS_MAX && moves.every(({ kind }) => kind !== "wait");
+    return { ...recorder.finish(otherwise ?? cluster.violation, isWhole), plan };
   }
 
-  #replay(plan: Plan<Request>): Outcome<Request> {
-    return this.#play(plan, { adversary: scriptedAdversary(plan.faults) });
+  #replay(plan: Plan): Simulation {
+    const simulation = this.#begin(plan);
+    simulation.spelledOut = [];
+    return play(simulation, plan);
   }
 
-  #play(plan: Plan<Request>, playing: Playing): Outcome<Request> {
-    const nodes = nodeNames(plan.nodeCount);
-    const machines =
-      this.#machines.get(nodes.length) ??
-      nodes.map((name) => new Machine(this.#judging, name, nodes, this.#problem.globals?.(nodes)));
-    this.#machines.set(nodes.length, machines);
-    const outcome = simulate(this.#problem, machines, plan, playing);
-    this.#work += outcome.work;
-    this.#simulatedMs += outcome.endMs;
-    return outcome;
+  #emptyPlan(nodeCount: number): Plan {
+    return { seed: this.#judging.seed >>> 0, nodeCount, skewMsMax: 0, moves: [] };
+  }
+
+  /** The systematic search has its own processes, whose caches last. */
+  #begin(plan: Plan, pool: "systematic" | "random" = "random", recorder?: Recorder): Simulation {
+    const key = `${pool} ${plan.nodeCount}`;
+    const processes = this.#clusters.get(key) ?? Process.cluster(this.#judging, this.#problem, plan.nodeCount);
+    this.#clusters.set(key, processes);
+    this.#overhead += WORK_OF.history + WORK_OF.step * (this.#latest?.cluster.steps ?? 0);
+    return (this.#latest = new Simulation(this.#problem, processes, plan, recorder));
   }
 }
 
-function named<Request extends Body>(requests: readonly PlannedRequest<Request>[]): Plan<Request>["requests"] {
-  return requests.map((request, index) => ({ ...request, id: requestId(index) }));
-}
-
-function untilReply(operations: readonly Operation<Body>[]): number[] {
-  return operations.flatMap(({ isFinal, sent, reply }) => (isFinal || !reply ? [] : [reply.atMs - sent.atMs]));
-}
-
-function weightOf({ requests, faults, nodeCount }: Plan<Body>, { steps }: NodeHistory): number {
-  return steps.length + 3 * (requests.length + faults.length + nodeCount);
-}
-
-function failed(history: NodeHistory): Finding {
-  const printed = history.steps.flatMap(({ node, printed }) => printed.map((line) => `${node!}: ${line}`));
-  return { outcome: "failed", summary: history.failure, history, printed: printed.slice(-40) };
+function weightOf({ cluster, plan }: Simulation): number {
+  return Math.min(60, cluster.steps) + plan.moves.length + 5 * plan.nodeCount;
 }

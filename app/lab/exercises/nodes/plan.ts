@@ -1,37 +1,72 @@
 /** A plan determines a history completely, given the problem and the student's code. */
 
-import type { Body, Outage, PlannedRequest } from "./problem.ts";
+import * as v from "valibot";
+import type { Body, FaultKind } from "./problem.ts";
 
-/**
- * A fault that strikes one message or step. Its `id` is a hash of the chain of causes, such as "the first message to B
- * from the third tick of A's timer", so it keeps its target when the shrinker removes unrelated steps.
- */
-export type Mishap =
-  /** No delay loses the message, and two duplicate it. */
-  | { readonly kind: "message"; readonly id: number; readonly delaysMs: readonly number[] }
-  /** The node crashes during the step, and only the first `effects` happen. */
-  | { readonly kind: "torn"; readonly id: number; readonly effects: number; readonly forMs: number }
-  | { readonly kind: "lost reply"; readonly id: number };
+const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const node = v.pipe(v.string(), v.regex(/^[A-G]$/));
+const body = v.custom<Body>((value) => v.is(v.object({ type: v.string() }), value));
+const links = v.array(v.tuple([node, node]));
 
-export type Fault = Outage | Mishap;
+const moveSchema = v.variant("kind", [
+  v.object({ kind: v.literal("request"), node, id: v.string(), body, isAlone: v.optional(v.boolean()) }),
+  // The client has no reply, and sends the request again.
+  v.object({ kind: v.literal("retry"), node, id: v.string() }),
+  // "hold" keeps the message back until a move or the calm delivers it, and "duplicate" adds such a copy.
+  // The id is a hash of the message's chain of causes. If the code or the plan has changed so that no message has it,
+  // the move takes the link's latest message of the same shape.
+  v.object({
+    kind: v.picklist(["deliver", "drop", "hold", "duplicate"]),
+    ...{ id: whole, from: node, to: node, shape: v.string() },
+  }),
+  // The node's clock runs ahead, and its timers fire until one has an effect.
+  v.object({ kind: v.literal("timer"), node, steps: v.optional(whole) }),
+  // Time passes, with punctual messages and timers, for at most `steps` handlers.
+  v.object({ kind: v.literal("wait"), ms: whole, steps: v.optional(whole) }),
+  // Time passes while nothing runs.
+  v.object({ kind: v.literal("jump"), ms: whole }),
+  // All links that are cut from here on, or that lose every message from their first node to their second.
+  v.object({ kind: v.picklist(["cut", "mute"]), links }),
+  v.object({ kind: v.picklist(["crash", "restart", "destroy"]), node }),
+  // The node will crash within its next handler that gets so far: after this many effects, or before its last write.
+  v.object({ kind: v.literal("tear"), node, after: v.union([whole, v.literal("promise")]) }),
+]);
 
-export interface Plan<Request extends Body> {
+export const planSchema = v.object({
   /** Determines `Math.random` and the clocks' offsets. */
-  readonly seed: number;
-  readonly nodeCount: number;
-  readonly skewMsMax: number;
-  readonly requests: readonly (PlannedRequest<Request> & { readonly id: string })[];
-  readonly faults: readonly Fault[];
+  seed: whole,
+  nodeCount: v.pipe(whole, v.minValue(2), v.maxValue(7)),
+  skewMsMax: whole,
+  /** A move that is impossible at its turn is skipped. */
+  moves: v.array(moveSchema),
+  /** The history ends with the moves, and has no calm. */
+  isOpen: v.optional(v.boolean()),
   /** The indexes of the final requests to send. By default, all are sent. */
-  readonly finals?: readonly number[] | undefined;
+  finals: v.optional(v.array(whole)),
+});
+
+export type Move = v.InferOutput<typeof moveSchema>;
+export type MessageMove = Extract<Move, { shape: string }>;
+export type Plan = v.InferOutput<typeof planSchema>;
+export type Link = [string, string];
+
+const FAULTS: Partial<Record<Move["kind"], FaultKind>> = {
+  ...{ deliver: "delay", hold: "delay", timer: "delay", jump: "delay", drop: "loss", mute: "loss", cut: "cut" },
+  ...{ duplicate: "duplicate", crash: "crash", tear: "torn", destroy: "dead", retry: "lost reply" },
+};
+
+export function isAllowed(kind: Move["kind"], faults: readonly FaultKind[]): boolean {
+  const fault = FAULTS[kind];
+  return fault === undefined || faults.includes(fault);
+}
+
+/** The links from each node of the group to each node outside it. */
+export function linksAround(group: readonly string[], nodes: readonly string[]): Link[] {
+  return group.flatMap((one) => nodes.filter((other) => !group.includes(other)).map((other): Link => [one, other]));
 }
 
 export function nodeNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => String.fromCharCode(65 + i));
-}
-
-export function isOutage(fault: Fault): fault is Outage {
-  return fault.kind === "cut" || fault.kind === "crash";
 }
 
 /** Derives an id from the id of its cause (FNV-1a, with a shift that mixes the high bits down). */

@@ -1,15 +1,16 @@
 /** Writes down a history in words, with each node's state after every step. Only the shrunk history is recorded. */
 
-import { listed } from "../../../shared/words.ts";
+import { count, listed } from "../../../shared/words.ts";
 import { quote } from "../sandbox/solution.ts";
-import type { Effect, Machine, TimerName } from "./api.ts";
+import type { Effect, TimerName } from "./api.ts";
 import { fold } from "./fold.ts";
-import type { ClientRequest, Entries, Message, NodeHistory, Step } from "./history.ts";
-import { type Body, DELAY_MS, type Violation } from "./problem.ts";
+import type { ClientRequest, Entries, Message, NodeHistory, Position, Step } from "./history.ts";
+import { DELAY_MS, type Report, type Violation } from "./problem.ts";
+import type { Process } from "./process.ts";
 
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
 
-interface SentMessage {
+export interface SentMessage {
   readonly index: number;
   /** Notes that a fault has lost, delayed or duplicated the message. */
   strike(isLost: boolean): void;
@@ -25,9 +26,18 @@ export type Cause =
 const NOTHING = { effects: [], printed: [], variables: [], disk: [] };
 /** A sample is enough to show that there are too many messages. */
 const CHATTER_STEPS_MAX = 20;
+const UNITS = [
+  ["day", 86_400_000],
+  ["hour", 3_600_000],
+  ["minute", 60_000],
+  ["second", 1_000],
+] as const;
 const SHOWN_LENGTH_MAX = 600;
 
 export class Recorder {
+  /** Set by the simulation. */
+  position: () => Position = () => [0, 0];
+  readonly #reports = new Map<unknown, number>();
   readonly #nodes: readonly string[];
   readonly #steps: Step[] = [];
   readonly #messages: Mutable<Message>[] = [];
@@ -38,14 +48,26 @@ export class Recorder {
     this.#nodes = nodes;
   }
 
-  /** `undone` is the first effect that a crash prevented. */
-  step(atMs: number, machine: Machine, cause: Cause, undone?: Effect): void {
-    const { name: node, effects, solution } = machine;
-    const described = this.#describe(atMs, node, cause);
-    const state = { printed: solution.printed, ...stateOf(machine) };
+  /** `effects` are those that happened before a crash, if there was one. */
+  step(atMs: number, process: Process, cause: Cause, effects: readonly Effect[]): void {
+    const { name: node, reaction } = process;
+    const undone = reaction.effects[effects.length];
+    const state = { printed: (undone ?? reaction).printed, ...stateOf(process) };
     // The handler ran to its end, so its variables may show what the crash prevented.
     if (undone !== undefined) state.variables = [];
-    this.#steps.push({ kind: cause.kind, atMs, node, ...described, effects: effects.map(wordsOf), ...state });
+    const reports = effects.filter(({ kind }) => kind === "report").map(wordsOf);
+    const described = this.#describe(atMs, node, cause);
+    this.#add({ kind: cause.kind, atMs, node, ...described, effects: effects.map(wordsOf), reports, ...state });
+  }
+
+  report(report: Report): void {
+    this.#reports.set(report, this.#steps.length - 1);
+  }
+
+  jump(atMs: number, ms: number): void {
+    const [unit, unitMs] = UNITS.find((each) => ms >= 2 * each[1]) ?? ["millisecond", 1];
+    const says = `${count(Math.round(ms / unitMs), unit)} pass, in which no node runs.`;
+    this.#add({ ...NOTHING, kind: "jump", atMs, says });
   }
 
   message(from: string, to: string, body: unknown): SentMessage {
@@ -61,7 +83,7 @@ export class Recorder {
       index,
       strike: (isLost) => {
         this.#struck.add(index);
-        if (isLost) message.fate = "lost";
+        if (isLost && message.fate !== "delivered") message.fate = "lost";
       },
       end(fate) {
         if (message.fate !== "delivered") message.fate = fate;
@@ -69,22 +91,27 @@ export class Recorder {
     };
   }
 
-  reply(id: string, result: unknown, isLost: boolean): void {
+  reply(id: string, result: unknown): void {
     const text = result === undefined ? "" : quote(result);
-    this.#requests.findLast((each) => each.id === id)!.reply = { step: this.#steps.length - 1, text, isLost };
+    this.#requests.findLast((each) => each.id === id)!.reply = { step: this.#steps.length - 1, text, isLost: false };
   }
 
-  timeout(atMs: number, machine: Machine, id: string): void {
+  timeout(atMs: number, process: Process, id: string): void {
     const request = this.#requests.findLastIndex((each) => each.id === id);
     const { label, node } = this.#requests[request]!;
     const says = `The client stops waiting for ${node}’s reply to “${label}”.`;
-    this.#steps.push({ ...NOTHING, kind: "timeout", atMs, node, says, label, request, ...stateOf(machine) });
+    this.#add({ ...NOTHING, kind: "timeout", atMs, node, says, label, request, ...stateOf(process) });
   }
 
-  crash(atMs: number, machine: Machine, undone: Effect | undefined): void {
+  crash(atMs: number, { name: node, disk }: Process, undone: Effect | undefined): void {
     const when = undone === undefined ? "" : ` in that handler, just before ${wordsOf(undone)},`;
-    const says = `${machine.name} crashes${when} and loses its variables and timers.`;
-    this.#steps.push({ ...NOTHING, kind: "crash", atMs, node: machine.name, says, disk: diskOf(machine) });
+    const says = `${node} crashes${when} and loses its variables and timers.`;
+    this.#add({ ...NOTHING, kind: "crash", atMs, node, says, disk: diskOf(disk) });
+  }
+
+  destroy(atMs: number, node: string): void {
+    const label = "is lost for good";
+    this.#add({ ...NOTHING, kind: "crash", atMs, node, label, says: `${node} ${label}, with its disk.` });
   }
 
   links(kind: "cut" | "heal", atMs: number, links: readonly (readonly [string, string])[]): void {
@@ -97,16 +124,25 @@ export class Recorder {
         : links.length === 1
           ? [`The link ${names}`, "is cut", "heals"]
           : [`The links ${names}`, "are cut", "heal"];
-    this.#steps.push({ ...NOTHING, kind, atMs, links, says: `${subject} ${kind === "cut" ? cut : heal}.` });
+    this.#add({ ...NOTHING, kind, atMs, links, says: `${subject} ${kind === "cut" ? cut : heal}.` });
   }
 
-  finish({ promise, says, about }: Violation<Body>): NodeHistory {
-    const requests = this.#requests.filter(({ id }) => about.some((operation) => operation.id === id));
+  /** Unless `isWhole`, the steps that say least are left out of a long history. */
+  finish(violation: Violation | undefined, isWhole: boolean): NodeHistory {
+    const { promise, says = "", about = [] } = violation ?? {};
+    const requests = this.#requests.filter(({ id }) => about.some((each) => "id" in each && each.id === id));
     const steps = requests.flatMap(({ sentIn, reply }) => (reply === undefined ? [sentIn] : [sentIn, reply.step]));
-    const blamed = [...new Set([...steps, this.#steps.length - 1])].sort((a, b) => a - b);
+    const reports = about.flatMap((each) => this.#reports.get(each) ?? []);
+    const blamed = [...new Set([...steps, ...reports, this.#steps.length - 1])].sort((a, b) => a - b);
     const whole = { nodes: this.#nodes, steps: this.#steps, messages: this.#messages, requests: this.#requests };
+    const history = { ...whole, failure: says, blamed };
     const room = promise === "rest" || promise === "no flood" ? CHATTER_STEPS_MAX : undefined;
-    return fold({ ...whole, failure: says, blamed }, this.#struck, room);
+    const shown = isWhole ? history : fold(history, this.#struck, room);
+    return violation === undefined ? { ...shown, blamed: [] } : shown;
+  }
+
+  #add(step: Step): void {
+    this.#steps.push({ ...step, position: this.position() });
   }
 
   #describe(atMs: number, node: string, cause: Cause): Pick<Step, "says" | "label" | "message" | "request"> {
@@ -119,6 +155,8 @@ export class Recorder {
         return { says: `${node}’s timer ${quote(cause.name)} fires.`, label: String(cause.name).slice(0, 40) };
       case "request": {
         const { id, label } = cause;
+        const before = this.#requests.findLast((each) => each.id === id);
+        if (before?.reply !== undefined) before.reply = { ...before.reply, isLost: true };
         const request = this.#requests.push({ id, node, label, sentIn: this.#steps.length }) - 1;
         const says = cause.isRetry
           ? `The client has no reply, and sends “${label}” to ${node} with the same id.`
@@ -144,6 +182,10 @@ function wordsOf(effect: Effect): string {
       return `send("${effect.to}", ${quote(effect.message)})`;
     case "reply":
       return `reply("${effect.id}"${effect.result === undefined ? "" : `, ${quote(effect.result)}`})`;
+    case "report": {
+      const result = effect.result === undefined ? "" : ` → ${quote(effect.result)}`;
+      return `${effect.name}(${effect.args.map(quote).join(", ")})${result}`;
+    }
     case "disk":
       return effect.value === undefined
         ? `disk.delete(${quote(effect.key)})`
@@ -162,10 +204,10 @@ function shortened(entries: Entries): Entries {
   ]);
 }
 
-function diskOf({ disk }: Machine): Entries {
+function diskOf(disk: Process["disk"]): Entries {
   return shortened([...disk].slice(0, 100));
 }
 
-function stateOf(machine: Machine): { variables: Entries; disk: Entries } {
-  return { variables: shortened(machine.solution.variables()), disk: diskOf(machine) };
+function stateOf(process: Process): { variables: Entries; disk: Entries } {
+  return { variables: shortened(process.variables()), disk: diskOf(process.disk) };
 }

@@ -1,115 +1,89 @@
-/** Makes a failing plan smaller: fewer nodes, requests and faults, milder faults and less waiting. */
+/** Makes a failing history smaller: fewer nodes and moves, and less waiting. */
 
 import { replacedAt } from "../../../shared/lists.ts";
-import { type Fault, type Plan, isOutage, nodeNames } from "./plan.ts";
-import { type Body, DELAY_MS, type Problem } from "./problem.ts";
+import { type Move, type Plan, nodeNames } from "./plan.ts";
+import type { Simulation } from "./simulation.ts";
 
-/** `fails` returns the plan as it was played if it still violates the promise. It also enforces a limit on work. */
-export function shrink<Request extends Body>(
-  problem: Problem<Request>,
-  failing: Plan<Request>,
-  fails: (plan: Plan<Request>) => Plan<Request> | undefined,
-): Plan<Request> {
-  let plan = failing;
-  const tried = new Set([JSON.stringify(plan)]);
+/**
+ * `replay` returns undefined once the work is used up. If `maySpellOut`, waits become single deliveries and timers, so
+ * that the heartbeats and retries that do not matter can be removed too.
+ */
+export function shrink(
+  failure: Simulation,
+  replay: (plan: Plan) => Simulation | undefined,
+  maySpellOut: boolean,
+): Simulation {
+  let best = failure;
+  let { plan } = best;
+  const tried = new Set<string>();
 
-  function attempt(change: Partial<Plan<Request>>): boolean {
+  function attempt(change: Partial<Plan>): boolean {
     const candidate = { ...plan, ...change };
     const key = JSON.stringify(candidate);
     if (tried.has(key)) return false;
     tried.add(key);
-    const played = fails(candidate);
-    plan = played ?? plan;
-    return played !== undefined;
+    const played = replay(candidate);
+    if (played?.cluster.violation?.promise !== failure.cluster.violation!.promise) return false;
+    [best, plan] = [played, played.plan];
+    return true;
   }
 
   /** Removes ever smaller runs of items (Zeller and Hildebrandt's delta debugging). */
-  function thin<Item>(items: () => readonly Item[], change: (left: Item[]) => Partial<Plan<Request>>): void {
-    for (let run = items().length; run >= 1; run = run === 1 ? 0 : Math.ceil(run / 2))
-      for (let end = items().length; end > 0; end = Math.min(end - run, items().length))
+  function thin<Item>(items: () => readonly Item[], change: (left: Item[]) => Partial<Plan>): void {
+    for (let run = items().length; run >= 1; run = run <= 4 ? run - 1 : Math.ceil(run / 2))
+      for (let end = items().length; end > 0; end = Math.min(end - (run > 2 ? run : 1), items().length))
         attempt(change(items().filter((_, i) => i < end - run || i >= end)));
   }
+
+  const without = (isGone: (move: Move) => boolean) => attempt({ moves: plan.moves.filter((move) => !isGone(move)) });
 
   for (let before; before !== plan;) {
     before = plan;
     attempt({ skewMsMax: 0 });
-    attempt({ faults: [] });
-    for (const count of problem.nodeCounts)
-      if (count < plan.nodeCount) for (const heir of nodeNames(count)) attempt(withNodes(plan, count, heir));
-    thin(
-      () => plan.requests,
-      (requests) => ({ requests }),
-    );
-    thin(
-      () => plan.faults,
-      (faults) => ({ faults }),
-    );
-    for (let i = 0; i < plan.faults.length; i++)
-      while (
-        i < plan.faults.length &&
-        milder(plan.faults[i]!).some((fault) => attempt({ faults: replacedAt(plan.faults, i, fault) }))
-      );
-    for (let i = 0; i < timesOf(plan).length; i++) attempt(withoutPause(plan, i));
-  }
-  thin(
-    () => plan.finals ?? [...problem.finalRequests(nodeNames(plan.nodeCount), plan.requests).keys()],
-    (finals) => ({ finals }),
-  );
-  return plan;
-}
-
-/** Keeps the first `count` nodes. The `heir` takes over the requests of the others. */
-function withNodes<Request extends Body>(plan: Plan<Request>, count: number, heir: string): Partial<Plan<Request>> {
-  if (count >= plan.nodeCount) return {};
-  const nodes = nodeNames(count);
-  const faults = plan.faults.flatMap((fault): Fault[] => {
-    if (fault.kind !== "cut") return fault.kind === "crash" && !nodes.includes(fault.node) ? [] : [fault];
-    const links = fault.links.filter((link) => link.every((node) => nodes.includes(node)));
-    return links.length === 0 ? [] : [{ ...fault, links }];
-  });
-  const requests = plan.requests.map((each) => (nodes.includes(each.node) ? each : { ...each, node: heir }));
-  return { nodeCount: count, requests, faults };
-}
-
-function milder(fault: Fault): Fault[] {
-  const shorter = (ms: number, least: number): number[] =>
-    ms === Infinity ? [] : [least, Math.round(ms / 20) * 10].filter((each) => each >= least && each < ms);
-  switch (fault.kind) {
-    case "lost reply":
-      return [];
-    case "message": {
-      const { delaysMs } = fault;
-      const single = delaysMs.length > 1 ? delaysMs.map((ms) => [ms]) : [];
-      const sooner = delaysMs.flatMap((ms, i) =>
-        shorter(ms, DELAY_MS + 5).map((less) => replacedAt(delaysMs, i, less)),
-      );
-      return [...single, ...sooner].map((each) => ({ ...fault, delaysMs: each }));
+    if (maySpellOut && best.moves.some(({ kind }) => kind === "wait"))
+      attempt({ moves: best.spelledOut!, isOpen: true });
+    for (const kind of new Set(plan.moves.map((move) => move.kind))) without((move) => move.kind === kind);
+    for (const node of nodeNames(plan.nodeCount).reverse()) {
+      without((move) => ("node" in move ? move.node === node : "to" in move && move.to === node));
+      if (failure.problem.nodeCounts.includes(plan.nodeCount - 1)) attempt(withoutNode(plan, node));
     }
-    case "torn":
-    case "crash":
-      return shorter(fault.forMs, 5).map((forMs) => ({ ...fault, forMs }));
-    case "cut": {
-      const fewer = fault.links.length > 1 ? fault.links.map((_, i) => replacedAt(fault.links, i)) : [];
-      const briefer = shorter(fault.forMs, 15).map((forMs) => ({ ...fault, forMs }));
-      return [...fewer.map((links) => ({ ...fault, links })), ...briefer];
-    }
+    thin(
+      () => plan.moves,
+      (moves) => ({ moves }),
+    );
+    for (let i = 0; i < plan.moves.length; i++)
+      while (milder(plan.moves[i]).some((move) => attempt({ moves: replacedAt(plan.moves, i, move) })));
   }
+  const finals = [...(best.problem.finalRequests?.(best.clients.observed()) ?? []).keys()];
+  if (plan.isOpen !== true)
+    thin(
+      () => plan.finals ?? finals,
+      (left) => ({ finals: left }),
+    );
+  return best;
 }
 
-function timesOf({ requests, faults }: Plan<Body>): number[] {
-  const times = [...requests, ...faults.filter(isOutage)].map(({ atMs }) => atMs);
-  return [...new Set(times)].sort((a, b) => a - b);
-}
-
-/** Shortens the pause before the plan's `index`th time, and moves everything after it forward. */
-function withoutPause<Request extends Body>(plan: Plan<Request>, index: number): Partial<Plan<Request>> {
-  const times = timesOf(plan);
-  const byMs = times[index]! - (times[index - 1] ?? 0) - 5 * DELAY_MS;
-  if (byMs <= 0) return {};
-  const moved = <Item extends { atMs: number }>(item: Item): Item =>
-    item.atMs < times[index]! ? item : { ...item, atMs: item.atMs - byMs };
+/** The last node takes the place of the one that is removed. */
+function withoutNode({ nodeCount, moves }: Plan, gone: string): Partial<Plan> {
+  const last = nodeNames(nodeCount).at(-1)!;
+  const renamed = (node: string): string => (node === last ? gone : node === gone ? last : node);
   return {
-    requests: plan.requests.map(moved),
-    faults: plan.faults.map((each) => (isOutage(each) ? moved(each) : each)),
+    nodeCount: nodeCount - 1,
+    moves: moves.map((move): Move => {
+      if ("node" in move) return { ...move, node: renamed(move.node) };
+      if ("to" in move)
+        return gone === last ? move : { ...move, id: 0, from: renamed(move.from), to: renamed(move.to) };
+      if (!("links" in move)) return move;
+      return {
+        ...move,
+        links: move.links.filter((link) => !link.includes(gone)).map(([a, b]) => [renamed(a), renamed(b)]),
+      };
+    }),
   };
+}
+
+function milder(move: Move | undefined): Move[] {
+  if (move?.kind === "destroy") return [{ ...move, kind: "crash" }];
+  if (move?.kind !== "wait" && move?.kind !== "jump") return [];
+  return [100, 2].map((by) => ({ ...move, ms: 10 * Math.floor(move.ms / by / 10) })).filter(({ ms }) => ms > 0);
 }

@@ -1,268 +1,196 @@
-/** Plays one history: the clients, the three phases and the checks. */
+/** One history, move by move. The searches, the shrinker and a student who steers all act through it. */
 
-import type { Adversary } from "./adversary.ts";
-import type { Machine } from "./api.ts";
-import { Cluster } from "./cluster.ts";
-import { type Plan, derive, requestId } from "./plan.ts";
-import type { Body, Operation, Problem, Violation } from "./problem.ts";
+import type { Effect } from "./api.ts";
+import { Clients } from "./clients.ts";
+import { Cluster, type Node } from "./cluster.ts";
+import { moveOn } from "./network.ts";
+import type { Link, Move, Plan } from "./plan.ts";
+import type { Problem } from "./problem.ts";
+import type { Process } from "./process.ts";
 import type { Recorder } from "./recorder.ts";
+import { Traffic } from "./traffic.ts";
 
-/** How long the nodes are watched after the final requests, if the problem has a budget. */
-const REST_MS = 3_000;
-const RECONNECT_MS = 50;
+/** Enough for a node that counts ticks of 10 ms up to an election. */
+const IDLE_TIMERS_MAX = 120;
 
-export interface Playing {
-  readonly adversary: Adversary;
-  /** Tries the final requests early if the nodes are busy. These disturb the history, so a failure needs a replay. */
-  readonly mayProbe?: boolean;
-  readonly recorder?: Recorder;
-}
+export class Simulation {
+  readonly problem: Problem;
+  readonly cluster: Cluster;
+  readonly clients: Clients;
+  readonly traffic: Traffic;
+  /** The moves that were possible, including those of the calm. */
+  readonly moves: Move[] = [];
+  /** If set, this collects the same moves, with each wait spelled out as deliveries and timers. */
+  spelledOut: Move[] | undefined;
+  /** The number of moves before the calm, once that has begun. */
+  calmFrom: number | undefined;
+  /** The node that last sent to all its peers, which is often a leader or a coordinator. */
+  speaker = "A";
+  readonly #start: Plan;
+  readonly #recorder: Recorder | undefined;
+  #stepsBefore = 0;
+  #sent = { step: 0, count: 0 };
 
-export interface Outcome<Request extends Body> {
-  readonly violation: Violation<Request> | undefined;
-  /** Repeats this history, with the faults that happened and the requests that were due. */
-  readonly plan: Plan<Request>;
-  readonly operations: readonly Operation<Request>[];
-  readonly work: number;
-  readonly endMs: number;
-  /** The messages between different nodes, until the end of the workload. */
-  readonly messages: number;
-}
-
-/** An operation that its client is waiting for. */
-interface Call<Request extends Body> {
-  readonly operation: { -readonly [Key in keyof Operation<Request>]: Operation<Request>[Key] };
-  readonly then: () => void;
-  attempts: number;
-  isWaiting: boolean;
-}
-
-export function simulate<Request extends Body>(
-  problem: Problem<Request>,
-  machines: readonly Machine[],
-  plan: Plan<Request>,
-  playing: Playing,
-): Outcome<Request> {
-  return new Simulation(problem, machines, plan, playing).play();
-}
-
-class Simulation<Request extends Body> {
-  readonly #problem: Problem<Request>;
-  readonly #plan: Plan<Request>;
-  readonly #playing: Playing;
-  readonly #nodes: readonly string[];
-  readonly #cluster: Cluster;
-  readonly #operations: Operation<Request>[] = [];
-  readonly #calls = new Map<string, Call<Request>>();
-  readonly #due = new Set<string>();
-  /** The recent times of the messages on each link, once the nodes should be at rest. */
-  #atRest: Map<string, number[]> | undefined;
-  #violation: Violation<Request> | undefined;
-  #order = 0;
-  #messages = 0;
-  #finalsSent = 0;
-
-  constructor(problem: Problem<Request>, machines: readonly Machine[], plan: Plan<Request>, playing: Playing) {
-    [this.#problem, this.#plan, this.#playing] = [problem, plan, playing];
-    this.#nodes = machines.map(({ name }) => name);
-    const around = {
-      onReply: this.#onReply.bind(this),
-      onCrash: this.#onCrash.bind(this),
-      onSend: this.#onSend.bind(this),
-      fail: (promise: string, says: string) => void (this.#violation ??= { promise, says, about: [] }),
-    };
-    this.#cluster = new Cluster(machines, plan, playing.adversary, around, playing.recorder);
+  /** Starts the nodes, but makes none of the plan's moves. */
+  constructor(problem: Problem, processes: readonly Process[], plan: Plan, recorder?: Recorder) {
+    [this.problem, this.#start, this.#recorder] = [problem, plan, recorder];
+    const around = { onEffect: this.#onEffect.bind(this), onCrash: (node: string) => this.clients.hangUp(node) };
+    const cluster = (this.cluster = new Cluster(processes, plan, around, recorder));
+    this.clients = new Clients(problem, cluster, recorder);
+    this.traffic = new Traffic(cluster);
+    if (recorder) recorder.position = () => [this.moves.length, cluster.steps - this.#stepsBefore];
+    for (const node of cluster.nodes) cluster.start(node);
   }
 
-  play(): Outcome<Request> {
-    const cluster = this.#cluster;
-    this.#playWorkload();
-    const messages = this.#messages;
-    const isAccepted = this.#settle();
-    if (!isAccepted) this.#sendFinals();
-    if (!isAccepted && this.#problem.budget !== undefined) {
-      this.#atRest = new Map();
-      this.#runUntil(cluster.agenda.nowMs + REST_MS);
-    }
-    const requests = this.#plan.requests.filter(({ id }) => this.#due.has(id));
-    const plan = { ...this.#plan, requests, faults: cluster.faults };
-    const { work, agenda } = cluster;
-    return { violation: this.#violation, plan, operations: this.#operations, work, endMs: agenda.nowMs, messages };
+  get hasFailed(): boolean {
+    return this.cluster.violation !== undefined;
   }
 
-  #runUntil(untilMs: number, isDone = () => false): void {
-    this.#cluster.agenda.run(untilMs, () => this.#violation !== undefined || isDone());
+  /** Repeats the history so far. */
+  get plan(): Plan {
+    return { ...this.#start, moves: this.moves.slice(0, this.calmFrom), isOpen: this.calmFrom === undefined };
   }
 
-  #playWorkload(): void {
-    const { agenda } = this.#cluster;
-    const queues = new Map<number, Plan<Request>["requests"][number][]>();
-    for (const each of this.#plan.requests) queues.set(each.client, [...(queues.get(each.client) ?? []), each]);
-    let busy = queues.size;
-    const next = (queue: Plan<Request>["requests"][number][]): void => {
-      const planned = queue.shift();
-      if (planned === undefined) return void busy--;
-      agenda.at(Math.max(planned.atMs, agenda.nowMs + 1), () => {
-        this.#due.add(planned.id);
-        const body = this.#problem.prepare?.(planned, this.#operations) ?? planned.body;
-        this.#call({ ...planned, body }, false, () => next(queue));
-      });
-    };
-    for (const queue of queues.values()) next(queue);
-    this.#runUntil(Infinity, () => busy === 0);
+  /** Returns false, and does nothing, if the move is impossible. */
+  apply(move: Move, isFinal = false): boolean {
+    const { cluster } = this;
+    if (this.hasFailed || ("node" in move && !cluster.names.includes(move.node))) return false;
+    if (move.kind === "wait") return (this.wait(move.ms, move.steps), true);
+    const packet = "shape" in move ? cluster.network.find(move) : undefined;
+    const isPossible =
+      "shape" in move ? packet && cluster.network.permits(move.kind, packet) : this.#isPossible(move, isFinal);
+    if (!isPossible) return false;
+    this.#begin(packet === undefined ? move : ({ ...move, id: packet.id } as Move));
+    this.spelledOut?.push(this.moves.at(-1)!);
+    if (move.kind === "jump") cluster.nowMs += move.ms;
+    if (move.kind !== "request" && move.kind !== "tear") cluster.disturbedAtMs = cluster.nowMs;
+    if (!("shape" in move)) this.#make(move, isFinal);
+    else if (move.kind === "deliver") cluster.deliver(packet!);
+    else cluster.network.strike(move.kind, packet!);
+    this.traffic.onMove(this.clients.operations.length);
+    return true;
   }
 
-  /** Waits for the calm to last `settleMs`. Returns true if the final requests were accepted before that. */
-  #settle(): boolean {
-    const cluster = this.#cluster;
-    const { agenda } = cluster;
-    const workloadEndMs = agenda.nowMs;
-    const calmAtMs = (): number => Math.max(workloadEndMs, cluster.plannedCalmAtMs);
-    const endMs = (): number => calmAtMs() + this.#problem.settleMs;
-    let probe = { afterMs: 100, steps: cluster.steps };
-    while (this.#violation === undefined && agenda.nowMs < endMs()) {
-      const probeAtMs = Math.max(calmAtMs(), cluster.adversary.untilMs) + probe.afterMs;
-      if (this.#playing.mayProbe !== true || probeAtMs >= endMs()) this.#runUntil(endMs());
-      else if (agenda.nowMs < probeAtMs) this.#runUntil(probeAtMs);
-      else {
-        // Waiting costs nothing while the nodes are idle.
-        const isBusy = cluster.steps - probe.steps > 4 * this.#nodes.length;
-        if (isBusy && this.#probe()) return true;
-        probe = { afterMs: probe.afterMs * 2, steps: isBusy ? cluster.steps : probe.steps };
+  /** Lets time pass. `isDone` is asked after each handler. */
+  wait(ms: number, stepsMax = Infinity, isDone?: () => boolean): void {
+    const { cluster, clients } = this;
+    if (this.hasFailed) return;
+    const move: Move = { kind: "wait", ms };
+    const untilMs = cluster.nowMs + ms;
+    this.#begin(move);
+    // Working out what is owed is slow, and nothing can be overdue before this time.
+    let checkAtMs = cluster.disturbedAtMs + this.problem.timeoutMs + 1;
+    for (let steps = 0; cluster.violation === undefined;) {
+      const packet = cluster.network.flying[0];
+      let [atMs, owner]: [number, Node?] = [packet?.dueMs ?? Infinity];
+      for (const node of cluster.nodes) {
+        const dueMs = (node.timers[0]?.dueMs ?? Infinity) - node.offsetMs;
+        if (dueMs < atMs) [atMs, owner] = [dueMs, node];
       }
+      const nextMs = Math.max(cluster.nowMs, Math.min(atMs, untilMs));
+      if (steps >= stepsMax) return void (move.steps = steps);
+      if (nextMs >= checkAtMs) {
+        const [first] = clients.owed();
+        checkAtMs = first?.dueMs ?? Infinity;
+        if (nextMs >= checkAtMs)
+          return ((cluster.nowMs = Math.max(cluster.nowMs, checkAtMs)), clients.timeOut(first!.call));
+      }
+      cluster.nowMs = nextMs;
+      if (atMs > untilMs) return;
+      if (owner === undefined) cluster.deliver(packet!);
+      else cluster.fire(owner);
+      if (owner === undefined) this.spelledOut?.push(moveOn("deliver", packet!));
+      else if (cluster.latest.deeds.length > 0) this.spelledOut?.push({ kind: "timer", node: owner.name });
+      if (cluster.steps - this.#stepsBefore === steps) continue;
+      steps++;
+      this.traffic.onStep();
+      if (isDone?.() === true) return void (move.steps = steps);
     }
-    return false;
   }
 
-  #probe(): boolean {
-    const { length } = this.#operations;
-    this.#sendFinals();
-    if (this.#violation === undefined) return true;
-    // An error or a flood is about no operation, and counts whenever it happens.
-    if (this.#violation.about.length > 0) this.#violation = undefined;
-    for (const { id } of this.#operations.splice(length)) this.#calls.delete(id);
-    return false;
+  #begin(move: Move): void {
+    this.moves.push(move);
+    this.#stepsBefore = this.cluster.steps;
   }
 
-  #sendFinals(): void {
-    const cluster = this.#cluster;
-    const { adversary } = cluster;
-    cluster.adversary = { untilMs: 0, delaysOf: () => undefined, losesReply: () => false, strike: () => undefined };
-    const finals = this.#problem.finalRequests(this.#nodes, this.#operations);
-    for (const [index, { node, body, isAlone }] of finals.entries()) {
-      if (this.#plan.finals?.includes(index) === false || !cluster.isUp(node)) continue;
-      this.#runUntil(cluster.agenda.nowMs + 1);
-      if (this.#violation !== undefined) break;
-      let hasEnded = false;
-      cluster.alone = isAlone === true ? node : undefined;
-      const id = requestId(10_000 + this.#finalsSent++);
-      this.#call({ id, client: -1, node, body }, true, () => (hasEnded = true));
-      this.#runUntil(Infinity, () => hasEnded);
-      cluster.alone = undefined;
+  #isPossible(move: Exclude<Move, { shape: string } | { kind: "wait" }>, isFinal: boolean): boolean {
+    const { cluster, clients } = this;
+    if (move.kind === "jump") return true;
+    if ("links" in move) {
+      const present = move.kind === "cut" ? cluster.network.cuts : cluster.network.muted;
+      const isLink = ([a, b]: Link) => a !== b && cluster.names.includes(a) && cluster.names.includes(b);
+      return move.links.join() !== present.join() && move.links.every(isLink);
     }
-    cluster.adversary = adversary;
-  }
-
-  #call(
-    request: Pick<Operation<Request>, "id" | "client" | "node" | "body">,
-    isFinal: boolean,
-    then: () => void,
-  ): void {
-    const { id, client, node, body } = request;
-    const sent = { atMs: this.#cluster.agenda.nowMs, order: this.#order++ };
-    const call = { operation: { id, client, node, body, isFinal, sent }, then, attempts: 0, isWaiting: false };
-    if (!this.#cluster.isUp(node)) return then();
-    this.#operations.push(call.operation);
-    this.#calls.set(id, call);
-    this.#attempt(call);
-  }
-
-  #attempt(call: Call<Request>): void {
-    const cluster = this.#cluster;
-    const { agenda } = cluster;
-    const { id, node, body } = call.operation;
-    const attempt = ++call.attempts;
-    if (!cluster.isUp(node)) return this.#retry(call, RECONNECT_MS);
-    const sentAtMs = agenda.nowMs;
-    const label = this.#problem.label(body);
-    call.isWaiting = true;
-    const { requests } = cluster.machineOf(node);
-    requests.set(id, { expected: this.#problem.expected(body), repliesLeft: (requests.get(id)?.repliesLeft ?? 0) + 1 });
-    const cause = { kind: "request", id, label, isRetry: attempt > 1, isAlone: cluster.alone === node } as const;
-    cluster.request(node, derive(attempt, id), { id, ...body }, cause);
-    // The extra millisecond lets a reply at exactly the time limit count.
-    agenda.at(sentAtMs + this.#problem.timeoutMs + 1, () => {
-      if (!call.isWaiting || call.attempts !== attempt || !this.#calls.has(id)) return;
-      this.#playing.recorder?.timeout(agenda.nowMs, cluster.machineOf(node), id);
-      const wasCalm = cluster.calmAtMs <= sentAtMs && cluster.outages.every(({ forMs }) => forMs !== Infinity);
-      if (!wasCalm) return this.#giveUp(call, "timeout");
-      const when = cause.isAlone ? "from its own state, while it was cut off" : "although nothing failed in that time";
-      const says = `${node} did not reply to “${label}” within ${this.#problem.timeoutMs} ms ${when}.`;
-      this.#violation ??= { promise: `a reply to ${body.type}`, says, about: [call.operation] };
-    });
-  }
-
-  #giveUp(call: Call<Request>, reason: "timeout" | "crash"): void {
-    call.isWaiting = false;
-    if (this.#problem.retries !== undefined) return this.#retry(call, 1);
-    call.operation.gaveUp = reason;
-    this.#end(call);
-  }
-
-  #retry(call: Call<Request>, afterMs: number): void {
-    const { agenda } = this.#cluster;
-    const choice = derive(this.#plan.seed, `${call.attempts} ${call.operation.id}`);
-    // Half of the retries stay at their node, whatever the size of the cluster.
-    if (this.#problem.retries === "any node" && choice % 2 === 0)
-      call.operation.node = this.#nodes[(choice >>> 1) % this.#nodes.length]!;
-    agenda.at(agenda.nowMs + afterMs, () => this.#attempt(call));
-  }
-
-  #onReply(node: string, id: string, result: unknown, stepId: number): void {
-    const cluster = this.#cluster;
-    const call = this.#calls.get(id);
-    if (call === undefined || !call.isWaiting || call.operation.node !== node) return;
-    const faultId = derive(stepId, id);
-    const isLost = cluster.adversary.losesReply(faultId, cluster.agenda.nowMs);
-    this.#playing.recorder?.reply(id, result, isLost);
-    if (isLost) {
-      cluster.disturb({ kind: "lost reply", id: faultId }, 1);
-      return this.#giveUp(call, "timeout");
+    const { state, timers, tear } = cluster.node(move.node);
+    switch (move.kind) {
+      case "request":
+        if (clients.operations.some(({ id }) => id === move.id)) return false;
+        // A final request that a student's steering repeats has `isAlone`, and may go to any node too.
+        return isFinal || move.isAlone !== undefined ? state === "up" : clients.mayAsk(move.node);
+      case "retry":
+        return clients.mayRetry(move.id, move.node);
+      case "timer":
+        return timers.length > 0;
+      case "crash":
+        return state === "up";
+      case "restart":
+        return state === "down";
+      case "tear":
+        return state !== "dead" && tear === undefined;
+      case "destroy":
+        return cluster.dead === undefined;
     }
-    call.isWaiting = false;
-    call.operation.reply = { atMs: cluster.agenda.nowMs, order: this.#order++, result };
-    this.#end(call);
   }
 
-  #onCrash(node: string): void {
-    for (const call of this.#calls.values())
-      if (call.isWaiting && call.operation.node === node) this.#giveUp(call, "crash");
+  #make(move: Exclude<Move, { shape: string } | { kind: "wait" }>, isFinal: boolean): void {
+    const { cluster, clients } = this;
+    switch (move.kind) {
+      case "request":
+        return clients.ask(move, isFinal);
+      case "retry":
+        return clients.attempt(move.id, move.node);
+      case "timer":
+        return this.#runTimers(cluster.node(move.node), move.steps);
+      case "jump":
+        return this.#recorder?.jump(cluster.nowMs, move.ms);
+      case "cut":
+        return this.#cut(move.links);
+      case "mute":
+        return void (cluster.network.muted = move.links);
+      case "crash":
+        return cluster.crash(cluster.node(move.node), "down");
+      case "destroy":
+        return cluster.crash(cluster.node(move.node), "dead");
+      case "restart":
+        return cluster.start(cluster.node(move.node));
+      case "tear":
+        return void (cluster.node(move.node).tear = move.after);
+    }
   }
 
-  #onSend(from: string, to: string): void {
-    this.#messages++;
-    if (this.#atRest === undefined) return;
-    const { nowMs } = this.#cluster.agenda;
-    const times = [...(this.#atRest.get(from + to) ?? []).filter((atMs) => atMs > nowMs - 1_000), nowMs];
-    this.#atRest.set(from + to, times);
-    const limit = this.#problem.budget!.perSecondAtRest;
-    if (times.length <= limit) return;
-    const says = `Long after the work is done, ${from} still sends ${to} more than ${limit} messages in a second.`;
-    this.#violation ??= { promise: "rest", says, about: [] };
+  #runTimers(node: Node, stepsMax = IDLE_TIMERS_MAX): void {
+    for (let left = stepsMax; left > 0 && node.timers.length > 0 && !this.hasFailed; left--) {
+      this.cluster.fire(node);
+      if (this.cluster.latest.deeds.length > 0) return;
+    }
   }
 
-  #end({ operation, then }: Call<Request>): void {
-    const cluster = this.#cluster;
-    this.#calls.delete(operation.id);
-    this.#violation ??= this.#problem.check({
-      nodes: this.#nodes,
-      operations: this.#operations,
-      ended: operation,
-      outages: cluster.outages,
-      disturbedAtMs: cluster.disturbedAtMs,
-      nowMs: cluster.agenda.nowMs,
-      diskOf: (node) => cluster.machineOf(node).disk,
-    });
-    then();
+  #cut(links: readonly Link[]): void {
+    const { network, nowMs } = this.cluster;
+    const [before, added] = [network.cuts, links.filter(([a, b]) => !network.isCut(a, b))];
+    network.cut(links);
+    const healed = before.filter(([a, b]) => !network.isCut(a, b));
+    if (healed.length > 0) this.#recorder?.links("heal", nowMs, healed);
+    if (added.length > 0) this.#recorder?.links("cut", nowMs, added);
+  }
+
+  #onEffect(node: string, effect: Effect): void {
+    const { steps, names } = this.cluster;
+    if (effect.kind === "reply") this.clients.onReply(node, effect);
+    if (effect.kind === "report") this.clients.onReport(node, effect);
+    if (effect.kind !== "send") return;
+    this.traffic.onSend(node, effect.to);
+    if (this.#sent.step !== steps) this.#sent = { step: steps, count: 0 };
+    if (++this.#sent.count === names.length - 1) this.speaker = node;
   }
 }

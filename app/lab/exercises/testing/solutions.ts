@@ -11,7 +11,7 @@ import { mergeCartsSolutions } from "./solutions/merge-carts.ts";
 import { mergeRemovalsSolutions } from "./solutions/merge-removals.ts";
 import { preferenceListSolutions } from "./solutions/preference-list.ts";
 import { registerSolutions } from "./solutions/register.ts";
-import { smallDynamoSolutions } from "./solutions/small-dynamo.ts";
+import { firstDynamoSolutions } from "./solutions/first-dynamo.ts";
 
 const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   broadcast: broadcastSolutions,
@@ -23,7 +23,7 @@ const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   "merge-removals": mergeRemovalsSolutions,
   "preference-list": preferenceListSolutions,
   register: registerSolutions,
-  "small-dynamo": smallDynamoSolutions,
+  "first-dynamo": firstDynamoSolutions,
 };
 
 /** `right` returns the solution in the first style. */

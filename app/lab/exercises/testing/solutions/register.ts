@@ -1,6 +1,6 @@
 /** Example solutions of the exercise on the linearizable register. */
 
-import { register } from "../../nodes/register.ts";
+import register from "../../ladder/register.ts";
 import { type SolutionSet, edited } from "../solution-set.ts";
 import { registerSurvivors } from "./register-survivors.ts";
 

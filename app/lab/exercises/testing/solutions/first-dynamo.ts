@@ -204,7 +204,7 @@ const LOST = /acknowledged "\w+", but/;
 const RETURNS = /had read "\w+" and replaced it with/;
 const EITHER = new RegExp(`${LOST.source}|${RETURNS.source}|must agree`);
 
-export const smallDynamoSolutions: SolutionSet = {
+export const firstDynamoSolutions: SolutionSet = {
   styles: { "vector clocks": VECTOR_CLOCKS, dotted: DOTTED, gossiping: GOSSIPING },
   wrong: {
     "lets the last write win": [wrong("{ ...context, [me]: count }", "{ time: Date.now() }"), EITHER],

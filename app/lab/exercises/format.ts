@@ -1,0 +1,24 @@
+/** What an exercise file imports. The package exports this module as `tabring/exercises`. */
+
+import type { Body, NodeExercise } from "./nodes/problem.ts";
+
+export type {
+  Benchmark,
+  Body,
+  ExpectedReply,
+  FaultKind,
+  FinalRequest,
+  Moment,
+  NodeExercise,
+  NodeFunction,
+  Observed,
+  Operation,
+  Report,
+  Violation,
+} from "./nodes/problem.ts";
+export { spreadBenchmark } from "./nodes/spread.ts";
+
+/** Gives an editor the types of an exercise. The file's default export is checked when it is loaded. */
+export function defineExercise<Request extends Body>(exercise: NodeExercise<Request>): NodeExercise<Request> {
+  return exercise;
+}
