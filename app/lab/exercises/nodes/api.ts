@@ -4,6 +4,7 @@ import { listed } from "../../../shared/words.ts";
 import type { Judging } from "../exercise.ts";
 import { type Solution, quote } from "../sandbox/solution.ts";
 import type { ExpectedReply, NodeFunction } from "./problem.ts";
+import { nodeShortcuts } from "./shortcuts.ts";
 
 const VALUE_LENGTH_MAX = 20_000;
 const EFFECTS_MAX = 2_000;
@@ -34,8 +35,6 @@ export class Machine {
   readonly requests = new Map<string, { readonly expected: ExpectedReply | undefined; repliesLeft: number }>();
   /** What the running handler has done so far. */
   effects: Effect[] = [];
-  /** How often the running handler has read the disk. */
-  reads = 0;
   readonly #nodes: readonly string[];
 
   constructor(
@@ -54,6 +53,7 @@ export class Machine {
         return result;
       };
     this.solution = judging.compile({
+      shortcuts: nodeShortcuts,
       constants: { me: name, nodes, peers: nodes.filter((node) => node !== name) },
       functions: {
         ...Object.fromEntries(Object.entries(functions).map(([called, own]) => [called, offer(called, own)])),
@@ -62,7 +62,6 @@ export class Machine {
         setTimer: (timer, ms) => this.#setTimer(nameOf("setTimer", timer), ms),
         clearTimer: (timer) => this.#add({ kind: "timer", name: nameOf("clearTimer", timer), ms: undefined }),
         "disk.get": (key) => {
-          this.reads++;
           const value = this.disk.get(String(nameOf("disk.get", key)));
           return value === undefined ? undefined : (JSON.parse(value) as unknown);
         },
@@ -110,7 +109,7 @@ export class Machine {
   #add(effect: Unprinted<Effect>): void {
     if (this.effects.length >= EFFECTS_MAX)
       throw new RangeError(`One handler sent, stored or set timers ${EFFECTS_MAX} times. Look for an endless loop`);
-    this.effects.push({ ...effect, printed: this.solution.printed });
+    this.effects.push(Object.assign(effect, { printed: this.solution.printed }));
   }
 }
 

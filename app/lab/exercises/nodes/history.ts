@@ -1,6 +1,7 @@
 /** A run of a student's nodes as the page shows it. It crosses from a worker to the page, so it is plain data. */
 
 import type { Plan } from "./plan.ts";
+import type { Figures } from "./problem.ts";
 
 /** A point in a history: within or after this many moves, of which the last has run this many handlers. */
 export type Position = readonly [moves: number, steps: number];
@@ -84,13 +85,6 @@ export interface NodeHistory {
   readonly failure: string;
   /** The indexes of the steps that the failure is about. */
   readonly blamed: readonly number[];
-}
-
-/** What a solution spends on a fixed workload without faults. */
-export interface Figures {
-  readonly messagesPerRequest: number;
-  /** The mean, in simulated time. */
-  readonly latencyMs: number;
 }
 
 export interface Costs {

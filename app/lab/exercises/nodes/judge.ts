@@ -20,9 +20,9 @@ import { BOUNDS, type Bound, explore } from "./systematic.ts";
 import { tooBusy } from "./traffic.ts";
 
 /** A unit of work takes about as long as one call into or out of the student's code. */
-const SEARCH_WORK = 1_000_000;
-const SHRINK_WORK = 200_000;
-const WORK_OF = { history: 2, step: 0.15, iteration: 0.01 };
+const SEARCH_WORK = 700_000;
+const SHRINK_WORK = 150_000;
+const WORK_OF = { history: 2, step: 0.15, iteration: 0.005, character: 0.008 };
 /** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
 const SHARES = { systematic: 25, mixed: 50, whole: 5, slow: 10, crowded: 10 };
 const HISTORIES_MIN = 100;
@@ -90,7 +90,8 @@ class Judge {
   get #work(): number {
     let [calls, iterations] = [0, 0];
     for (const cluster of this.#clusters.values())
-      for (const process of cluster) [calls, iterations] = [calls + process.calls, process.iterations];
+      for (const { usage } of cluster)
+        [calls, iterations] = [calls + usage.crossings + WORK_OF.character * usage.characters, usage.steps];
     return calls + this.#overhead + WORK_OF.iteration * iterations + WORK_OF.step * (this.#latest?.cluster.steps ?? 0);
   }
 

@@ -7,8 +7,6 @@
  * requests are sent.
  */
 
-import type { Figures } from "./history.ts";
-
 /** How long a message takes unless a fault delays it. Requests and replies take no time. */
 export const DELAY_MS = 10;
 
@@ -101,6 +99,13 @@ export interface FinalRequest<Request extends Body> {
   readonly body: Request;
   /** Cuts the node off until it has replied, so that the reply shows what the node itself knows. */
   readonly isAlone?: boolean;
+}
+
+/** What a solution spends on a fixed workload without faults. */
+export interface Figures {
+  readonly messagesPerRequest: number;
+  /** The mean, in simulated time. */
+  readonly latencyMs: number;
 }
 
 /** A run without faults, in which the messages are counted until the last reply. */

@@ -5,8 +5,8 @@
  * The interpreter's state cannot be copied. So for a new input, it first repeats the earlier ones that it has skipped.
  */
 
-import { Prng } from "../../../../src/base/prng.ts";
 import type { Judging } from "../exercise.ts";
+import type { Solution } from "../sandbox/solution.ts";
 import { SolutionError } from "../sandbox/source.ts";
 import { type Effect, Machine } from "./api.ts";
 import { nodeNames } from "./plan.ts";
@@ -40,8 +40,6 @@ type Received = Body & { readonly id: string };
 export class Process {
   readonly name: string;
   readonly disk = new Map<string, string>();
-  /** The calls into and out of the student's code so far. */
-  calls = 0;
   /** To the latest input. */
   reaction!: Reaction;
   readonly #problem: Problem;
@@ -51,6 +49,8 @@ export class Process {
   /** The state that the interpreter is in. */
   #live: Reaction | undefined;
   #reactions = 0;
+  #clockMs = 0;
+  #uses = { readsClock: false, isRandom: false };
 
   static cluster(judging: Judging, problem: Problem, count: number): Process[] {
     const nodes = nodeNames(count);
@@ -59,11 +59,15 @@ export class Process {
 
   private constructor(problem: Problem, machine: Machine) {
     [this.#problem, this.#machine, this.name] = [problem, machine, machine.name];
+    machine.solution.world = {
+      // The numbers themselves are drawn in the interpreter.
+      random: () => ((this.#uses.isRandom = true), 0),
+      now: () => ((this.#uses.readsClock = true), this.#clockMs),
+    };
   }
 
-  /** The calls and loop iterations within the code of all nodes. */
-  get iterations(): number {
-    return this.#machine.solution.steps;
+  get usage(): Pick<Solution, "steps" | "crossings" | "characters"> {
+    return this.#machine.solution;
   }
 
   /** Begins a history. */
@@ -111,14 +115,11 @@ export class Process {
   #run(input: Input, before: Reaction | undefined): Reaction {
     const machine = this.#machine;
     const { solution } = machine;
-    let random: Prng | undefined;
-    let readsClock = false;
     let thrown: string | undefined;
-    solution.world = {
-      random: () => (machine.reads++, (random ??= Prng.fromNumber(input.seed)).uint32() / 2 ** 32),
-      now: () => (machine.reads++, (readsClock = true), input.clockMs),
-    };
-    [solution.printed, machine.effects, machine.reads] = [[], [], 0];
+    this.#clockMs = input.clockMs;
+    this.#uses = { readsClock: false, isRandom: false };
+    solution.printed = [];
+    machine.effects = [];
     try {
       this.#call(input);
     } catch (error) {
@@ -127,32 +128,30 @@ export class Process {
       if (!found || (this.#reactions === 0 && this.name === "A")) throw error;
       thrown = `${found[1] ?? "your code"} threw ${found[2]!}`;
     }
-    const { effects, reads } = machine;
-    this.calls += 1 + effects.length + reads;
+    const { effects } = machine;
     for (const effect of effects) {
       if (effect.kind === "send") this.#require("onMessage", "sends a message");
       if (effect.kind === "timer" && effect.ms !== undefined) this.#require("onTimer", "sets a timer");
     }
     const [id, { printed }] = [this.#reactions++, solution];
-    return { id, input, before, effects, printed, thrown, readsClock, isRandom: random !== undefined };
+    return { id, input, before, effects, printed, thrown, ...this.#uses };
   }
 
-  #call({ handler, args }: Input): void {
+  #call({ handler, args, clockMs, seed }: Input): void {
     const { solution, disk, requests } = this.#machine;
     const allow = (request: Received, replies: number) => {
       const repliesLeft = (requests.get(request.id)?.repliesLeft ?? 0) + replies;
       requests.set(request.id, { expected: this.#problem.expected?.(request), repliesLeft });
     };
     if (handler === "onRequest") allow(args[0] as Received, 1);
-    if (handler !== "onStart") return solution.run(handler, args);
+    if (handler !== "onStart") return solution.run(handler, args, [clockMs, seed]);
     const [entries, received] = args as [[string, string][], Received[]];
     disk.clear();
     requests.clear();
     for (const [key, value] of entries) disk.set(key, value);
     // After a restart, a node cannot know whether it has replied.
     for (const request of received) allow(request, Infinity);
-    this.calls += 4;
-    solution.start(["onRequest"]);
+    solution.start(["onRequest"], [clockMs, seed]);
     if (solution.has("onStart")) solution.run("onStart", []);
   }
 

@@ -9,7 +9,7 @@ import type { QuickJSContext, QuickJSHandle } from "quickjs-emscripten-core";
 import * as v from "valibot";
 import { Prng } from "../../../../src/base/prng.ts";
 import { type Interpreter, MEMORY_MIB } from "./interpreter.ts";
-import { type SolutionRequest, serveSolution } from "./serve-solution.ts";
+import { type Shortcuts, type SolutionRequest, serveSolution } from "./serve-solution.ts";
 import { SolutionError, programOf } from "./source.ts";
 import { type World, defineWebGlobals, webFunctions } from "./web-globals.ts";
 
@@ -17,8 +17,9 @@ const JSON_LENGTH_MAX = 50_000;
 const PRINTED = { lines: 40, lineLength: 300 };
 const QUOTE_LENGTH_MAX = 240;
 // Some compilers wrap every function in a call of `__name`.
-const PRELUDE = `((__name) => (program, host) =>
-  (${serveSolution.toString()})(program, host, (${defineWebGlobals.toString()})(host)))((named) => named)`;
+const preludeWith = (shortcuts: Shortcuts | undefined): string => `((__name) => (program, host) =>
+  (${serveSolution.toString()})(program, host, ${defineWebGlobals.toString()}, ${String(shortcuts)}))
+  ((named) => named)`;
 
 /** What a function must return, as a schema and in words. */
 export interface Expected<Value> {
@@ -34,7 +35,10 @@ export interface Globals {
    * check them. What it throws is thrown in that code, with the line of the call.
    */
   readonly functions?: Readonly<Record<string, (...args: unknown[]) => unknown>>;
+  readonly shortcuts?: Shortcuts;
 }
+
+type HostCall = [path: string, args: never[]];
 
 const replySchema = v.object({
   value: v.optional(v.unknown()),
@@ -54,41 +58,47 @@ export function quote(value: unknown): string {
 export class Solution {
   /** The latest lines that the code has passed to the console. */
   printed: readonly string[] = [];
+  /** How often the interpreter was left so far, and with how much data. */
+  crossings = 0;
+  characters = 0;
   /** The source of `Math.random` and `Date.now`. By default, each reading of the clock advances it. */
   world: World;
   readonly #interpreter: Interpreter;
   readonly #context: QuickJSContext;
   readonly #serve: QuickJSHandle;
+  readonly #offered: ReadonlyMap<string, (...args: never[]) => unknown>;
   #functions: readonly unknown[] = [];
 
   /** Compiles the source. It runs at `start`. */
-  constructor(interpreter: Interpreter, source: string, { constants = {}, functions = {} }: Globals = {}) {
+  constructor(interpreter: Interpreter, source: string, { constants = {}, functions = {}, shortcuts }: Globals = {}) {
     this.#interpreter = interpreter;
     this.world = seededWorld(1);
     const world = { random: () => this.world.random(), now: () => this.world.now() };
     const print = (line: unknown): void =>
       void (this.printed = [...this.printed, String(line).slice(0, PRINTED.lineLength)].slice(-PRINTED.lines));
-    const offered = new Map(Object.entries({ ...webFunctions(world, print), ...functions }));
+    this.#offered = new Map(Object.entries({ ...webFunctions(world, print), ...functions }));
     const program = programOf(source);
     const context = (this.#context = interpreter.newContext());
-    const host = context.newFunction("host", (name, args) => {
-      const [path, text] = [context.getString(name), context.getString(args)];
-      if (text.length > JSON_LENGTH_MAX) throw new RangeError(`${path} was given more data than this exercise needs`);
-      const result = JSON.stringify(offered.get(path)!(...(JSON.parse(text) as never[]))) as string | undefined;
+    const host = context.newFunction("host", (call) => {
+      const text = this.#runDeferred(context.getString(call));
+      if (text.length > JSON_LENGTH_MAX)
+        throw new RangeError(`${text.split('"', 2)[1]} was given more data than this exercise needs`);
+      const [path, args] = JSON.parse(text) as HostCall;
+      const result = JSON.stringify(this.#offered.get(path)!(...args)) as string | undefined;
       return result === undefined ? undefined : context.newString(result);
     });
     interpreter.beginCall();
     const compiled = context.evalCode(program, "solution.js");
     if (compiled.error !== undefined)
       throw new SolutionError(`The code cannot run here: ${(context.dump(compiled.error) as Error).message}.`);
-    const prelude = context.evalCode(PRELUDE, "sandbox.js").unwrap();
+    const prelude = context.evalCode(preludeWith(shortcuts), "sandbox.js").unwrap();
     this.#serve = context.callFunction(prelude, context.undefined, compiled.value, host).unwrap();
     this.#request(["define", constants, Object.keys(functions)]);
   }
 
   /** Runs the source, which must define the `required` functions. Its top-level variables start afresh each time. */
-  start(required: readonly string[]): void {
-    const found = this.#request(["start"]);
+  start(required: readonly string[], given?: readonly number[]): void {
+    const found = this.#request(["start", given]);
     this.#functions = Array.isArray(found) ? found : [];
     this.#settle(["start"]);
     const name = required.find((each) => !this.has(each));
@@ -115,8 +125,8 @@ export class Solution {
   }
 
   /** Calls a function for its effects. If it is asynchronous, it runs until it waits for a later call. */
-  run(name: string, args: readonly unknown[]): void {
-    const request = ["run", name, args] as const;
+  run(name: string, args: readonly unknown[], given?: readonly number[]): void {
+    const request = ["run", name, args, given] as const;
     this.#request(request);
     this.#settle(request);
   }
@@ -133,10 +143,16 @@ export class Solution {
   }
 
   #request(request: SolutionRequest, cause = request): unknown {
-    const text = this.#guarded(cause, () => this.#exchange(JSON.stringify(request)));
+    const whole = this.#guarded(cause, () => this.#exchange(JSON.stringify(request)));
     this.#throwIfStopped(cause);
     // The interpreter's side catches every error, unless no memory is left to report it.
-    if (text === undefined) throw outOfMemory(cause);
+    if (whole === undefined) throw outOfMemory(cause);
+    let text: string;
+    try {
+      text = this.#runDeferred(whole);
+    } catch (error) {
+      throw new SolutionError(`${wordsOf(cause)} threw ${String(error)}.`);
+    }
     // This is the reply to nearly every handler of a node, and validating it took a tenth of the time.
     if (text === "{}") return undefined;
     const fail = (advice: string) => new SolutionError(`${wordsOf(cause)} ${advice}`);
@@ -152,6 +168,17 @@ export class Solution {
       `The result of ${wordsOf(cause)} has ${unstorable} in it, which cannot be stored. Use only plain objects, ` +
         "arrays, strings, numbers and booleans, and no async function.",
     );
+  }
+
+  /** Makes the calls in the text's first line, and returns the rest. */
+  #runDeferred(text: string): string {
+    const end = text.indexOf("\n");
+    if (end > 10 * JSON_LENGTH_MAX) throw new RangeError("A call was given more data than this exercise needs");
+    if (end > 0)
+      for (const [path, args] of JSON.parse(`[${text.slice(1, end)}]`) as HostCall[]) this.#offered.get(path)!(...args);
+    this.characters += text.length;
+    this.crossings++;
+    return text.slice(end + 1);
   }
 
   #exchange(request: string): string | undefined {

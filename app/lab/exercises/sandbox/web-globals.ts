@@ -87,7 +87,7 @@ export function defineWebGlobals(host: (name: string, args: string) => string | 
 
   const random = (): number => ask("random") as number;
   const now = (): number => ask("now") as number;
-  const digit = (first: number, count: number): string => (first + Math.floor(random() * count)).toString(16);
+  const digit = (first: number, count: number): string => (first + Math.floor(Math.random() * count)).toString(16);
   const compare = (a: unknown, b: unknown, ...how: unknown[]) => ask("compare", String(a), String(b), how[0], how[1]);
   const unavailable = (name: string, advice: string) =>
     function (): never {
@@ -113,7 +113,7 @@ export function defineWebGlobals(host: (name: string, args: string) => string | 
       randomUUID: () =>
         "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (kind) => (kind === "x" ? digit(0, 16) : digit(8, 4))),
       getRandomValues(numbers: Uint32Array) {
-        for (const i of numbers.keys()) numbers[i] = Math.floor(random() * 2 ** 32);
+        for (const i of numbers.keys()) numbers[i] = Math.floor(Math.random() * 2 ** 32);
         return numbers;
       },
     },
