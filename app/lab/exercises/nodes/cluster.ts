@@ -23,6 +23,8 @@ export interface Node {
   /** How far the node's clock is ahead. It only grows. */
   offsetMs: number;
   starts: number;
+  /** The step in which its disk last changed. */
+  wroteIn: number;
   /** In the order in which they are due. */
   timers: Timer[];
   /** Where the node is going to crash; see the move "tear". */
@@ -58,7 +60,7 @@ export class Cluster {
       const { name } = process;
       process.reset();
       const offsetMs = derive(plan.seed, `${name} clock`) % (plan.skewMsMax + 1);
-      return { name, process, state: "down", offsetMs, starts: 0, timers: [], tear: undefined };
+      return { name, process, state: "down", offsetMs, starts: 0, wroteIn: 0, timers: [], tear: undefined };
     });
   }
 
@@ -131,6 +133,7 @@ export class Cluster {
     this.latest = { node: name, deeds };
     for (const effect of effects) {
       if (effect.kind !== "disk") continue;
+      if (process.disk.get(effect.key) !== effect.value) node.wroteIn = this.steps;
       if (effect.value === undefined) process.disk.delete(effect.key);
       else process.disk.set(effect.key, effect.value);
     }

@@ -24,7 +24,7 @@ const SEARCH_WORK = 700_000;
 const SHRINK_WORK = 150_000;
 const WORK_OF = { history: 2, step: 0.15, iteration: 0.005, character: 0.008 };
 /** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
-const SHARES = { systematic: 25, mixed: 50, whole: 5, slow: 10, crowded: 10 };
+const SHARES = { systematic: 20, mixed: 58, whole: 3, slow: 11, crowded: 8 };
 const HISTORIES_MIN = 100;
 /** A failure with more steps is worth a search for a smaller one. */
 const SHORT_STEPS = 20;
@@ -142,7 +142,11 @@ class Judge {
     const { random } = this.#judging;
     const { nodeCounts } = this.#problem;
     const isLong = search === "slow" || search === "crowded";
-    const nodeCount = random.chance(0.4) ? random.pick(nodeCounts)! : isLong ? nodeCounts[0]! : this.#usualCount;
+    const nodeCount = random.chance(0.45)
+      ? random.pick([...nodeCounts, nodeCounts.at(-1)!])!
+      : isLong
+        ? nodeCounts[0]!
+        : this.#usualCount;
     const skewMsMax = this.#faults.includes("delay") ? random.pick([0, 0, 100, 5_000])! : 0;
     for (const process of this.#clusters.get(`random ${nodeCount}`) ?? []) process.clearCache();
     const simulation = this.#begin({ seed: random.uint32(), nodeCount, skewMsMax, moves: [] });

@@ -71,7 +71,8 @@ export function nodeNames(count: number): string[] {
 
 /** Derives an id from the id of its cause (FNV-1a, with a shift that mixes the high bits down). */
 export function derive(cause: number, name: string): number {
-  let hash = cause ^ 0x811c9dc5;
+  // Unless the cause is mixed first, its low bits can cancel a difference in the first letter.
+  let hash = Math.imul(cause, 0x9e3779b1) ^ 0x811c9dc5;
   for (let i = 0; i < name.length; i++) {
     hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
     hash ^= hash >>> 15;

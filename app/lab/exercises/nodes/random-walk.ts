@@ -1,12 +1,10 @@
 /**
  * Makes the moves of a random history, in rounds. A round picks a node, changes the network around it, gives it an
  * input, lets the nodes work for a while, and may end with a fault. It looks at who acts, but never into a message.
- *
- * Each history has only a few of the options for each of these choices. That repeats rare combinations, and finds more
- * mistakes than a uniform choice (Groce et al., "Swarm Testing", 2012).
  */
 
 import type { Prng } from "../../../../src/base/prng.ts";
+import { type Habits, type Option, habitsOf } from "./habits.ts";
 import { type Packet, moveOn } from "./network.ts";
 import { type Move, isAllowed, linksAround, requestId } from "./plan.ts";
 import type { FaultKind } from "./problem.ts";
@@ -20,78 +18,25 @@ const OVERLAP_MAX = 4;
 const ROUND_STEPS_MAX = 80;
 const STEPS_MAX = { mixed: 500, crowded: 2_500, slow: 2_500 };
 
-const OPTIONS = {
-  focus: ["any", "any", "any", "same", "speaker", "speaker", "latest"],
-  network: [
-    "same",
-    "healthy",
-    "healthy",
-    "alone",
-    "alone",
-    "majority",
-    "majority",
-    "pair",
-    "other alone",
-    "links",
-    "deaf",
-    "mute",
-  ],
-  input: [
-    "request",
-    "request",
-    "request",
-    "request",
-    "twice",
-    "two nodes",
-    "all nodes",
-    "timer",
-    "timer",
-    "timers",
-    "retry",
-    "none",
-  ],
-  until: ["now", "steps", "steps", "write", "write", "result", "result", "quiet", "quiet", "quiet", "later", "later"],
-  order: ["sent", "sent", "random", "random", "newest", "slow node", "slow inbox"],
-  mishap: ["drop", "hold", "duplicate", "echo", "release", "crash", "tear", "timer", "request"],
-  ending: [
-    "none",
-    "none",
-    "none",
-    "none",
-    "drop",
-    "hold",
-    "release",
-    "crash",
-    "crash latest",
-    "crash all",
-    "stop",
-    "destroy",
-    "jump",
-  ],
-} as const;
-type Habits = { readonly [Name in keyof typeof OPTIONS]: () => (typeof OPTIONS)[Name][number] };
-
 export class RandomWalk {
   readonly #simulation: Simulation;
   readonly #random: Prng;
   readonly #faults: readonly FaultKind[];
   readonly #habits: Habits;
-  readonly #mishapRate: number;
+  readonly #home: string;
   readonly #firstId: number;
   /** Chooses among the exercise's requests. */
   #taste: () => number;
-  #focus = "A";
+  #focus: string;
 
   constructor(simulation: Simulation, random: Prng, faults: readonly FaultKind[]) {
     [this.#simulation, this.#random, this.#faults] = [simulation, random, faults];
-    const habit = (options: readonly string[]) => {
-      const own = random.shuffled(options).slice(0, this.#pick(1, 2, 2, 3, 3, 5, 12));
-      return () => random.pick(own)!;
-    };
-    this.#habits = Object.fromEntries(Object.entries(OPTIONS).map(([name, all]) => [name, habit(all)])) as Habits;
-    this.#mishapRate = this.#pick(0, 0, 0.03, 0.1, 0.1, 0.3);
+    this.#habits = habitsOf(random);
+    this.#focus = this.#home = this.#anyNode();
     this.#firstId = random.below(8_000);
-    this.#taste = () => random.uint32();
+    // Half of the histories use only a few neighbouring requests, so that these meet and repeat.
+    const [first, count] = [random.below(1_000), this.#pick(3, 4, 840, 840)];
+    this.#taste = () => first + random.below(count);
   }
 
   run(walk: Walk, rounds: number): void {
@@ -102,7 +47,7 @@ export class RandomWalk {
     };
     if (this.#random.chance(0.5)) this.#simulation.wait(1_000, 4 * cluster.names.length);
     play(rounds);
-    if (walk === "mixed") return;
+    if (walk === "mixed") return void (this.#random.chance(0.3) && this.#end("destroy"));
     if (walk === "slow") this.#linger();
     else {
       const [taste, until] = [this.#taste, this.#pick("quiet", "quiet", "result")];
@@ -126,7 +71,14 @@ export class RandomWalk {
 
   #linger(): void {
     const simulation = this.#simulation;
-    if (this.#random.chance(0.6)) {
+    if (this.#random.chance(0.5)) {
+      // Every node must show whether it can answer in this network.
+      this.#shapeNetwork(this.#pick("same", "pair", "majority", "alone"));
+      this.#give("all nodes");
+      const { clients, problem } = simulation;
+      if (clients.owed().length > 0)
+        simulation.wait(problem.timeoutMs + 1, STEPS_MAX.slow, () => clients.owed().length === 0);
+    } else if (this.#random.chance(0.6)) {
       this.#try({ kind: "jump", ms: this.#pick(100_000, 7_200_000, 400 * 86_400_000) });
       simulation.wait(this.#pick(300, 1_200), 200);
     } else
@@ -140,28 +92,41 @@ export class RandomWalk {
       if (this.#random.chance(0.4)) this.#try({ kind: "restart", node });
     this.#nextFocus();
     this.#shapeNetwork(habits.network());
-    if (this.#random.chance(2 * this.#mishapRate) && habits.mishap() === "tear") this.#tear(this.#focus);
+    const [rate, { cluster }] = [habits.rate(), this.#simulation];
+    const { steps } = cluster;
+    if (this.#random.chance(rate) && habits.mishap() === "tear") this.#tear(this.#focus);
+    const old = cluster.network.held.filter(({ to }) => to === this.#focus).slice(-12);
     this.#give(habits.input());
-    this.#work(habits.until(), this.#mishapRate);
+    // An old message does most harm when its receiver has just asked for a new one.
+    if (this.#random.chance(0.5)) for (const packet of old) this.#try(moveOn("deliver", packet));
+    const until = habits.until();
+    if (until !== "write" || cluster.node(this.#focus).wroteIn <= steps || this.#random.chance(0.6))
+      this.#work(until, rate);
     this.#end(habits.ending());
   }
 
   #nextFocus(): string {
-    const { speaker, cluster, problem } = this.#simulation;
-    const node = { any: this.#anyNode(), same: this.#focus, speaker, latest: cluster.latest.node }[
-      this.#habits.focus()
-    ];
-    return (this.#focus = this.#random.chance(problem.entries ? 0.3 : 0.1) ? this.#anyNode() : node);
+    const { speaker, cluster } = this.#simulation;
+    const [any, latest, laggard] = [this.#anyNode(), cluster.latest.node, this.#byAge()[0]!];
+    const node = { any, same: this.#focus, home: this.#home, speaker, latest, laggard }[this.#habits.focus()];
+    return (this.#focus = this.#random.chance(0.07) ? any : node);
   }
 
-  #shapeNetwork(shape: ReturnType<Habits["network"]>): void {
+  #byAge(): string[] {
+    const nodes = this.#random.shuffled(this.#simulation.cluster.nodes);
+    return nodes.sort((a, b) => a.wroteIn - b.wroteIn).map(({ name }) => name);
+  }
+
+  #shapeNetwork(shape: Option<"network">): void {
     if (shape === "same") return;
     const { names } = this.#simulation.cluster;
-    const order = [this.#focus, ...this.#random.shuffled(names.filter((node) => node !== this.#focus))];
+    const others = shape === "laggards" ? this.#byAge() : this.#random.shuffled(names);
+    const order = [this.#focus, ...others.filter((node) => node !== this.#focus)];
     const around = (size: number) => linksAround(order.slice(0, size), names);
     const sizes: Record<string, number> = {
       alone: 1,
       pair: 2,
+      laggards: (names.length >> 1) + 1,
       majority: (names.length >> 1) + 1,
       "other alone": names.length - 1,
     };
@@ -174,7 +139,7 @@ export class RandomWalk {
     });
   }
 
-  #give(input: ReturnType<Habits["input"]>): void {
+  #give(input: Option<"input">): void {
     const { cluster, clients } = this.#simulation;
     const node = this.#focus;
     if (input === "none" && cluster.network.flying.length > 0) return;
@@ -203,12 +168,27 @@ export class RandomWalk {
     });
   }
 
-  #work(until: ReturnType<Habits["until"]>, mishapRate: number): void {
+  #work(until: Option<"until">, mishapRate: number): void {
     const simulation = this.#simulation;
     const { cluster } = simulation;
     if (until === "now") return;
     if (until === "later") return simulation.wait(this.#pick(30, 150, 400, 700, 700, 1_100), 2 * ROUND_STEPS_MAX);
-    const [order, slow] = [this.#habits.order(), this.#anyNode()];
+    if (until === "reaction") {
+      // Waits for another node to act on its own, and then for a few steps of what follows.
+      simulation.wait(
+        1_500,
+        3 * ROUND_STEPS_MAX,
+        () => simulation.speaker !== this.#focus && cluster.node(cluster.latest.node).wroteIn === cluster.steps,
+      );
+      const results = simulation.clients.reports.length;
+      return simulation.wait(
+        this.#pick(20, 20, 40, 100, 200),
+        ROUND_STEPS_MAX,
+        () => simulation.clients.reports.length > results,
+      );
+    }
+    const order = this.#habits.order();
+    const slow = order === "slow focus" ? this.#home : this.#anyNode();
     let hits = this.#pick(1, 1, 2);
     for (
       let left = until === "steps" ? this.#random.between(1, 3 * cluster.names.length) : ROUND_STEPS_MAX;
@@ -216,17 +196,16 @@ export class RandomWalk {
       left--
     ) {
       const ready = cluster.network.flying.filter(({ from, to }) =>
-        order === "slow node" ? from !== slow && to !== slow : order !== "slow inbox" || to !== slow,
+        order === "slow node" ? from !== slow && to !== slow : !order.startsWith("slow") || to !== slow,
       );
       const packet = order === "random" ? this.#random.pick(ready) : ready.at(order === "newest" ? -1 : 0);
       if (packet === undefined || simulation.hasFailed) return;
-      if (this.#random.chance(mishapRate) && this.#strike(packet)) continue;
+      if (this.#random.chance(mishapRate) && this.#strike(packet) && !cluster.network.flying.includes(packet)) continue;
       if (!this.#try(moveOn("deliver", packet))) simulation.wait(10, 1);
       const { node, deeds } = cluster.latest;
       if (this.#random.chance(0.8) && node === packet.to) this.#try({ kind: "restart", node });
-      const isHit = ({ kind }: { kind: string }) =>
-        until === "write" ? kind === "disk" : until === "result" && (kind === "reply" || kind === "report");
-      if (deeds.some(isHit) && --hits === 0) return;
+      const isResult = until === "result" && deeds.some(({ kind }) => kind === "reply" || kind === "report");
+      if ((isResult || (until === "write" && cluster.node(node).wroteIn === cluster.steps)) && --hits === 0) return;
     }
   }
 
@@ -255,7 +234,7 @@ export class RandomWalk {
     }
   }
 
-  #end(ending: ReturnType<Habits["ending"]>): void {
+  #end(ending: Option<"ending">): void {
     const { network, latest, names } = this.#simulation.cluster;
     if (ending === "release" || this.#random.chance(0.15))
       for (const packet of network.held.slice(-20)) if (this.#random.chance(0.5)) this.#try(moveOn("deliver", packet));
@@ -264,8 +243,7 @@ export class RandomWalk {
     if (ending === "crash" || ending === "crash latest") this.#reboot(ending === "crash" ? this.#focus : latest.node);
     if (ending === "crash all") for (const node of names) this.#reboot(node);
     if (ending === "stop") this.#try({ kind: "crash", node: this.#focus });
-    if (ending === "destroy" && this.#random.chance(0.5))
-      this.#try({ kind: "destroy", node: this.#pick(this.#focus, latest.node) });
+    if (ending === "destroy") this.#try({ kind: "destroy", node: this.#pick(this.#focus, latest.node) });
     if (ending === "jump") this.#try({ kind: "jump", ms: this.#pick(5, 200, 3_000, 100_000) });
   }
 
