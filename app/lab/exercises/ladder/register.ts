@@ -146,8 +146,8 @@ function onMessage(from, message) {
   bookkeeping: ["rounds", "round"],
   nodeCounts: [3, 4, 5],
   faults: ["delay", "loss", "duplicate", "cut", "crash", "torn"],
-  // Only reads reveal mistakes, so half of the requests are reads.
-  requests: (index) => [write(index), READ, write(0), READ, write(1), READ, write(index + 7), READ],
+  requests: (index) => [write(index), READ, write(0), write(index % 2), write(1), READ, write(index + 7)],
+  audit: "read",
   requestsMax: 60,
   expected: ({ type }) => (type === "read" ? VALUE : undefined),
   mustReply: (_, group, nodes) => 2 * group.length > nodes.length,

@@ -6,6 +6,7 @@
 import type { Prng } from "../../../../src/base/prng.ts";
 
 const OPTIONS = {
+  rounds: [2, 3, 3, 4, 4, 6, 8, 12],
   /** The round's node. The "laggard" has not written to its disk for the longest time. */
   focus: ["any", "any", "same", "speaker", "latest", "laggard", "home"],
   /** Whom it reaches. "laggards" is the majority that knows least. */
@@ -22,12 +23,27 @@ const OPTIONS = {
     "deaf",
     "mute",
   ],
-  input: ["request", "request", "request", "twice", "two nodes", "all nodes", "timer", "timers", "retry", "none"],
+  /** In a "campaign", timeouts run their course before a request. */
+  input: [
+    "request",
+    "request",
+    "request",
+    "twice",
+    "two nodes",
+    "all nodes",
+    "timer",
+    "timers",
+    "campaign",
+    "retry",
+    "none",
+  ],
   /** How long the nodes work. Only with "later" and "reaction" does time pass. */
   until: ["now", "steps", "steps", "write", "result", "quiet", "quiet", "later", "reaction"],
   order: ["sent", "sent", "random", "random", "newest", "slow node", "slow inbox", "slow focus"],
   /** What may happen before each delivery. */
   mishap: ["drop", "hold", "duplicate", "echo", "release", "crash", "tear", "timer", "request"],
+  /** The chance of an audit after a round. */
+  audits: [0, 0, 0.2, 0.5],
   rate: [0, 0, 0.03, 0.1, 0.1, 0.3],
   ending: [
     "none",
@@ -39,6 +55,7 @@ const OPTIONS = {
     "crash",
     "crash latest",
     "crash all",
+    "crash others",
     "stop",
     "destroy",
     "jump",
@@ -48,35 +65,36 @@ const OPTIONS = {
 type Name = keyof typeof OPTIONS;
 export type Option<Of extends Name> = (typeof OPTIONS)[Of][number];
 export type Habits = { readonly [Of in Name]: () => Option<Of> };
-type Theme = { readonly [Of in Name]?: readonly Option<Of>[] };
+export type Theme = { readonly [Of in Name]?: readonly Option<Of>[] };
 
-/** As few nodes as possible learn of each request, and some requests stop halfway. */
+/** As few nodes as possible learn of each input, and some inputs stop halfway. */
 const BARE_QUORUMS: Theme = {
   focus: ["any", "any", "laggard", "same"],
   network: ["majority", "laggards"],
   input: ["request"],
-  until: ["result", "result", "write"],
-  order: ["sent"],
+  until: ["result", "write"],
+  order: ["sent", "random"],
+  audits: [0.15],
   rate: [0],
   ending: ["drop"],
 };
 
 /** Each theme attacks one assumption, with options that only work together. */
 const THEMES: readonly Theme[] = [
-  {},
-  {},
+  // What was begun is finished.
   BARE_QUORUMS,
-  BARE_QUORUMS,
+  { ...BARE_QUORUMS, until: ["write"], focus: ["laggard", "any"] },
   // Memory lasts.
   {
     ...BARE_QUORUMS,
-    input: ["request", "timer"],
-    mishap: ["tear"],
-    rate: [0, 0.3],
-    ending: ["drop", "crash", "crash all"],
+    focus: ["same", "same", "any"],
+    until: ["write", "write", "result"],
+    ending: ["crash", "crash others"],
   },
+  // A handler is atomic.
+  { ...BARE_QUORUMS, until: ["result"], mishap: ["tear"], rate: [0.5] },
   // A message arrives once.
-  { ...BARE_QUORUMS, network: ["pair", "laggards"], input: ["request", "timer"], mishap: ["echo"], rate: [0.5] },
+  { ...BARE_QUORUMS, network: ["pair", "laggards"], mishap: ["echo"], rate: [0.7] },
   // A message belongs to the present.
   {
     ...BARE_QUORUMS,
@@ -87,37 +105,52 @@ const THEMES: readonly Theme[] = [
     ending: ["crash", "hold"],
   },
   // A request ends before the next one begins.
-  {
-    ...BARE_QUORUMS,
-    focus: ["home", "any", "laggard"],
-    until: ["result", "result", "steps", "write"],
-    ending: ["hold"],
-  },
-  {
-    ...BARE_QUORUMS,
-    input: ["request", "request", "twice", "two nodes"],
-    order: ["random"],
-    until: ["quiet"],
-    network: ["healthy", "majority"],
-  },
-  // Nodes take turns.
-  {
-    network: ["healthy"],
-    input: ["timers"],
-    order: ["random"],
-    until: ["steps", "quiet"],
-    rate: [0.1, 0.3],
-    ending: ["none"],
-  },
-  // A leader stays in touch.
-  { focus: ["speaker"], network: ["alone"], input: ["request"], until: ["reaction"], rate: [0], ending: ["none"] },
+  { ...BARE_QUORUMS, focus: ["home", "home", "any"], until: ["result", "steps", "write"], ending: ["hold"] },
+  { ...BARE_QUORUMS, input: ["twice", "twice", "two nodes"], order: ["random"], until: ["quiet", "result"] },
 ];
 
-export function habitsOf(random: Prng): Habits {
-  const theme = random.pick(THEMES)!;
+/** Nodes time out one after another, each without knowing of the others. */
+const RIVALS: Theme = {
+  ...BARE_QUORUMS,
+  rounds: [2, 2, 3],
+  audits: [0],
+  input: ["timer"],
+  focus: ["laggard"],
+  until: ["quiet"],
+  mishap: ["tear", "echo"],
+  rate: [0, 0.5],
+  ending: ["crash others", "crash others", "hold"],
+};
+
+/** Whichever node takes the lead is cut off soon after. */
+const LOST_LEADERS: Theme = {
+  rounds: [8, 16],
+  audits: [0],
+  focus: ["speaker"],
+  network: ["alone"],
+  input: ["request"],
+  until: ["reaction"],
+  rate: [0],
+  ending: ["none"],
+};
+
+/** `hasTimers` says whether the nodes act without requests, as in an election. The empty theme allows everything. */
+export function themesFor(hasTimers: boolean): Theme[] {
+  if (!hasTimers) return [{}, {}, ...THEMES];
+  return [
+    {},
+    {},
+    ...THEMES.map((theme): Theme => ({ ...theme, input: [...theme.input!, "campaign", "campaign"] })),
+    // Nodes take turns.
+    { network: ["healthy"], input: ["timers"], order: ["random"], until: ["steps", "quiet"], rate: [0.1, 0.3] },
+    ...[RIVALS, RIVALS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS],
+  ];
+}
+
+export function habitsOf(random: Prng, theme: Theme): Habits {
   const habits = (Object.keys(OPTIONS) as Name[]).map((name) => {
     const some = random.shuffled<unknown>(OPTIONS[name]).slice(0, random.pick([1, 2, 2, 3, 3, 5]));
-    const options = (random.chance(0.88) ? theme[name] : undefined) ?? some;
+    const options = (random.chance(0.94) ? theme[name] : undefined) ?? some;
     return [name, () => random.pick<unknown>(options)];
   });
   return Object.fromEntries(habits) as Habits;

@@ -8,11 +8,13 @@ import type { Finding, Judging } from "../exercise.ts";
 import { SolutionError } from "../sandbox/source.ts";
 import { measure } from "./benchmark.ts";
 import { calm, play } from "./calm.ts";
+import { type Theme, themesFor } from "./habits.ts";
 import type { NodeHistory } from "./history.ts";
+import { Landmarks } from "./landmarks.ts";
 import { type Plan, isAllowed, nodeNames, requestId } from "./plan.ts";
 import type { FaultKind, Problem, Violation } from "./problem.ts";
 import { Process } from "./process.ts";
-import { RandomWalk, type Walk } from "./random-walk.ts";
+import { RandomWalk } from "./random-walk.ts";
 import { Recorder } from "./recorder.ts";
 import { shrink } from "./shrink.ts";
 import { Simulation } from "./simulation.ts";
@@ -24,7 +26,7 @@ const SEARCH_WORK = 700_000;
 const SHRINK_WORK = 150_000;
 const WORK_OF = { history: 2, step: 0.15, iteration: 0.005, character: 0.008 };
 /** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
-const SHARES = { systematic: 20, mixed: 58, whole: 3, slow: 11, crowded: 8 };
+const SHARES = { systematic: 17, mixed: 38, guided: 28, whole: 2, slow: 9, crowded: 6 };
 const HISTORIES_MIN = 100;
 /** A failure with more steps is worth a search for a smaller one. */
 const SHORT_STEPS = 20;
@@ -44,10 +46,13 @@ class Judge {
   /** The size of cluster for the systematic search, and for most random histories. */
   readonly #usualCount: number;
   readonly #clusters = new Map<string, Process[]>();
-  readonly #spent = { systematic: 0, mixed: 0, whole: 2_000, slow: 1_000, crowded: 5_000 };
+  readonly #spent = { systematic: 0, mixed: 0, guided: 8_000, whole: 2_000, slow: 1_000, crowded: 5_000 };
   readonly #explored: Bound[] = [];
   readonly #exploring = this.#explore();
+  readonly #landmarks = new Landmarks();
   readonly #played = { systematic: 0, random: 0 };
+  /** Each theme gets the same share of the work. */
+  #themes: { readonly theme: Theme; spent: number }[] | undefined;
   #latest: Simulation | undefined;
   #overhead = 0;
 
@@ -138,7 +143,7 @@ class Judge {
     }
   }
 
-  #walk(search: Walk | "whole"): Simulation {
+  #walk(search: Exclude<Search, "systematic">): Simulation {
     const { random } = this.#judging;
     const { nodeCounts } = this.#problem;
     const isLong = search === "slow" || search === "crowded";
@@ -148,11 +153,26 @@ class Judge {
         ? nodeCounts[0]!
         : this.#usualCount;
     const skewMsMax = this.#faults.includes("delay") ? random.pick([0, 0, 100, 5_000])! : 0;
-    for (const process of this.#clusters.get(`random ${nodeCount}`) ?? []) process.clearCache();
-    const simulation = this.#begin({ seed: random.uint32(), nodeCount, skewMsMax, moves: [] });
-    const rounds = random.pick(isLong ? [1, 1, 2, 3] : [2, 3, 4, 6, 8, 12, 16, 24])!;
-    new RandomWalk(simulation, random, this.#faults).run(isLong ? search : "mixed", rounds);
-    calm(simulation, search !== "whole");
+    const landmark = search === "guided" ? this.#landmarks.next() : undefined;
+    const plan = landmark ?? { seed: random.uint32(), nodeCount, skewMsMax, moves: [], isOpen: true };
+    for (const process of this.#clusters.get(`random ${plan.nodeCount}`) ?? []) process.clearCache();
+    const simulation = play(this.#begin(plan), plan);
+    const rounds = random.pick(landmark ? [0, 0, 1, 1, 2] : isLong ? [1, 1, 2, 3] : []);
+    this.#themes ??= themesFor(simulation.cluster.nodes.some(({ timers }) => timers.length > 0)).map((theme) => ({
+      theme,
+      spent: 0,
+    }));
+    const turn = search === "mixed" ? this.#themes.reduce((a, b) => (b.spent < a.spent ? b : a)) : undefined;
+    const before = this.#work;
+    new RandomWalk(simulation, random, this.#faults, (landmark ? random.pick(this.#themes) : turn)?.theme ?? {}).run(
+      isLong ? search : "mixed",
+      () => this.#landmarks.note(simulation),
+      rounds,
+    );
+    // After audits, the calm can only show a lack of progress, for which a sample is enough.
+    if ((turn ?? landmark) === undefined || this.#problem.audit === undefined || random.chance(0.2))
+      calm(simulation, search !== "whole");
+    if (turn !== undefined) turn.spent += this.#work - before;
     this.#played.random++;
     return simulation;
   }

@@ -24,7 +24,7 @@ const functionName = v.pipe(
 );
 const schema = v.strictObject({
   ...{ title: v.string(), task: v.array(v.string()), starter: v.string(), hint: text, lesson: text },
-  ...{ requestType: text, bookkeeping: texts, entries: texts, isSequential: flag },
+  ...{ requestType: text, audit: text, bookkeeping: texts, entries: texts, isSequential: flag },
   ...{ requests: v.function(), check: v.function(), checkEnd: hook, finalRequests: hook },
   ...{ prepare: hook, label: hook, expected: hook, mustReply: hook },
   functions: v.optional(
@@ -62,6 +62,8 @@ function problemOf(definition: unknown): Problem {
     throw new ExerciseError('The fault "lost reply" needs `retries`.');
   if (entries.length === 0 || entries.some((node) => !nodeNames(nodeCounts[0]!).includes(node)))
     throw new ExerciseError("The exercise's `entries` must name nodes of its smallest cluster, such as A.");
+  if (given.audit !== undefined && !given.requests(0).some(({ type }) => type === given.audit))
+    throw new ExerciseError("The exercise's `audit` must be the type of one of its requests.");
   for (let index = 0; index < requestsMax; index++)
     if (!v.is(requestsSchema, given.requests(index)))
       throw new ExerciseError(`\`requests(${index})\` must return an array of objects with a \`type\` and no \`id\`.`);

@@ -139,6 +139,8 @@ export interface NodeExercise<Request extends Body = Body> {
   readonly faults: readonly FaultKind[];
   /** What the request with this index may be. The systematic search uses the first three. */
   requests(index: number): readonly Request[];
+  /** The type of the requests that reveal mistakes, such as "read". Random histories send more of these. */
+  readonly audit?: Request["type"];
   /** The most requests in a history. The default is 40. */
   readonly requestsMax?: number;
   /** The nodes that get requests. By default, all do. */

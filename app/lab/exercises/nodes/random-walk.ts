@@ -4,7 +4,7 @@
  */
 
 import type { Prng } from "../../../../src/base/prng.ts";
-import { type Habits, type Option, habitsOf } from "./habits.ts";
+import { type Habits, type Option, type Theme, habitsOf } from "./habits.ts";
 import { type Packet, moveOn } from "./network.ts";
 import { type Move, isAllowed, linksAround, requestId } from "./plan.ts";
 import type { FaultKind } from "./problem.ts";
@@ -29,24 +29,30 @@ export class RandomWalk {
   #taste: () => number;
   #focus: string;
 
-  constructor(simulation: Simulation, random: Prng, faults: readonly FaultKind[]) {
+  constructor(simulation: Simulation, random: Prng, faults: readonly FaultKind[], theme: Theme) {
     [this.#simulation, this.#random, this.#faults] = [simulation, random, faults];
-    this.#habits = habitsOf(random);
-    this.#focus = this.#home = this.#anyNode();
+    this.#habits = habitsOf(random, theme);
+    this.#focus = this.#home = simulation.clients.operations.at(-1)?.node ?? this.#anyNode();
     this.#firstId = random.below(8_000);
     // Half of the histories use only a few neighbouring requests, so that these meet and repeat.
-    const [first, count] = [random.below(1_000), this.#pick(3, 4, 840, 840)];
+    const [first, count] = [random.below(1_000), this.#pick(3, 3, 840, 840)];
     this.#taste = () => first + random.below(count);
   }
 
-  run(walk: Walk, rounds: number): void {
+  run(walk: Walk, onRound: () => void, rounds: number = this.#habits.rounds()): void {
     const { cluster, clients, problem } = this.#simulation;
     const goesOn = () => !this.#simulation.hasFailed && cluster.steps < STEPS_MAX[walk];
     const play = (count: number) => {
-      for (let left = count; left > 0 && goesOn(); left--) this.#round();
+      for (let left = count; left > 0 && goesOn(); left--) {
+        this.#round();
+        onRound();
+        if (walk === "mixed" && left > 1 && this.#random.chance(this.#habits.audits())) this.#audit();
+      }
     };
-    if (this.#random.chance(0.5)) this.#simulation.wait(1_000, 4 * cluster.names.length);
+    if (this.#simulation.moves.length === 0 && this.#random.chance(0.3))
+      this.#simulation.wait(1_000, 4 * cluster.names.length);
     play(rounds);
+    if (walk === "mixed" && (rounds === 0 || this.#random.chance(0.6))) this.#audit();
     if (walk === "mixed") return void (this.#random.chance(0.3) && this.#end("destroy"));
     if (walk === "slow") this.#linger();
     else {
@@ -66,7 +72,29 @@ export class RandomWalk {
     }
     for (const { id, node } of clients.operations.slice(0, 3))
       if (this.#random.chance(0.5)) this.#try({ kind: "retry", id, node: this.#pick(node, this.#anyNode()) });
-    for (let left = this.#pick(0, 1, 3, 6); left > 0; left--) this.#round();
+    for (let left = this.#pick(0, 1, 3); left > 0; left--) this.#round();
+    this.#audit();
+  }
+
+  /** Asks a few nodes in turn, each with a bare majority, before later requests can cover a mistake up. */
+  #audit(): void {
+    const { cluster, problem } = this.#simulation;
+    if (problem.audit === undefined) return;
+    for (const node of cluster.names) this.#try({ kind: "restart", node });
+    const nodes = this.#random.chance(0.4) ? this.#byAge().reverse() : this.#random.shuffled(cluster.names);
+    for (const node of [nodes[0]!, nodes.at(-1)!, nodes[1]!].slice(this.#pick(0, 0, 1), this.#pick(2, 2, 3))) {
+      this.#focus = node;
+      this.#shapeNetwork(this.#pick("laggards", "majority"));
+      this.#withOldMessages(() => this.#request(node, problem.audit));
+      this.#work("quiet", 0);
+    }
+  }
+
+  /** An old message does most harm when its receiver has just asked for a new one. */
+  #withOldMessages(give: () => void): void {
+    const old = this.#simulation.cluster.network.held.filter(({ to }) => to === this.#focus).slice(-12);
+    give();
+    if (this.#random.chance(0.5)) for (const packet of old) this.#try(moveOn("deliver", packet));
   }
 
   #linger(): void {
@@ -95,10 +123,7 @@ export class RandomWalk {
     const [rate, { cluster }] = [habits.rate(), this.#simulation];
     const { steps } = cluster;
     if (this.#random.chance(rate) && habits.mishap() === "tear") this.#tear(this.#focus);
-    const old = cluster.network.held.filter(({ to }) => to === this.#focus).slice(-12);
-    this.#give(habits.input());
-    // An old message does most harm when its receiver has just asked for a new one.
-    if (this.#random.chance(0.5)) for (const packet of old) this.#try(moveOn("deliver", packet));
+    this.#withOldMessages(() => this.#give(habits.input()));
     const until = habits.until();
     if (until !== "write" || cluster.node(this.#focus).wroteIn <= steps || this.#random.chance(0.6))
       this.#work(until, rate);
@@ -143,6 +168,9 @@ export class RandomWalk {
     const { cluster, clients } = this.#simulation;
     const node = this.#focus;
     if (input === "none" && cluster.network.flying.length > 0) return;
+    // A node that has missed a round of elections needs a second attempt.
+    for (let left = input === "campaign" ? this.#pick(1, 2) : 0; left > 0 && this.#try({ kind: "timer", node }); left--)
+      this.#work(left === 1 ? this.#pick("quiet", "quiet", "steps") : "quiet", this.#habits.rate() / 2);
     if (input === "timers") this.#try({ kind: "timer", node: this.#anyNode() });
     if ((input === "timer" || input === "timers") && this.#try({ kind: "timer", node }) && this.#random.chance(0.7))
       return;
@@ -154,12 +182,13 @@ export class RandomWalk {
     if (input === "all nodes") for (const other of cluster.names) if (other !== node) this.#request(other);
   }
 
-  #request(wanted: string): boolean {
+  #request(wanted: string, type?: string): boolean {
     const { clients, problem } = this.#simulation;
     const node = problem.entries?.includes(wanted) === false ? this.#pick(...problem.entries) : wanted;
     const index = clients.operations.length;
-    if (index >= problem.requestsMax || clients.waitingAt(node) >= OVERLAP_MAX) return false;
-    const bodies = problem.requests(index);
+    if (index >= problem.requestsMax || clients.waitingAt(node) >= OVERLAP_MAX + (type ? 1 : 0)) return false;
+    const bodies = problem.requests(index).filter((body) => body.type === (type ?? body.type));
+    if (bodies.length === 0) return false;
     return this.#try({
       kind: "request",
       node,
@@ -238,10 +267,13 @@ export class RandomWalk {
     const { network, latest, names } = this.#simulation.cluster;
     if (ending === "release" || this.#random.chance(0.15))
       for (const packet of network.held.slice(-20)) if (this.#random.chance(0.5)) this.#try(moveOn("deliver", packet));
+    if (ending.startsWith("crash") && this.#random.chance(0.6)) this.#end("drop");
     if (ending === "drop" || ending === "hold")
       for (const packet of network.flying.slice(0, 20)) this.#try(moveOn(ending, packet));
     if (ending === "crash" || ending === "crash latest") this.#reboot(ending === "crash" ? this.#focus : latest.node);
     if (ending === "crash all") for (const node of names) this.#reboot(node);
+    if (ending === "crash others")
+      for (const node of names) if (node !== this.#focus && !network.isCut(node, this.#focus)) this.#reboot(node);
     if (ending === "stop") this.#try({ kind: "crash", node: this.#focus });
     if (ending === "destroy") this.#try({ kind: "destroy", node: this.#pick(this.#focus, latest.node) });
     if (ending === "jump") this.#try({ kind: "jump", ms: this.#pick(5, 200, 3_000, 100_000) });
