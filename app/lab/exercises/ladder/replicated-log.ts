@@ -60,7 +60,7 @@ export default defineExercise<Append>({
   title: "Replicate a log with Raft",
   task: [
     'Three to five nodes keep one log. Clients send `{ type: "append", value }` to any node, often several at once. ' +
-      "Values are strings, and may repeat. Each request adds at most one entry, and is never sent again.",
+      "Values are strings, and may repeat. Each request adds at most one entry of its own, and is never sent again.",
     "Each node calls `commit(index, value)` for every entry that it knows to be final, in order from index 1. It may " +
       "repeat these calls, as after a crash. No two calls may ever give one index different values. An entry that " +
       "you add for your own purposes has the value `null`.",

@@ -133,9 +133,9 @@ export default defineExercise<KeyAccess>({
       'which sends one request at a time. Reply to its `{ type: "get", key }` with `{ values, context }`, where the ' +
       "context is any JSON. The client returns its latest context for the key, if it has one, in " +
       '`{ type: "put", key, value, context }`. Each value is a new string.',
-    "A put replaces the values that came with its context, and may replace the same client’s earlier puts. All other " +
-      "values stay beside it, as siblings. A get may be out of date, but never returns a value together with the one " +
-      "that replaced it.",
+    "A put replaces the values that came with its context. It may also replace the same client’s earlier puts, and " +
+      "whatever the writers of all these had seen or put. All other values stay beside it, as siblings. A get may be " +
+      "out of date, but never returns a value together with the one that replaced it.",
     "Messages are lost, duplicated and delayed, links are cut, and clocks disagree. A node may crash even in the " +
       "middle of a handler, and keeps only its disk. One node may be lost for good, with its disk, and no " +
       "acknowledged put may be lost with it. Reply to a get within a second, even alone. Reply to a put within a " +
@@ -246,6 +246,6 @@ function onTimer(name) {
       { node, atMs: 100 * (i + 1), body: { type: "get", key: "ada" } },
       { node, atMs: 100 * (i + 1), body: { type: "put", key: "ada", value: VALUES[i]! } },
     ]),
-    reference: { messagesPerRequest: 3.3, latencyMs: 4 },
+    reference: { messagesPerRequest: 6.4, latencyMs: 14 },
   },
 });

@@ -54,7 +54,8 @@ export default defineExercise<Transaction>({
       "reply sends its request to A again.",
     "At each node, A included, `prepare(tx)` returns whether that node can commit, and `decide(tx, outcome)` carries " +
       "the outcome out. Both may be called again. All decisions and replies for a transaction must agree. It may " +
-      "commit only after `prepare` has returned true at every node, and it must commit if all can and nothing fails.",
+      "commit only after `prepare` has returned true at every node, and it must commit if all can and nothing fails " +
+      "or is late.",
     "Messages are lost, duplicated and delayed, links are cut, and clocks run at any speed. A node may crash even in " +
       "the middle of a handler, such as just after `prepare` or just before `decide`. It always restarts, with only " +
       "its disk.",

@@ -104,6 +104,8 @@ const THEMES: readonly Theme[] = [
     rate: [0.7],
     ending: ["crash", "hold"],
   },
+  // Each request builds on the one before.
+  { ...BARE_QUORUMS, rounds: [4, 8], network: ["healthy"], input: ["request", "two nodes"], until: ["quiet"] },
   // A request ends before the next one begins.
   { ...BARE_QUORUMS, focus: ["home", "home", "any"], until: ["result", "steps", "write"], ending: ["hold"] },
   { ...BARE_QUORUMS, input: ["twice", "twice", "two nodes"], order: ["random"], until: ["quiet", "result"] },

@@ -12,7 +12,7 @@ import { type Theme, themesFor } from "./habits.ts";
 import type { NodeHistory } from "./history.ts";
 import { Landmarks } from "./landmarks.ts";
 import { type Plan, isAllowed, nodeNames, requestId } from "./plan.ts";
-import type { FaultKind, Problem, Violation } from "./problem.ts";
+import type { Body, FaultKind, Problem, Violation } from "./problem.ts";
 import { Process } from "./process.ts";
 import { RandomWalk } from "./random-walk.ts";
 import { Recorder } from "./recorder.ts";
@@ -171,7 +171,7 @@ class Judge {
     );
     // After audits, the calm can only show a lack of progress, for which a sample is enough.
     if ((turn ?? landmark) === undefined || this.#problem.audit === undefined || random.chance(0.2))
-      calm(simulation, search !== "whole");
+      calm(simulation, search !== "whole" && (search !== "crowded" || random.chance(0.5)));
     if (turn !== undefined) turn.spent += this.#work - before;
     this.#played.random++;
     return simulation;
@@ -198,7 +198,13 @@ class Judge {
       const shrunk = this.#shrink(other, workMax);
       if (weightOf(shrunk) < weightOf(best)) best = shrunk;
     }
-    return best;
+    // A failure is easier to read without repeated or unusual values, whichever promise it then breaks.
+    let index = 0;
+    const usual = (body: Body): Body =>
+      this.#problem.requests(index++ % this.#problem.requestsMax).find(({ type }) => type === body.type) ?? body;
+    const moves = best.plan.moves.map((move) => (move.kind === "request" ? { ...move, body: usual(move.body) } : move));
+    const plain = index > this.#problem.requestsMax ? best : this.#replay({ ...best.plan, moves });
+    return plain.hasFailed ? plain : best;
   }
 
   #shrink(failure: Simulation, workMax: number): Simulation {

@@ -7,7 +7,7 @@ import type { Prng } from "../../../../src/base/prng.ts";
 import { type Habits, type Option, type Theme, habitsOf } from "./habits.ts";
 import { type Packet, moveOn } from "./network.ts";
 import { type Move, isAllowed, linksAround, requestId } from "./plan.ts";
-import type { FaultKind } from "./problem.ts";
+import type { Body, FaultKind } from "./problem.ts";
 import type { Simulation } from "./simulation.ts";
 
 /** "crowded" has as many requests as the exercise allows, and in "slow" a fault lasts for minutes or days. */
@@ -58,13 +58,14 @@ export class RandomWalk {
     else {
       const [taste, until] = [this.#taste, this.#pick("quiet", "quiet", "result")];
       if (this.#random.chance(0.7)) this.#taste = () => 0;
-      if (this.#random.chance(0.5)) this.#shapeNetwork("healthy");
+      this.#shapeNetwork(this.#pick("same", "healthy", "healthy", "deaf", "deaf", "mute", "alone"));
+      const isLoyal = this.#random.chance(0.6);
       for (
         let left = problem.requestsMax / this.#pick(1.1, 2, 4) - clients.operations.length;
         left > 0 && goesOn();
         left--
       ) {
-        this.#request(this.#nextFocus());
+        this.#request(isLoyal ? this.#focus : this.#nextFocus());
         this.#work(until, 0);
         if (cluster.network.flying.length + clients.calls.length > 0) this.#simulation.wait(10, ROUND_STEPS_MAX);
       }
@@ -189,12 +190,16 @@ export class RandomWalk {
     if (index >= problem.requestsMax || clients.waitingAt(node) >= OVERLAP_MAX + (type ? 1 : 0)) return false;
     const bodies = problem.requests(index).filter((body) => body.type === (type ?? body.type));
     if (bodies.length === 0) return false;
-    return this.#try({
-      kind: "request",
-      node,
-      id: requestId(this.#firstId + index),
-      body: bodies[this.#taste() % bodies.length]!,
-    });
+    const chosen = this.#taste() % bodies.length;
+    const send = (body: Body): boolean =>
+      this.#try({ kind: "request", node, id: requestId(this.#firstId + clients.operations.length), body });
+    // If requests depend on earlier replies, a client often asks something else first.
+    const other = problem.prepare && bodies.slice(chosen).find((body) => body.type !== bodies[chosen]!.type);
+    if (other === undefined || index + 1 >= problem.requestsMax || this.#random.chance(0.3))
+      return send(bodies[chosen]!);
+    if (!send(other)) return false;
+    if (!clients.mayAsk(node)) this.#work("result", 0);
+    return send(problem.requests(index + 1)[chosen] ?? other);
   }
 
   #work(until: Option<"until">, mishapRate: number): void {

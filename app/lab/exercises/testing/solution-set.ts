@@ -23,8 +23,13 @@ export function rightSolutions({ styles }: SolutionSet, seed: number): [style: s
   return Object.entries(styles).map(([style, source]) => [style, typeof source === "string" ? source : source(seed)]);
 }
 
-/** Returns the source with one piece replaced. Throws if it is missing, since a test would then prove nothing. */
-export function edited(source: string, piece: string, replacement: string): string {
+/** Takes pairs of a piece and its replacement. Throws if a piece is missing, since a test would then prove nothing. */
+export function edited(source: string, ...pairs: string[]): string {
+  const [piece, replacement, ...rest] = pairs;
+  if (piece === undefined) return source;
   if (!source.includes(piece)) throw new Error(`The solution does not contain ${piece}`);
-  return source.replace(piece, () => replacement);
+  return edited(
+    source.replace(piece, () => replacement!),
+    ...rest,
+  );
 }

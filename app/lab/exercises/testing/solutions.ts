@@ -12,6 +12,10 @@ import { mergeRemovalsSolutions } from "./solutions/merge-removals.ts";
 import { preferenceListSolutions } from "./solutions/preference-list.ts";
 import { registerSolutions } from "./solutions/register.ts";
 import { firstDynamoSolutions } from "./solutions/first-dynamo.ts";
+import { smallDynamoSolutions } from "./solutions/small-dynamo.ts";
+import { leaderElectionSolutions } from "./solutions/leader-election.ts";
+import { replicatedLogSolutions } from "./solutions/replicated-log.ts";
+import { twoPhaseCommitSolutions } from "./solutions/two-phase-commit.ts";
 
 const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   broadcast: broadcastSolutions,
@@ -22,6 +26,10 @@ const SETS: Readonly<Record<ExerciseId, SolutionSet>> = {
   "merge-carts": mergeCartsSolutions,
   "merge-removals": mergeRemovalsSolutions,
   "preference-list": preferenceListSolutions,
+  "small-dynamo": smallDynamoSolutions,
+  "leader-election": leaderElectionSolutions,
+  "replicated-log": replicatedLogSolutions,
+  "two-phase-commit": twoPhaseCommitSolutions,
   register: registerSolutions,
   "first-dynamo": firstDynamoSolutions,
 };

@@ -1,7 +1,7 @@
-/** Example solutions of the exercise on a small Dynamo. */
+/** Example solutions of the retired exercise on a small Dynamo with W = 1. */
 
 import { type SolutionSet, edited } from "../solution-set.ts";
-import { smallDynamoSurvivors } from "./small-dynamo-survivors.ts";
+import { firstDynamoSurvivors } from "./first-dynamo-survivors.ts";
 
 /** The reference solution, which follows the hint. */
 const VECTOR_CLOCKS = `const stored = (key) => disk.get("key " + key) ?? [];
@@ -286,5 +286,5 @@ export const firstDynamoSolutions: SolutionSet = {
       /asked alone/,
     ],
   },
-  survivors: smallDynamoSurvivors,
+  survivors: firstDynamoSurvivors,
 };

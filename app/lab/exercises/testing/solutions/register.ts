@@ -162,7 +162,7 @@ function onMessage(from, { ask, told, r }) {
 }`;
 
 const STORE = 'await ask({ type: "store", copy }, majority);';
-const OLDER = /later read returned the older/;
+const OLDER = /later read returned the older|no order of the requests/;
 const SILENT = /did not reply/;
 
 export const registerSolutions: SolutionSet = {
@@ -256,6 +256,24 @@ export const registerSolutions: SolutionSet = {
     "overwrites a newer copy": [edited(AWAITING, "if (isNewer(question.copy, stored())) ", ""), OLDER],
     "takes half for a majority": [
       edited(AWAITING, "Math.floor(nodes.length / 2) + 1", "Math.ceil(nodes.length / 2)"),
+      OLDER,
+    ],
+    "skips a write of the value that it finds": [
+      edited(
+        AWAITING,
+        "  if (request.type",
+        "  if (request.value === copy.value) return reply(request);\n  if (request.type",
+      ),
+      OLDER,
+    ],
+    "lets a read join one that is under way": [
+      edited(
+        AWAITING,
+        "  const copies =",
+        '  if (request.type === "read" && readers.push(request) > 1) return;\n  const copies =',
+        "reply(request, copy.value);",
+        'for (const each of request.type === "read" ? readers.splice(0) : [request]) reply(each, copy.value);',
+      ).concat("\nconst readers = [];"),
       OLDER,
     ],
     "never retries": [edited(AWAITING, "setTimer(id, 100);", ""), SILENT],

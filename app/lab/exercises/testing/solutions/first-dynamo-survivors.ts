@@ -2,7 +2,7 @@
 
 import type { SolutionSet } from "../solution-set.ts";
 
-export const smallDynamoSurvivors: SolutionSet["survivors"] = {
+export const firstDynamoSurvivors: SolutionSet["survivors"] = {
   "vector clocks": [
     {
       why: "The change has no effect on any value that occurs.",
