@@ -46,8 +46,7 @@ export const QUICK = [
 export const LONG = [
   "app/lab/assignments/break-it.test.ts",
   "app/lab/assignments/pictures.test.ts",
-  "app/lab/exercises/nodes/replication-strictness.test.ts",
-  "app/lab/exercises/nodes/replication.test.ts",
+  "app/lab/exercises/ladder/strictness.test.ts",
   "app/lab/exercises/strictness.test.ts",
   "e2e/node/aws-cli.test.ts",
   "e2e/node/backup-script.test.ts",

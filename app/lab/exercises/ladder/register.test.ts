@@ -1,14 +1,15 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../../src/base/prng.ts";
-import { type Access, unexplainedRead } from "./linearizability.ts";
-import type { Operation } from "./problem.ts";
+import type { Observed, Operation } from "../format.ts";
+import register from "./register.ts";
 
+type Access = ReturnType<typeof register.requests>[number];
 type Call = Operation<Access>;
 
 function call(node: string, type: Access["type"], value: string | null, sent: number, replied?: number): Call {
   const body: Access = type === "read" ? { type } : { type, value: value! };
-  const reply = replied === undefined ? undefined : { atMs: 0, order: replied, result: value };
-  return { id: "", client: 0, node, body, isFinal: false, sent: { atMs: 0, order: sent }, reply };
+  const reply = replied === undefined ? undefined : { atMs: 0, steadyMs: 0, order: replied, result: value };
+  return { id: "", node, body, isFinal: false, sent: { atMs: 0, steadyMs: 0, order: sent }, reply };
 }
 
 /** Checks after each reply, as the simulator does. */
@@ -17,7 +18,11 @@ function failureOf(calls: readonly Call[]): string | undefined {
     const operations = calls
       .filter(({ sent }) => sent.order < order)
       .map((each) => (each.reply && each.reply.order > order ? { ...each, reply: undefined } : each));
-    const violation = unexplainedRead({ operations, ended: operations.find(({ reply }) => reply?.order === order)! });
+    const observed: Partial<Observed<Access>> = {
+      operations,
+      answered: operations.find(({ reply }) => reply?.order === order),
+    };
+    const violation = register.check(observed as Observed<Access>);
     if (violation !== undefined) return violation.says;
   }
   return undefined;
@@ -33,17 +38,17 @@ function hasOrder(left: readonly Call[], value: unknown = null): boolean {
   });
 }
 
-test("the checker agrees with a search of all orders on 5,000 random histories", () => {
+test("the checker agrees with a search of all orders on 5,000 random histories with repeated values", () => {
   const random = Prng.fromNumber(1);
   const verdicts = Array.from({ length: 5_000 }, () => {
-    const length = random.between(2, 7);
+    const length = random.between(2, 9);
     const jittered = Array.from({ length: 2 * length }, (_, i) => i + 6 * (random.uint32() / 2 ** 32));
     const written: string[] = [];
     const calls = Array.from({ length }, (_, i) => {
       const [sent, replied] = jittered.slice(2 * i, 2 * i + 2).sort((a, b) => a - b) as [number, number];
       const type = random.chance(0.45) ? "write" : "read";
-      if (type === "write") written.push(`v${i}`);
-      const value = type === "write" ? `v${i}` : random.pick([null, `v${i + 1}`, ...written, ...written].slice(-6))!;
+      if (type === "write") written.push(`v${random.below(3)}`);
+      const value = type === "write" ? written.at(-1)! : random.pick([null, "v0", ...written, ...written].slice(-6))!;
       return call("A", type, value, sent, random.chance(0.2) ? undefined : replied);
     });
     const isAccepted = failureOf(calls) === undefined;

@@ -1,10 +1,8 @@
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { check } from "../check.ts";
-import { edited, rightSolutions } from "../testing/solution-set.ts";
-import { broadcastSolutions } from "../testing/solutions/broadcast.ts";
+import { EXERCISES } from "../index.ts";
+import { edited } from "../testing/solution-set.ts";
 import { countOnceSolutions } from "../testing/solutions/count-once.ts";
-import { broadcast } from "./broadcast.ts";
-import { countOnce } from "./count-once.ts";
 import type { NodeHistory } from "./history.ts";
 
 function expectOneScreen({ steps, messages, requests, blamed }: NodeHistory): void {
@@ -20,27 +18,15 @@ function expectOneScreen({ steps, messages, requests, blamed }: NodeHistory): vo
   }
 }
 
-// `npm run exercises:mutants` checks the right solutions of the other styles.
-describe.each([
-  ["broadcast", broadcast, broadcastSolutions],
-  ["count-once", countOnce, countOnceSolutions],
-] as const)("%s", { timeout: 120_000 }, (_, exercise, solutions) => {
-  test("the reference solution passes with the reference figures", async () => {
-    const { summary, costs } = await check(exercise, rightSolutions(solutions, 1)[0]![1], 1);
-    expect(summary).toMatch(/^No counterexample in \d{3,} histories\.$/);
-    expect(costs!.yours).toEqual(costs!.reference);
-  });
+const { broadcast, "count-once": countOnce } = EXERCISES;
 
-  test("the starting code fails with one request and one message", async () => {
-    const { history } = await check(exercise, exercise.starter, 1);
-    expect([history!.nodes.length, history!.messages.length, history!.requests.length]).toEqual([2, 1, 2]);
-  });
-
-  test.each(Object.entries(solutions.wrong))("a node that %s fails on one screen", async (_, [source, failure]) => {
-    const { summary, history } = await check(exercise, source, 1);
-    expect(summary).toMatch(failure);
-    expectOneScreen(history!);
-  });
+test("an earlier failure is replayed first, also on changed code, unless its fault is switched off", async () => {
+  const source = countOnceSolutions.wrong["acknowledges before it writes"]![0];
+  const earlier = [(await check(countOnce, source, 1)).history!.plan!];
+  const changed = edited(source, "setTimer(id, 200)", "setTimer(id, 150)");
+  expect(await check(countOnce, changed, 2, undefined, { earlier, effort: 0 })).toMatchObject({ replayed: 0 });
+  const mild = { earlier, effort: 0.02, faults: ["loss", "crash"] } as const;
+  expect(await check(countOnce, changed, 2, undefined, mild)).toMatchObject({ outcome: "passed" });
 });
 
 test("a crash inside a handler keeps the earlier writes, and undoes the later ones", async () => {

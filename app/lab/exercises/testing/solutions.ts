@@ -48,3 +48,7 @@ export const FUNCTION_EXERCISES = [
   "counter",
   "choose-quorum",
 ] as const;
+
+export const NODE_EXERCISES = (Object.keys(SETS) as ExerciseId[]).filter(
+  (id) => !FUNCTION_EXERCISES.some((other) => other === id),
+);

@@ -114,7 +114,7 @@ export const countOnceSolutions: SolutionSet = {
       edited(LEADER, SAVE, `disk.set("ledger", { ...this.state, ids: this.state.ids.slice(0, -1) });\n${SAVE}`),
       TWICE,
     ],
-    "remembers only the latest ten ids": [edited(LEADER, "ids, id]", "ids, id].slice(-10)"), TWICE],
+    "remembers only the latest fifty ids": [edited(LEADER, "ids, id]", "ids, id].slice(-50)"), TWICE],
     "recognizes a retry only at the same node": [PER_NODE, TWICE],
     "replies before it writes": [
       edited(edited(ACKS, "  reply(request);\n", ""), "disk.set(request.id", "reply(request);\n  disk.set(request.id"),

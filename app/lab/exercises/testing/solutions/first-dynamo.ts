@@ -254,6 +254,14 @@ export const firstDynamoSolutions: SolutionSet = {
       wrong("if (due.length > 0)", "if (due.length > 0 && ++tries < 30)").concat("\nlet tries = 0;"),
       EITHER,
     ],
+    "lets hints expire after a day": [
+      edited(
+        wrong("{ owner, id, key, version }", "{ owner, id, key, version, at: Date.now() }"),
+        'disk.get("hints") ?? []',
+        '(disk.get("hints") ?? []).filter(({ at }) => Date.now() - at < 86400000)',
+      ),
+      EITHER,
+    ],
     "keeps at most three siblings": [wrong("[...siblings, version]", "[...siblings, version].slice(-3)"), EITHER],
     "replies before it saves its hints": [
       edited(wrong("  reply(request);\n}", "}"), "const added = [];", "const added = [];\n  reply(request);"),
