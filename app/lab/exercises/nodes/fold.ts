@@ -14,8 +14,19 @@ const EFFECTS_MAX = 12;
 /** A node that sends a hundred messages in one step gets only a few arrows to each peer. */
 const ARROWS_PER_LINK_MAX = 3;
 
-/** `struck` has the indexes of the messages that a fault lost, delayed or duplicated. */
-export function fold(history: NodeHistory, struck: ReadonlySet<number>, room = STEPS_MAX): NodeHistory {
+/** Stands for steps that are left out. */
+export interface Gap extends Step {
+  /** Each node's last step among them, which has its state. */
+  readonly latest?: readonly Step[];
+}
+
+/** `struck` has the indexes of the messages that a fault lost, delayed or duplicated. Pinned steps take no room. */
+export function fold(
+  history: NodeHistory,
+  struck: ReadonlySet<number>,
+  isPinned?: (step: Step) => boolean,
+  room = STEPS_MAX,
+): NodeHistory {
   const { steps, messages } = history;
   const undelivered = steps.map((): number[] => []);
   for (const [index, { sentIn, fate, to }] of messages.entries()) {
@@ -33,7 +44,8 @@ export function fold(history: NodeHistory, struck: ReadonlySet<number>, room = S
       const message: number | undefined = steps[at]!.message;
       chain.push(at);
       arrows.push(...undelivered[at]!, ...(message === undefined || drawn.has(message) ? [] : [message]));
-      if (drawn.size + arrows.length > messagesMax || kept.size + chain.length > stepsMax) return false;
+      if (drawn.size + arrows.length > messagesMax + pinned.messages) return false;
+      if (kept.size + chain.length > stepsMax + pinned.steps) return false;
       at = message === undefined ? undefined : messages[message]!.sentIn;
     }
     for (const each of chain) kept.add(each);
@@ -42,19 +54,30 @@ export function fold(history: NodeHistory, struck: ReadonlySet<number>, room = S
   }
 
   const changes = changesOf(steps);
+  for (const [index, step] of steps.entries()) {
+    if (step.kind !== "skip" && isPinned?.(step) !== true) continue;
+    kept.add(index);
+    for (const each of undelivered[index]!) drawn.add(each);
+    if (step.message === undefined) continue;
+    drawn.add(step.message);
+    kept.add(messages[step.message]!.sentIn);
+  }
+  const pinned = { steps: kept.size, messages: drawn.size };
   const ranks = ranksOf(history, struck, changes);
   const ranked = (rank: number): number[] => [...steps.keys()].filter((index) => ranks[index] === rank);
   for (const index of ranked(0).slice(0, history.nodes.length)) keep(index, Infinity, Infinity);
   // The last step is shown even if the chain that led to it is too long to draw.
   for (const index of history.blamed.slice(-12).reverse()) if (!keep(index, MESSAGES_MAX, STEPS_MAX)) kept.add(index);
   const stepsMax = ranked(0).length > ESSENTIAL_STEPS_MAX ? STEPS_MAX / 2 : ESSENTIAL_STEPS_MAX;
-  for (const index of ranked(0)) if (!keep(index, MESSAGES_MAX, stepsMax) && kept.size < stepsMax) kept.add(index);
+  for (const index of ranked(0))
+    if (!keep(index, MESSAGES_MAX, stepsMax) && kept.size < stepsMax + pinned.steps) kept.add(index);
   for (const rank of [1, 2, 3]) for (const index of ranked(rank)) keep(index, MESSAGES_MAX, room);
   const repeats = ranked(4);
   if (kept.size + repeats.length <= room) for (const index of repeats) keep(index, MESSAGES_MAX, room);
   const folded = excerpt(history, kept, drawn, changes);
   // The steps that stand for gaps take room too.
-  return folded.steps.length > STEPS_MAX && room > STEPS_MAX / 2 ? fold(history, struck, room - 6) : folded;
+  const isLong = folded.steps.length > STEPS_MAX + pinned.steps;
+  return isLong && room > STEPS_MAX / 2 ? fold(history, struck, isPinned, room - 6) : folded;
 }
 
 /** What each step changes at its node. */
@@ -76,9 +99,10 @@ function ranksOf(history: NodeHistory, struck: ReadonlySet<number>, changes: Ret
   const isAmongFirst = (most: number, key: string): boolean =>
     seen.set(key, (seen.get(key) ?? 0) + 1).get(key)! <= most;
   let epoch = 0;
-  return steps.map(({ kind, node = "", message, effects, printed }, index) => {
+  return steps.map(({ kind, node = "", message, effects, printed, reports = [] }, index) => {
     if (kind === "heal" || kind === "restart") epoch++;
     if ((kind !== "message" && kind !== "timer") || replies.has(index)) return 0;
+    if (reports.some((report) => isAmongFirst(1, report))) return 0;
     const deeds = effects.filter((effect) => !effect.startsWith("setTimer"));
     const { from = "", text = "" } = message === undefined ? {} : messages[message]!;
     // Counters and sequence numbers make a repeated step look new.
@@ -102,7 +126,7 @@ function excerpt(
   const messageAt = renumbered(drawn);
   const requestAt = renumbered([...history.requests.keys()].filter((i) => kept.has(history.requests[i]!.sentIn)));
   const stepAt = new Map<number, number>();
-  const steps: Step[] = [];
+  const steps: Gap[] = [];
   let gap: number[] = [];
   for (const [index, step] of history.steps.entries()) {
     if (!kept.has(index)) {
@@ -113,8 +137,10 @@ function excerpt(
     if (isChange || gap.length > 5) {
       const what = isChange ? "" : ", in which no node’s state changes";
       const says = `Not shown: ${count(gap.length, "step")}${what}.`;
-      const { atMs } = history.steps[gap[0]!]!;
-      steps.push({ kind: "skip", atMs, says, effects: [], printed: [], variables: [], disk: [] });
+      const omitted = gap.map((each) => history.steps[each]!);
+      const latest = history.nodes.flatMap((name) => omitted.findLast(({ node }) => node === name) ?? []);
+      const { atMs, position } = omitted.at(-1)!;
+      steps.push({ kind: "skip", atMs, position, says, latest, effects: [], printed: [], variables: [], disk: [] });
     }
     gap = [];
     const more = step.effects.length - EFFECTS_MAX;

@@ -2,6 +2,7 @@
 
 import { count, listed } from "../../../shared/words.ts";
 import { quote } from "../sandbox/solution.ts";
+import { Aliases } from "./aliases.ts";
 import type { Effect, TimerName } from "./api.ts";
 import { fold } from "./fold.ts";
 import type { ClientRequest, Entries, Message, NodeHistory, Position, Step } from "./history.ts";
@@ -35,6 +36,9 @@ const UNITS = [
 const SHOWN_LENGTH_MAX = 600;
 
 export class Recorder {
+  /** Takes the place of the number of handlers in a position that is after the whole move. */
+  static readonly END_OF_MOVE = Number.MAX_SAFE_INTEGER;
+  readonly aliases = new Aliases();
   /** Set by the simulation. */
   position: () => Position = () => [0, 0];
   readonly #reports = new Map<unknown, number>();
@@ -42,6 +46,8 @@ export class Recorder {
   readonly #steps: Step[] = [];
   readonly #messages: Mutable<Message>[] = [];
   readonly #requests: Mutable<ClientRequest>[] = [];
+  /** The nodes that have drawn a random number. */
+  readonly #drawing = new Set<string>();
   readonly #struck = new Set<number>();
 
   constructor(nodes: readonly string[]) {
@@ -51,6 +57,7 @@ export class Recorder {
   /** `effects` are those that happened before a crash, if there was one. */
   step(atMs: number, process: Process, cause: Cause, effects: readonly Effect[]): void {
     const { name: node, reaction } = process;
+    this.#learnIds(process, cause);
     const undone = reaction.effects[effects.length];
     const state = { printed: (undone ?? reaction).printed, ...stateOf(process) };
     // The handler ran to its end, so its variables may show what the crash prevented.
@@ -64,6 +71,11 @@ export class Recorder {
     this.#reports.set(report, this.#steps.length - 1);
   }
 
+  /** Adds a caption for a student's move. */
+  note(atMs: number, says: string): void {
+    this.#steps.push({ ...NOTHING, kind: "skip", atMs, says, position: [this.position()[0], Recorder.END_OF_MOVE] });
+  }
+
   jump(atMs: number, ms: number): void {
     const [unit, unitMs] = UNITS.find((each) => ms >= 2 * each[1]) ?? ["millisecond", 1];
     const says = `${count(Math.round(ms / unitMs), unit)} pass, in which no node runs.`;
@@ -74,7 +86,7 @@ export class Recorder {
     const message: Mutable<Message> = {
       from,
       to,
-      text: quote(body),
+      text: clipped(this.aliases.applyTo(JSON.stringify(body))),
       sentIn: this.#steps.length - 1,
       fate: "in flight",
     };
@@ -92,7 +104,7 @@ export class Recorder {
   }
 
   reply(id: string, result: unknown): void {
-    const text = result === undefined ? "" : quote(result);
+    const text = result === undefined ? "" : this.aliases.applyTo(quote(result));
     this.#requests.findLast((each) => each.id === id)!.reply = { step: this.#steps.length - 1, text, isLost: false };
   }
 
@@ -127,22 +139,47 @@ export class Recorder {
     this.#add({ ...NOTHING, kind, atMs, links, says: `${subject} ${kind === "cut" ? cut : heal}.` });
   }
 
-  /** Unless `isWhole`, the steps that say least are left out of a long history. */
-  finish(violation: Violation | undefined, isWhole: boolean): NodeHistory {
+  /** Unless `isWhole`, the steps that say least are left out of a long history, but none that `isPinned`. */
+  finish(violation: Violation | undefined, isWhole: boolean, isPinned?: (step: Step) => boolean): NodeHistory {
     const { promise, says = "", about = [] } = violation ?? {};
     const requests = this.#requests.filter(({ id }) => about.some((each) => "id" in each && each.id === id));
     const steps = requests.flatMap(({ sentIn, reply }) => (reply === undefined ? [sentIn] : [sentIn, reply.step]));
     const reports = about.flatMap((each) => this.#reports.get(each) ?? []);
     const blamed = [...new Set([...steps, ...reports, this.#steps.length - 1])].sort((a, b) => a - b);
     const whole = { nodes: this.#nodes, steps: this.#steps, messages: this.#messages, requests: this.#requests };
-    const history = { ...whole, failure: says, blamed };
+    const history = { ...whole, failure: this.aliases.applyTo(says), blamed };
     const room = promise === "rest" || promise === "no flood" ? CHATTER_STEPS_MAX : undefined;
-    const shown = isWhole ? history : fold(history, this.#struck, room);
+    const shown = isWhole ? history : fold(history, this.#struck, isPinned, room);
     return violation === undefined ? { ...shown, blamed: [] } : shown;
   }
 
   #add(step: Step): void {
-    this.#steps.push({ ...step, position: this.position() });
+    const { applyTo } = this.aliases;
+    const shown = (entries: Entries): Entries => entries.map(([name, text]) => [applyTo(name), applyTo(clipped(text))]);
+    this.#steps.push({
+      ...step,
+      position: this.position(),
+      says: applyTo(step.says),
+      label: step.label && applyTo(step.label),
+      reports: step.reports?.map(applyTo),
+      effects: step.effects.map(applyTo),
+      printed: step.printed.map(applyTo),
+      variables: shown(step.variables),
+      disk: shown(step.disk),
+    });
+  }
+
+  #learnIds({ name, reaction }: Process, cause: Cause): void {
+    if (cause.kind === "request") {
+      this.aliases.addRequest(cause.id);
+      this.aliases.learn(reaction.input.args, false);
+    }
+    if (reaction.isRandom) this.#drawing.add(name);
+    const isRandom = this.#drawing.has(name);
+    for (const effect of reaction.effects) {
+      if (effect.kind === "send") this.aliases.learn(effect.message, isRandom);
+      if (effect.kind === "disk") this.aliases.learn(JSON.parse(effect.value ?? "null"), isRandom);
+    }
   }
 
   #describe(atMs: number, node: string, cause: Cause): Pick<Step, "says" | "label" | "message" | "request"> {
@@ -197,17 +234,14 @@ function wordsOf(effect: Effect): string {
   }
 }
 
-function shortened(entries: Entries): Entries {
-  return entries.map(([name, text]) => [
-    name,
-    text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text,
-  ]);
+function clipped(text: string): string {
+  return text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
 }
 
 function diskOf(disk: Process["disk"]): Entries {
-  return shortened([...disk].slice(0, 100));
+  return [...disk].slice(0, 100);
 }
 
 function stateOf(process: Process): { variables: Entries; disk: Entries } {
-  return { variables: shortened(process.variables()), disk: diskOf(process.disk) };
+  return { variables: process.variables(), disk: diskOf(process.disk) };
 }

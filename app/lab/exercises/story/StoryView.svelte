@@ -1,9 +1,9 @@
 <!--
-  A failing history on one screen: the broken promise, the diagram, and one step in detail. It opens at the last step.
+  A history on one screen: any broken promise, the diagram, and one step in detail. It opens at the last step.
   A parent may set its height as --story-height.
 -->
 <script lang="ts">
-  import { type Snippet, tick, untrack } from "svelte";
+  import { type Snippet, tick } from "svelte";
   import { MediaQuery } from "svelte/reactivity";
   import Prose from "../Prose.svelte";
   import NodeStates from "./NodeStates.svelte";
@@ -11,15 +11,25 @@
   import type { Story } from "./story.ts";
   import StoryDiagram from "./StoryDiagram.svelte";
 
-  let { story, big, actions }: { story: Story; big: boolean; actions: Snippet<[Story]> | undefined } = $props();
+  interface Props {
+    story: Story;
+    big: boolean;
+    actions: Snippet<[Story]> | undefined;
+    /** The headline if no promise is broken. */
+    status?: string | undefined;
+    /** Both receive the index of the current step. `moves` gets a column of its own. */
+    controls?: Snippet<[number]>;
+    moves?: Snippet<[number]> | undefined;
+  }
+  let { story, big, actions, status = "This history breaks no promise.", controls, moves }: Props = $props();
 
-  const { steps } = untrack(() => story);
-  const last = steps.length - 1;
+  const { steps } = $derived(story);
+  const last = $derived(steps.length - 1);
   /** A short history does not need the whole screen. */
-  const tallest = untrack(() => Math.max(480, 1.8 * new Layout(story, 700, 2).height + 170));
+  const tallest = $derived(Math.max(480, 1.8 * new Layout(story, 700, 2).height + 170));
   const narrow = new MediaQuery("(max-width: 48rem), (max-height: 30rem)");
 
-  let current = $state(last);
+  let current = $derived(story.steps.length - 1);
   let [width, height] = $state([0, 0]);
   let showsText = $state(false);
   let frame: HTMLElement, details: HTMLElement;
@@ -56,8 +66,17 @@
 
 <svelte:window {onkeydown} />
 
-<div class="story" class:big class:narrow={narrow.current} style:--tallest="{tallest}px" data-testid="story">
-  <p class="failure breaks" data-testid="story-failure">{story.failure}</p>
+<div
+  class="story"
+  class:big
+  class:steered={moves}
+  class:narrow={narrow.current}
+  style:--tallest="{tallest}px"
+  data-testid="story"
+>
+  <p class="failure breaks" class:kept={story.failure === ""} aria-live="polite" data-testid="story-failure">
+    {story.failure || status}
+  </p>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div
     class="frame"
@@ -97,6 +116,7 @@
       />
       <button aria-label="Next step" aria-keyshortcuts="ArrowRight" onclick={() => choose(current + 1)}>→</button>
     </div>
+    {@render controls?.(current)}
     <div class="words breaks" aria-live="polite" data-testid="story-step">
       <span class="soft small numbers">
         Step {current + 1} of {steps.length}{atMs === undefined ? "" : `, at ${atMs} ms`}
@@ -104,6 +124,7 @@
       <Prose text={words} />
     </div>
   </div>
+  {#if moves}<div class="moves small" role="group" aria-label="Your next move">{@render moves(current)}</div>{/if}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
     {#if effects.length + printed.length > 0}
@@ -150,6 +171,18 @@
     grid-template-columns: minmax(0, 1fr) minmax(0, 33%);
     max-height: none;
   }
+  .steered:not(.narrow) {
+    grid-template:
+      "failure failure failure" auto
+      "frame moves stepper" auto
+      "frame moves details" minmax(0, 1fr)
+      "foot foot foot" auto / minmax(0, 1fr) minmax(0, 23%) minmax(0, 23%);
+    max-height: none;
+  }
+  .moves {
+    grid-area: moves;
+    overflow-y: auto;
+  }
   .failure {
     grid-area: failure;
     margin-bottom: var(--gap-s);
@@ -160,6 +193,10 @@
     font-size: 1.0625em;
     font-weight: 600;
     line-height: 1.35;
+  }
+  .kept {
+    border-color: var(--act);
+    background: var(--paper);
   }
   .frame {
     grid-area: frame;
@@ -234,6 +271,13 @@
   }
   .narrow .frame {
     max-height: 62dvh;
+  }
+  .narrow.steered .frame {
+    height: 36dvh;
+  }
+  .narrow .moves {
+    max-height: 40dvh;
+    margin-bottom: var(--gap-s);
   }
   .narrow .stepper {
     padding-top: var(--gap-s);

@@ -2,13 +2,14 @@
 
 import { listed } from "../../../shared/words.ts";
 import type { Entries, NodeHistory } from "../nodes/history.ts";
+import { messageLabel } from "./labels.ts";
 import { LIST_MAX, type Mark, type Story, type StoryStep, compact } from "./story.ts";
 
 const RECORD_LENGTH_MAX = 34;
 
 type Link = readonly [string, string];
 
-export function storyOfNodes(exercise: string, history: NodeHistory): Story {
+export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping: readonly string[] = []): Story {
   const { nodes, steps, messages, requests, failure, blamed } = history;
   const lane = (name: string): number => nodes.indexOf(name);
   const written = [...new Set(requests.map(({ label }) => label.split(" ").at(-1)!))];
@@ -62,7 +63,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     }
     for (const [message, { from, to, text, sentIn, fate }] of messages.entries()) {
       if (sentIn !== index) continue;
-      marks.push({ is: "send", node: lane(from), to: lane(to), message, label: compact(text) });
+      marks.push({ is: "send", node: lane(from), to: lane(to), message, label: messageLabel(text, bookkeeping) });
       if (fate !== "delivered" && fate !== "in flight") doomed.add(message);
     }
     for (const message of doomed) {
@@ -76,6 +77,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     return {
       words,
       atMs: Math.round(step.atMs),
+      position: step.position && [...step.position],
       isBlamed: blamed.includes(index),
       marks,
       states,
@@ -89,7 +91,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory): Story {
     !isBlamed && effects.length + printed.length === 0;
   if (starts.every((each, i) => steps[i]!.kind === "start" && isIdle(each))) {
     const [marks, states] = [starts.flatMap((each) => each.marks), starts.flatMap((each) => each.states)];
-    told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, marks, states });
+    told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, position: [0, 0], marks, states });
   }
   return { exercise, failure, nodes: [...nodes], steps: told };
 }

@@ -1,5 +1,5 @@
 /**
- * A story is a failing history in the form in which it is shown: steps in words, with what each adds to a space-time
+ * A story is a history in the form in which it is shown: steps in words, with what each adds to a space-time
  * diagram and to the nodes' state. Every kind of counterexample becomes one, and it needs no simulator and no code.
  *
  * Links contain stories, so a change to this schema must keep reading what it reads today. Nodes are referred to by
@@ -36,6 +36,8 @@ const stepSchema = v.object({
   /** Text between backticks is code. */
   words: text,
   atMs: v.optional(whole),
+  /** The point in the plan from which a student can steer. */
+  position: v.optional(v.tuple([whole, whole])),
   /** Whether the failure is about this step. */
   isBlamed: v.optional(v.boolean()),
   marks: list(markSchema, MARKS_MAX),
@@ -49,6 +51,7 @@ const stepSchema = v.object({
 export const storySchema = v.pipe(
   v.object({
     exercise: text,
+    /** Empty if no promise is broken. */
     failure: text,
     nodes: v.pipe(list(v.pipe(v.string(), v.maxLength(3)), NODES_MAX), v.nonEmpty()),
     steps: v.pipe(list(stepSchema, STEPS_MAX), v.nonEmpty()),
