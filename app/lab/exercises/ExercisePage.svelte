@@ -53,7 +53,8 @@
         {seed}
         source={all.find(([name]) => name === id)?.[1]}
         onSource={(source: string) => void drafts.keep(id, source)}
-        onVerdict={({ outcome, replay }: Verdict) => desk.handInCheck(fragmentOfPlace(place), outcome, replay)}
+        onVerdict={({ outcome, replay }: Verdict) =>
+          desk.handInCheck(fragmentOfPlace(place), outcome, outcome === "failed" ? replay : undefined)}
       />
     {/await}
     {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}

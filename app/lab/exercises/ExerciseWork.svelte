@@ -2,14 +2,17 @@
 <script lang="ts">
   import { onDestroy, tick, untrack } from "svelte";
   import Loaded from "../../components/Loaded.svelte";
-  import { LADDER } from "../course/units.ts";
+  import { runJob } from "../jobs/run-job.ts";
   import { fragmentOfPlace } from "../place.ts";
   import type { Verdict } from "./check.ts";
-  import { checkSource } from "./check-source.ts";
+  import { earlierFailures, keepFailure } from "./earlier-failures.ts";
   import { EXERCISES } from "./index.ts";
   import NodeApi from "./NodeApi.svelte";
   import Prose from "./Prose.svelte";
+  import type { SteerRequest } from "./steer.ts";
+  import { encodeReplay } from "./story/replay-link.ts";
   import Replay from "./story/Replay.svelte";
+  import type { Story } from "./story/story.ts";
   import type { ExerciseId } from "./titles.ts";
   import VerdictCard from "./VerdictCard.svelte";
 
@@ -33,6 +36,8 @@
   let code: HTMLElement, result: HTMLElement, checkButton: HTMLElement;
   let history: HTMLElement | undefined = $state();
   const replay = $derived(checked?.verdict.replay);
+  const hasPassed = $derived(checked?.verdict.outcome === "passed");
+  const steer = (request: SteerRequest) => runJob("steer", { id, source: checked!.source, request });
 
   // The getter keeps the editor mounted while the code changes.
   const editorProps = {
@@ -53,7 +58,9 @@
     const [mine, submitted] = [new AbortController(), source];
     [running, checked, progress, trouble] = [mine, undefined, "Starting the check…", ""];
     try {
-      const verdict = await checkSource(id, submitted, seed, mine.signal, (words) => (progress = words));
+      const asked = { id, source: submitted, seed, earlier: await earlierFailures(id) };
+      const verdict = await runJob("check", asked, { signal: mine.signal, onProgress: (words) => (progress = words) });
+      await keepFailure(id, asked.earlier, verdict);
       if (mine.signal.aborted) return;
       checked = { source: submitted, verdict };
       if (submitted === source) onVerdict?.(verdict);
@@ -65,7 +72,7 @@
     await tick();
     // A student who has gone on typing is not disturbed.
     if (submitted !== source) return;
-    if (replay === undefined) return result.scrollIntoView({ block: "nearest" });
+    if (replay === undefined || hasPassed) return result.scrollIntoView({ block: "nearest" });
     // The arrow keys step through the history, which they cannot do while the editor has the focus.
     history?.querySelector<HTMLElement>("[tabindex]")?.focus({ preventScroll: true });
     history?.scrollIntoView();
@@ -89,7 +96,7 @@
   <div class="snug">
     {#each exercise.task(seed) as text (text)}<Prose {text} />{/each}
     <div>
-      {#if LADDER.includes(id)}<NodeApi {id} />{/if}
+      {#if exercise.problem !== undefined}<NodeApi problem={exercise.problem} />{/if}
       <details>
         <summary>Show a hint</summary>
         <Prose text={exercise.hint} />
@@ -116,10 +123,10 @@
     </div>
   </div>
   {#if replay !== undefined}
-    <section class="history" aria-label="The counterexample" bind:this={history}>
-      <Replay text={replay}>
-        {#snippet actions()}
-          {@const href = fragmentOfPlace({ page: "replay", text: replay })}
+    <section class="history" aria-label={hasPassed ? "A sample history" : "The counterexample"} bind:this={history}>
+      <Replay text={replay} plan={checked?.verdict.history?.plan} {steer}>
+        {#snippet actions(story: Story)}
+          {@const href = fragmentOfPlace({ page: "replay", text: encodeReplay(story) })}
           <a class="alone" {href} target="_blank" rel="noopener" data-testid="exercise-replay">Link to this history</a>
           <button class="plain" onclick={backToCode}>Back to the code</button>
         {/snippet}

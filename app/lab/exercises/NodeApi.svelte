@@ -1,6 +1,8 @@
 <!-- What a student's node defines, and what it can call. -->
 <script lang="ts">
-  let { id }: { id: string } = $props();
+  import type { Problem } from "./nodes/problem.ts";
+
+  let { problem }: { problem: Problem } = $props();
 
   const API = $derived([
     ["onRequest(request)", "A client asks this node. Every solution defines this handler."],
@@ -12,8 +14,8 @@
     ["reply(request, result)", "Answers a client, once. The request’s id will do too."],
     ["setTimer(name, ms), clearTimer(name)", "A timer fires once, and replaces one of the same name."],
     ["disk.get(key), .set(key, value), .delete(key), .keys()", "Only the disk survives a crash."],
-    ...(id === "small-dynamo" ? [["owners(key)", "The three owners of a key."]] : []),
-    ["console.log(…)", "Appears at its step of a failing history."],
+    ...Object.entries(problem.functions ?? {}).map(([name, { signature, says }]) => [name + signature, says]),
+    ["console.log(…)", "Appears at its step of a history."],
   ]);
 </script>
 

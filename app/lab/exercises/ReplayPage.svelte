@@ -1,4 +1,4 @@
-<!-- A failing history from a link, without the code. With `big` in the address, it is set for a projector. -->
+<!-- A history from a link, without the code. With `big` in the address, it is set for a projector. -->
 <script lang="ts">
   import { untrack } from "svelte";
   import { fragmentBig, fragmentOfPlace, isBig } from "../place.ts";
@@ -9,6 +9,7 @@
 
   const props: { text: string } = $props();
 
+  let title = $state("A history");
   const opened = open(untrack(() => props.text));
   let big = $state(isBig(location.hash));
 
@@ -20,7 +21,9 @@
       const story = (await import("./story/story-of-run.ts")).storyOfOldLink(text);
       if (story !== undefined) text = encodeReplay(story);
     }
-    return { text, id: decodeReplay(text)?.exercise ?? "" };
+    const story = decodeReplay(text);
+    if (story?.failure !== "") title = "A counterexample";
+    return { text, id: story?.exercise ?? "" };
   }
 
   function present(): void {
@@ -29,7 +32,7 @@
   }
 </script>
 
-<svelte:head><title>A counterexample · Tabring Lab</title></svelte:head>
+<svelte:head><title>{title} · Tabring Lab</title></svelte:head>
 <svelte:window onhashchange={() => (big = isBig(location.hash))} />
 
 <main class:big>
@@ -38,7 +41,7 @@
   {:then { text, id }}
     <header class="row">
       <p class="brand"><a href="#/">Tabring</a></p>
-      <h1>A counterexample</h1>
+      <h1>{title}</h1>
       {#if isExerciseId(id)}
         <a class="alone" href={fragmentOfPlace({ page: "exercise", id, seed: 1 })}>{EXERCISE_TITLES[id]}</a>
       {/if}

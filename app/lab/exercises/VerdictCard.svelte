@@ -33,7 +33,8 @@
   data-outcome={outcome}
 >
   {#if outcome === "passed"}
-    <p><strong>✓ {summary}</strong></p>
+    {@const [first, ...rest] = summary.split(/(?<=\.) /)}
+    <p><strong>✓ {first}</strong> {rest.join(" ")}</p>
     {#if costs !== undefined}
       {@const { yours, reference } = costs}
       <table data-testid="exercise-costs">
@@ -50,6 +51,7 @@
   {:else}
     <p><strong>{HEADINGS[outcome]}</strong></p>
     <p>{summary}</p>
+    {#if verdict.replayed !== undefined}<p class="small">A history from an earlier check still fails.</p>{/if}
   {/if}
   <!-- The history of a node shows the output at each step instead. -->
   {#if printed.length > 0 && history === undefined}

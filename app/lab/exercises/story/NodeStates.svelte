@@ -2,30 +2,31 @@
 <script lang="ts">
   import NodeName from "../../../components/NodeName.svelte";
   import { NODE_MARKS } from "../../../components/node-marks.ts";
+  import { tersely } from "./labels.ts";
   import { type Entry, type Story, stateAt } from "./story.ts";
 
   let { story, current }: { story: Story; current: number } = $props();
 </script>
 
 {#snippet entries(list: readonly Entry[], isDisk: boolean)}
-  {#each list as { name, value, was } (name)}
+  {#each list.filter(({ value, was }) => value !== "undefined" || was?.value !== undefined) as { name, value, was } (name)}
     <li class:changed={was}>
-      <code>
+      <code title={value}>
         {#if isDisk}<span class="disk">disk</span>{/if}
         <b>{name}</b>
-        {value ?? "is gone"}
-        {#if value !== undefined && was?.value !== undefined}<span class="soft was">was {was.value}</span>{/if}
+        {value === undefined ? "is gone" : tersely(value)}
+        {#if value !== undefined && was?.value !== undefined}<span class="soft">was {tersely(was.value)}</span>{/if}
       </code>
     </li>
   {/each}
 {/snippet}
 
 {#each story.nodes as name, node (node)}
-  {@const { isDown, variables, disk } = stateAt(story, current, node)}
+  {@const { isDown, isLost, variables, disk } = stateAt(story, current, node)}
   <div class="node" data-node={name} data-acts={story.steps[current]!.states.some((state) => state.node === node)}>
     <NodeName {name} mark={node % NODE_MARKS} />
     <ul class="breaks">
-      {#if isDown}<li class="bad">Crashed</li>{/if}
+      {#if isDown}<li class="bad">{isLost ? "Lost for good" : "Crashed"}</li>{/if}
       {@render entries(variables, false)}
       {@render entries(disk, true)}
       {#if !isDown && variables.length + disk.length === 0}<li class="soft">Nothing stored</li>{/if}
@@ -42,7 +43,13 @@
     padding: 0.4em 0;
     border-top: 1px solid var(--line);
   }
+  ul {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.1em 0.4em;
+  }
   li {
+    min-width: 0;
     padding: 0.1em 0.3em;
     border-radius: 0.25em;
     line-height: 1.3;
@@ -60,8 +67,5 @@
     border-radius: 0.25em;
     color: var(--act);
     font-size: 0.9em;
-  }
-  .was {
-    display: block;
   }
 </style>

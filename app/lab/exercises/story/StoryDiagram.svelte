@@ -14,13 +14,16 @@
   const colourOf = (node: number) => NODE_COLOURS[node % NODE_MARKS];
   const when = (step: number) => (step > current ? "later" : step === current ? "now" : "past");
   const isBlamed = (step: number | undefined) => step !== undefined && story.steps[step]!.isBlamed === true;
-  const isMarkable = ({ is }: Label) => is !== "send" && is !== "store" && is !== "pause";
+  const isOutcome = ({ is }: Label) => is === "report" || is === "answer";
+  /** What a step reports or answers is at fault, rather than what caused the step. */
+  const isMarkable = (label: Label) =>
+    layout.labels.some((other) => other.step === label.step && isOutcome(other))
+      ? isOutcome(label)
+      : !["send", "store", "pause"].includes(label.is);
 
-  /** A message that is still in flight stops short of its receiver, at the end of the history. */
-  function pathOf({ node, to, fromY, end }: Arrow) {
+  function pathOf({ node, fromY, end, stub }: Arrow) {
     const [x1, y1] = [layout.x(node), fromY * stretch];
-    const x = end?.x ?? layout.x(to) + (Math.sign(node - to) || 1) * layout.gap * 0.25;
-    const y = end === undefined ? height - 3 : end.y * stretch;
+    const [x, y] = [(end ?? stub).x, (end ?? stub).y * stretch];
     const isLoop = x === x1;
     const [bendX, bendY] = isLoop ? [x1 + 34, (y1 + y) / 2] : [x1, y1];
     const angle = (Math.atan2(y - bendY, x - bendX) * 180) / Math.PI;
@@ -73,8 +76,8 @@
   {#each story.nodes.keys() as node (node)}
     <path d="M{layout.x(node)} 0V{height}" class="lane" color={colourOf(node)} />
   {/each}
-  {#each layout.spans.filter(({ is }) => is === "down") as { xs, fromY, toY }, i (i)}
-    <path d="M{xs[0]} {fromY * stretch}V{toY === undefined ? height : toY * stretch}" class="gaps" />
+  {#each layout.spans.filter(({ is }) => is === "down" || is === "gone") as { is, xs, fromY, toY }, i (i)}
+    <path d="M{xs[0]} {fromY * stretch}V{toY === undefined ? height : toY * stretch}" class="gaps {is}" />
   {/each}
   {#each layout.arrows as arrow, i (i)}
     {@const { d, tip, angle } = pathOf(arrow)}
@@ -116,6 +119,7 @@
       class="label"
       color={colourOf(label.node ?? 0)}
       class:blamed={isBlamed(step) && isMarkable(label)}
+      class:faint={label.isFaint}
       data-is={is}
       data-step={step}
       data-when={when(step)}
@@ -195,6 +199,9 @@
     stroke-width: 3;
     stroke-dasharray: 6 2;
   }
+  .gaps.gone {
+    stroke-dasharray: none;
+  }
   .target {
     stroke: transparent;
     stroke-width: 10;
@@ -219,7 +226,23 @@
     stroke-dasharray: 9 3;
   }
   [data-fate="in-flight"] .shaft {
-    stroke-dasharray: 2 4;
+    stroke-width: 1.2;
+    stroke-dasharray: 2 3;
+  }
+  [data-fate="in-flight"] .tip {
+    opacity: 0.4;
+  }
+  .faint text {
+    fill: var(--soft);
+    font-style: italic;
+  }
+  .label[data-is="report"] rect {
+    fill: var(--act);
+    stroke: var(--act);
+  }
+  .label[data-is="report"] text {
+    fill: var(--card);
+    font-weight: 700;
   }
   .tip,
   .dot {

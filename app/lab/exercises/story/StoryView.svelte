@@ -35,11 +35,13 @@
   let frame: HTMLElement, details: HTMLElement;
 
   const { words, atMs, effects = [], printed = [] } = $derived(steps[current]!);
-  const scales = $derived(big ? [2.4, 2, 1.7, 1.5, 1.3, 1.15, 1, 0.9] : [1.2, 1.1, 1, 0.92, 0.85]);
+  // A diagram that grows with every move keeps its scale.
+  const scales = $derived(moves ? [0.92] : big ? [2.4, 2, 1.7, 1.5, 1.3, 1.15, 1, 0.9] : [1.2, 1.1, 1, 0.92, 0.85]);
+  const mayScroll = $derived(narrow.current || moves !== undefined);
   const drawing = $derived(
-    narrow.current ? fitted(story, width || 320, Infinity, [0.95]) : fitted(story, width || 320, height - 1, scales),
+    fitted(story, width || 320, mayScroll ? Infinity : height - 1, narrow.current ? [0.85] : scales),
   );
-  const shown = $derived(narrow.current ? { ...drawing, stretch: 1.1 } : drawing);
+  const shown = $derived(mayScroll ? { ...drawing, stretch: 1.1 } : drawing);
 
   async function choose(step: number): Promise<void> {
     current = Math.max(0, Math.min(last, step));
@@ -127,18 +129,18 @@
   {#if moves}<div class="moves small" role="group" aria-label="Your next move">{@render moves(current)}</div>{/if}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
+    <NodeStates {story} {current} />
     {#if effects.length + printed.length > 0}
-      <ul class="calls breaks">
-        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
+      <ul class="calls breaks" aria-label="The calls in this step">
         {#each printed as line, i (i)}<li><code><span class="soft">console:</span> {line}</code></li>{/each}
+        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
       </ul>
     {/if}
-    <NodeStates {story} {current} />
   </div>
   <div class="foot row small">
     <p class="soft legend">
       Time runs down. Tinted box: on disk.
-      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted: still in flight.
+      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted stub: has not arrived.
       {:else}Arrow: a version is copied.{/if}
     </p>
     <button class="plain" onclick={() => (showsText = !showsText)}>

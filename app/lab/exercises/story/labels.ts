@@ -2,11 +2,17 @@
 
 import { compact } from "./story.ts";
 
-/** Omits the fields in `hidden`, and the field names in a list of records, so that a log reads `[1·x,2·y]`. */
-export function messageLabel(json: string, hidden: readonly string[] = []): string {
-  const flat = /(?<=[[,])\{(?:"[a-z]\w*":(?:"[\w-]+"|[\w.-]+),?){2,4}\}(?=[\],])/g;
-  const valuesOf = (record: string) => record.replaceAll(/"\w+":|["{}]/g, "").replaceAll(",", "·");
-  return compact(without(json, hidden).replaceAll(flat, valuesOf));
+const FLAT_RECORD_IN_LIST = /(?<=\[|, ?)\{(?:"?[a-z]\w*"?: ?(?:"[\w-]+"|[\w.-]+)(?:, ?|(?=\}))){2,4}\}(?=[\],])/g;
+
+/** Omits the field names in a list of small records, so that a log reads `[1·x,2·y]`. */
+export function tersely(shown: string): string {
+  return shown.replaceAll(FLAT_RECORD_IN_LIST, (record) =>
+    record.replaceAll(/\w+"?:|[" {}]/g, "").replaceAll(",", "·"),
+  );
+}
+
+export function messageLabel(json: string, hiddenFields: readonly string[] = []): string {
+  return compact(tersely(without(json, hiddenFields)));
 }
 
 function without(json: string, hidden: readonly string[]): string {

@@ -14,6 +14,8 @@ const CHARACTER = 7.25;
 /** The least that an arrow drops. */
 const SLOPE = 10;
 const BAR = 10;
+/** A message that never arrives is drawn no longer than this. */
+const STUB = 46;
 /** A pause of at least this length is labelled. */
 const PAUSE_MS = 1_000;
 
@@ -23,7 +25,7 @@ interface Drawn {
 }
 
 export interface Label extends Drawn {
-  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate" | "heal" | "pause";
+  readonly is: Exclude<Mark["is"], "arrive" | "lose" | "bounce"> | "duplicate" | "heal" | "pause" | "report";
   readonly x: number;
   readonly y: number;
   readonly width: number;
@@ -32,18 +34,22 @@ export interface Label extends Drawn {
   /** -1 if the label is on the left of what it belongs to, 1 on the right, and 0 if it is centred. */
   readonly side: number;
   readonly node: number | undefined;
+  /** The label of a message that never arrives. */
+  readonly isFaint: boolean;
 }
 
 export interface Arrow extends Drawn {
   readonly node: number;
   readonly to: number;
   readonly fromY: number;
+  /** Where the arrow stops if the message stays in flight. */
+  readonly stub: { readonly x: number; readonly y: number };
   end?: Drawn & { readonly x: number; readonly y: number; readonly fate: "arrived" | "duplicate" | "lost" };
 }
 
 /** A request in progress, a node that is down, or a time in which links are cut. Without `toY` it lasts to the end. */
 export interface Span extends Drawn {
-  readonly is: "request" | "down" | "partition";
+  readonly is: "request" | "down" | "gone" | "partition";
   /** For a partition, the middles of the gaps between neighbours that cannot reach each other. */
   readonly xs: readonly number[];
   readonly node?: number | undefined;
@@ -67,6 +73,11 @@ export class Layout {
   readonly #taken: { readonly from: number; readonly to: number; readonly bottom: number }[] = [];
   readonly #messages = new Map<number, Arrow>();
   readonly #open = new Map<string, Span>();
+  /** The messages that arrive, and those that are lost. All others stay in flight. */
+  readonly #fates = new Map<number, Mark["is"]>();
+  /** The labels and the types of the messages so far. It stays empty unless the history has failed. */
+  readonly #introduced = new Set<string>();
+  readonly #hasFailed: boolean;
   #cuts: readonly (readonly [number, number])[] = [];
   #step = 0;
   #y = 4;
@@ -74,12 +85,15 @@ export class Layout {
   #answeredY = 0;
 
   /** `linesMax` limits the label of a message. If it is 1, what is written to a disk gets less room too. */
-  constructor({ nodes, steps }: Story, width: number, linesMax: number) {
+  constructor({ nodes, steps, failure }: Story, width: number, linesMax: number) {
     [this.width, this.gap, this.#nodes, this.#linesMax] = [width, width / nodes.length, nodes.length, linesMax];
+    this.#hasFailed = failure !== "";
+    for (const mark of steps.flatMap(({ marks }) => marks))
+      if ("message" in mark && mark.is !== "send") this.#fates.set(mark.message, mark.is);
     for (const [step, { marks, atMs = 0 }] of steps.entries()) {
       this.#step = step;
       const pauseMs = atMs - (steps[step - 1]?.atMs ?? atMs);
-      if (pauseMs >= PAUSE_MS) {
+      if (pauseMs >= PAUSE_MS && marks[0]?.is !== "caption") {
         const label = `+${(pauseMs / 1_000).toFixed(1)} s`;
         this.#y = this.#label({ is: "pause", label }, 0, 0, this.#free(0, width) + 2, width, 1).y;
       }
@@ -110,6 +124,11 @@ export class Layout {
     }
     const x = this.x(mark.node);
     if (mark.is === "act") return void this.#dot(mark.node, 0);
+    if (mark.variant === "report") {
+      const { y, height } = this.#label({ ...mark, is: "report" }, x, 0, this.#y + 5, Math.max(this.gap, 230), 3);
+      this.#y = y + height / 2;
+      return;
+    }
     if (mark.is === "timer") this.#dot(mark.node, 0);
     if (mark.is === "store" || mark.is === "timer") {
       // The labels of the step's messages take one side of the line, or else the arrow that has just arrived does.
@@ -122,17 +141,18 @@ export class Layout {
       const room = isSlim
         ? Math.max(this.#linesMax > 1 && this.gap > 200 ? 200 : 145, Math.min(outer, this.gap * 0.7))
         : Math.max(this.gap * 2, 340);
-      const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, 1);
+      const linesMax = mark.is === "store" && this.#linesMax > 1 ? 3 : 1;
+      const { y, height } = this.#label(mark, x, side, this.#y - (isSlim ? LINE / 2 : 0), room, linesMax);
       if (!isSlim) this.#y = y + height / 2;
       return;
     }
     const top = mark.is === "say" ? this.#free(0, this.width) + 3 : this.#y + 2;
-    const { y, height } = this.#label(mark, x, 0, top, mark.is === "say" ? this.width : this.gap, 4);
+    const { y, height } = this.#label(mark, x, 0, top, mark.is === "say" ? this.width : Math.max(this.gap, 130), 4);
     this.#y = mark.is === "say" ? y + height : y;
     if (mark.is === "crash") {
       // The clients of a node give up when it crashes.
       for (const span of this.spans) if (span.node === mark.node) span.toY ??= y;
-      this.#begin(`down ${mark.node}`, "down", [x], y);
+      this.#begin(`down ${mark.node}`, mark.variant === "for good" ? "gone" : "down", [x], y);
     }
     if (mark.is === "restart") this.#end(`down ${mark.node}`, y);
   }
@@ -178,18 +198,27 @@ export class Layout {
     if (fromY === undefined) {
       const x = this.x(node);
       fromY = Math.max(this.#y, this.#free(x - 1, x + 1) - 4);
-      if (label !== "") {
-        const side = sideOf(marks.filter(isAlike), node);
+      const alike = marks.filter(isAlike);
+      const arriving = alike.filter((each) => "message" in each && this.#fates.get(each.message) === "arrive");
+      const [isFaint, type] = [arriving.length === 0, label.split(" ")[0]!];
+      // A message that never arrives has no part in a failure, so its label is shown only if it says something new.
+      if (label !== "" && !(isFaint && this.#introduced.has(this.#fates.has(message) ? label : type))) {
+        if (this.#hasFailed) this.#introduced.add(label).add(type);
+        const side = sideOf(isFaint ? alike : arriving, node);
         const room = Math.max(
           this.gap - 16,
           Math.min(this.#nodes > 3 ? 280 : 220, (side > 0 ? this.width - x : x) - 8),
         );
-        const { y, height } = this.#label(mark, x, side, fromY + 3, room, this.#linesMax);
+        const { y, height } = this.#label({ ...mark, isFaint }, x, side, fromY + 3, room, this.#linesMax);
         [this.#y, fromY] = [y, y + height + 1];
       }
       this.#taken.push({ from: x - 5, to: x + 5, bottom: fromY + 2 });
     }
-    const arrow = { step: this.#step, node, to, fromY };
+    const reach = (Math.sign(to - node) || 0.5) * Math.min(STUB, this.gap * 0.4);
+    const stub = { x: this.x(node) + reach, y: fromY + 3 + 9 / (Math.abs(to - node) || 1) };
+    if (this.#fates.get(message) !== "arrive")
+      this.#taken.push({ from: stub.x - 5, to: stub.x + 5, bottom: stub.y + 2 });
+    const arrow = { step: this.#step, node, to, fromY, stub };
     this.arrows.push(arrow);
     this.#messages.set(message, arrow);
   }
@@ -199,8 +228,10 @@ export class Layout {
     if (sent === undefined) return;
     const { node, to, fromY } = sent;
     const [step, side] = [this.#step, Math.sign(node - to) || 1];
-    if (how !== "arrive") {
-      const x = this.x(to) + side * (how === "lose" ? this.gap * 0.5 + 8 : 9);
+    if (how === "lose" || (how === "bounce" && this.#y > fromY + 3 * STUB))
+      return void (sent.end = { step, ...sent.stub, fate: "lost" });
+    if (how === "bounce") {
+      const x = this.x(to) + side * 9;
       const y = Math.max(this.#y, fromY + SLOPE - 2, this.#free(x - 6, x + 6) + 5);
       this.#taken.push({ from: x - 6, to: x + 6, bottom: y + 5 });
       sent.end = { step, x, y, fate: "lost" };
@@ -224,12 +255,23 @@ export class Layout {
     const padding = of.is === "send" ? 6 : 12;
     const columns = Math.floor((Math.min(room, this.width - 2) - padding) / CHARACTER);
     const isData = of.is === "send" || of.is === "store";
-    const lines = wrapped(isData ? abridged(of.label, columns) : of.label, columns, linesMax);
+    const lines = wrapped(isData ? abridged(of.label, columns, linesMax) : of.label, columns, linesMax);
     const width = Math.max(...lines.map(columnsOf)) * CHARACTER + padding;
     const height = lines.length * LINE + (isData ? 0 : 3);
     const x = Math.max(1, Math.min(this.width - width - 1, at + side * 7 + ((side - 1) * width) / 2));
     const y = Math.max(top, this.#free(x, x + width) + 1);
-    const label = { step: this.#step, is: of.is, node: of.node, side, x, y, width, height, lines };
+    const label = {
+      step: this.#step,
+      is: of.is,
+      node: of.node,
+      side,
+      x,
+      y,
+      width,
+      height,
+      lines,
+      isFaint: of.isFaint === true,
+    };
     this.#taken.push({ from: x - 1, to: x + width + 1, bottom: y + height });
     this.labels.push(label);
     return label;
@@ -254,6 +296,7 @@ export class Layout {
 interface Words {
   readonly is: Label["is"];
   readonly node?: number;
+  readonly isFaint?: boolean;
   readonly label: string;
 }
 
@@ -264,15 +307,18 @@ export interface Fitted {
   readonly stretch: number;
 }
 
-/** The largest drawing that fits. If none does, the smallest legible one, which then scrolls. */
+/** The largest drawing that fits. If none does, it scrolls, and then need not be small or short of words. */
 export function fitted(story: Story, width: number, height: number, scales: readonly number[]): Fitted {
-  const sizes = scales.flatMap((scale) => (scale > 1 ? [2] : [2, 1]).map((linesMax) => ({ scale, linesMax })));
-  for (const [i, { scale, linesMax }] of sizes.entries()) {
+  const sizes = [3, 1].flatMap((linesMax) => scales.map((scale) => ({ scale, linesMax })));
+  // A node's reports follow from terms and indexes, which mean nothing without their names.
+  const mayAbridge = !story.steps.some(({ marks }) => marks.some((mark) => mark.is === "say" && mark.variant));
+  for (const { scale, linesMax } of sizes.filter((size) => size.linesMax > 1 || (mayAbridge && size.scale <= 1))) {
     const layout = new Layout(story, width / scale, linesMax);
     const stretch = (height / scale - HEAD) / layout.height;
-    if (stretch >= 1 || i === sizes.length - 1) return { layout, scale, stretch: Math.max(1, Math.min(1.6, stretch)) };
+    if (stretch >= 1) return { layout, scale, stretch: Math.min(1.6, stretch) };
   }
-  throw new RangeError("There is no scale to draw at.");
+  const scale = scales.at(-2) ?? scales[0]!;
+  return { layout: new Layout(story, width / scale, 3), scale, stretch: 1 };
 }
 
 /** The side on which a node's first message leaves. */
@@ -282,12 +328,13 @@ function sideOf(marks: readonly Mark[], node: number): number {
 }
 
 /** Where room is short, data first loses the names of its fields, and then what looks like a random id. */
-function abridged(label: string, columns: number): string {
-  if (label.length <= columns) return label;
+function abridged(label: string, columns: number, linesMax: number): string {
+  const fits = (text: string) => wrapped(text, columns, linesMax + 1).length <= linesMax;
+  if (fits(label)) return label;
   // The entries of a clock or a set keep their names, and so does whatever is in a string.
   const names = /"(?:[^"\\]|\\.)*"|\b[a-z][A-Za-z_]*:(?!true|false| )/g;
   const values = label.replaceAll(names, (text) => (text.endsWith(":") ? "" : text));
-  if (values.length <= columns) return values;
+  if (fits(values)) return values;
   // A word with a number at its end, such as "book12", is no id.
   return values.replaceAll(/[\w-]{4,}/g, (word) => (/\d-?[a-z]/i.test(word) ? `${word.slice(0, 2)}…` : word));
 }
@@ -300,6 +347,7 @@ function columnsOf(text: string): number {
 function wrapped(text: string, columns: number, linesMax: number): string[] {
   if (text.length <= columns || linesMax === 1) return [clipped(text, Math.max(2, columns))];
   const space = Math.max(text.lastIndexOf(" ", columns), text.lastIndexOf(",", columns - 1) + 1);
-  const end = space > columns / 2 ? space : columns;
+  const record = text.lastIndexOf("; ", columns - 1) + 1;
+  const end = record > 0 ? record : space > columns / 3 ? space : columns;
   return [text.slice(0, end), ...wrapped(text.slice(end).trimStart(), columns, linesMax - 1)];
 }

@@ -1,14 +1,17 @@
 /** Tells a history of a student's own nodes. */
 
 import { listed } from "../../../shared/words.ts";
-import type { Entries, NodeHistory } from "../nodes/history.ts";
+import type { Gap } from "../nodes/fold.ts";
+import type { Entries, NodeHistory, Step } from "../nodes/history.ts";
 import { messageLabel } from "./labels.ts";
 import { LIST_MAX, type Mark, type Story, type StoryStep, compact } from "./story.ts";
 
-const RECORD_LENGTH_MAX = 34;
+const RECORD_LENGTH_MAX = 44;
+const REPORTS_MAX = 3;
 
 type Link = readonly [string, string];
 
+/** `bookkeeping` names the variables and message fields to leave out. */
 export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping: readonly string[] = []): Story {
   const { nodes, steps, messages, requests, failure, blamed } = history;
   const lane = (name: string): number => nodes.indexOf(name);
@@ -29,12 +32,18 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
     return { is: "answer", node: lane(node), request, label: answer };
   }
 
-  const told = steps.flatMap((step, index): StoryStep | [] => {
-    const { kind, node: name, label = "", links = [] } = step;
+  function stateAfter({ node, variables, disk }: Step): StoryStep["states"][number] {
+    disks.set(node!, disk);
+    const own = variables.filter(([name]) => !bookkeeping.includes(name));
+    return { node: lane(node!), variables: copied(own), disk: copied(disk) };
+  }
+
+  const told = steps.flatMap((step: Gap, index): StoryStep | [] => {
+    const { kind, node: name, label = "", links = [], reports = [], latest = [] } = step;
     const received = messages[step.message ?? -1]?.text;
     let words = received === undefined ? step.says : step.says.replace(received, () => `\`${received}\``);
     const marks: Mark[] = [];
-    const states: StoryStep["states"] = [];
+    const states = latest.map(stateAfter);
     if (kind === "cut" || kind === "heal") {
       cuts = cuts.filter(([a, b]) => !links.some((link) => isSame(link, a, b))).concat(kind === "cut" ? links : []);
       together.push(...links);
@@ -50,6 +59,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
       if (step.message !== undefined) marks.push({ is: "arrive", message: step.message });
       else if (kind === "request") marks.push(requestMark(step.request!, index));
       else if (kind === "timer") marks.push({ is: "timer", node, label: `timer ${label}` });
+      else if (kind === "crash" && label !== "") marks.push({ is: "crash", node, label, variant: "for good" });
       else if (kind === "crash") marks.push({ is: "crash", node, label: "crashes" });
       else if (kind === "restart") marks.push({ is: "restart", node, label: "restarts" });
       else if (kind === "timeout" && step.request !== undefined)
@@ -58,8 +68,10 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
       const before = new Map(disks.get(name));
       const changed = step.disk.filter(([key, value]) => before.get(key) !== value);
       if (changed.length > 0) marks.push({ is: "store", node, label: storedWords(changed, written) });
-      disks.set(name, step.disk);
-      states.push({ node, variables: copied(step.variables), disk: copied(step.disk) });
+      const shown = reports.length > REPORTS_MAX ? [reports[0]!, "…", reports.at(-1)!] : reports;
+      if (shown.length > 0)
+        marks.push({ is: "say", node, label: shown.join(" ").replaceAll('"', ""), variant: "report" });
+      states.push(stateAfter(step));
     }
     for (const [message, { from, to, text, sentIn, fate }] of messages.entries()) {
       if (sentIn !== index) continue;
@@ -76,7 +88,8 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
       if (reply?.step === index && sentIn !== index) marks.push(requestMark(request, index));
     return {
       words,
-      atMs: Math.round(step.atMs),
+      // In a history of single deliveries and timers, only the order counts.
+      atMs: steps.at(-1)!.atMs === 0 ? undefined : Math.round(step.atMs),
       position: step.position && [...step.position],
       isBlamed: blamed.includes(index),
       marks,
@@ -85,13 +98,17 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
       printed: step.printed.slice(-LIST_MAX),
     };
   });
-  // Nodes that do nothing at their start share one step.
+  // Nodes that only set timers at their start share one step.
   const starts = told.slice(0, nodes.length);
   const isIdle = ({ isBlamed, effects = [], printed = [] }: StoryStep) =>
-    !isBlamed && effects.length + printed.length === 0;
+    !isBlamed && printed.length === 0 && effects.every((effect) => effect.startsWith("setTimer"));
   if (starts.every((each, i) => steps[i]!.kind === "start" && isIdle(each))) {
     const [marks, states] = [starts.flatMap((each) => each.marks), starts.flatMap((each) => each.states)];
-    told.splice(0, starts.length, { words: "The nodes start.", atMs: 0, position: [0, 0], marks, states });
+    const effects = starts.flatMap((each, i) => each.effects!.map((effect) => `${nodes[i]!}: ${effect}`));
+    // A clock that is ahead may be the cause of the failure.
+    const skewed = starts.map(({ words }) => words).filter((words) => words.includes("clock"));
+    const words = ["The nodes start.", ...skewed].join(" ");
+    told.splice(0, starts.length, { ...starts.at(-1), words, marks, states, effects: effects.slice(0, LIST_MAX) });
   }
   return { exercise, failure, nodes: [...nodes], steps: told };
 }
@@ -112,11 +129,17 @@ function networkWords(kind: "cut" | "heal", links: readonly Link[], cuts: readon
   return names.length === 1 ? `Link ${names[0]!} ${one}` : `Links ${listed(names)} ${several}`;
 }
 
-/** Of a long record, only the values that clients have written are named. Records with such values come first. */
+/**
+ * Of a long record, only the values that clients have written are named, and of a long list its end.
+ * Records with such values come first.
+ */
 function storedWords(changed: Entries, written: readonly string[]): string {
   const records = changed.map(([key, json]) => {
     const values = written.filter((value) => json.includes(`"${value}"`) && !key.includes(value));
-    const whole = `${key}=${compact(json)}`;
+    const whole = `${key}=${messageLabel(json)}`;
+    const isLog = whole.startsWith(`${key}=[`) && !whole.includes("{");
+    if (isLog && whole.length > RECORD_LENGTH_MAX)
+      return { values, words: `${key}=[…${whole.slice(-RECORD_LENGTH_MAX / 2).replace(/^[^,]*,/, ",")}` };
     return {
       values,
       words: whole.length > RECORD_LENGTH_MAX && values.length > 0 ? `${key}: ${values.join(", ")}` : whole,

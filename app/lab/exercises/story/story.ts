@@ -26,7 +26,13 @@ const markSchema = v.variant("is", [
   // A message that "bounces" reaches a node that is down. One that arrives twice was duplicated.
   v.object({ is: v.picklist(["arrive", "lose", "bounce"]), message: whole }),
   // "act" is a bare point on the node's line.
-  v.object({ is: v.picklist(["act", "say", "timer", "store", "crash", "restart"]), node: whole, label: text }),
+  v.object({
+    is: v.picklist(["act", "say", "timer", "store", "crash", "restart"]),
+    node: whole,
+    label: text,
+    /** Refines "say" and "crash". These are no kinds of their own, so that a tab of Tabring 0.4 can draw the story. */
+    variant: v.optional(v.picklist(["report", "for good"])),
+  }),
   // All links that are cut from here on.
   v.object({ is: v.literal("network"), cuts: list(v.tuple([whole, whole]), NODES_MAX ** 2), label: text }),
   v.object({ is: v.literal("caption"), label: text }),
@@ -96,6 +102,7 @@ export interface Entry {
 
 export interface NodeState {
   readonly isDown: boolean;
+  readonly isLost: boolean;
   readonly variables: readonly Entry[];
   readonly disk: readonly Entry[];
 }
@@ -114,5 +121,11 @@ export function stateAt({ steps }: Story, index: number, node: number): NodeStat
   };
   const marks = past.flatMap((step) => step.marks);
   const fate = marks.findLast((mark) => (mark.is === "crash" || mark.is === "restart") && mark.node === node);
-  return { isDown: fate?.is === "crash", variables: entriesOf("variables"), disk: entriesOf("disk") };
+  const isDown = fate?.is === "crash";
+  return {
+    isDown,
+    isLost: isDown && fate.variant === "for good",
+    variables: entriesOf("variables"),
+    disk: entriesOf("disk"),
+  };
 }
