@@ -33,8 +33,8 @@
   data-outcome={outcome}
 >
   {#if outcome === "passed"}
-    {@const [first, ...rest] = summary.split(/(?<=\.) /)}
-    <p><strong>✓ {first}</strong> {rest.join(" ")}</p>
+    {@const end = summary.indexOf(". ") + 1 || summary.length}
+    <p><strong>✓ {summary.slice(0, end)}</strong>{summary.slice(end)}</p>
     {#if costs !== undefined}
       {@const { yours, reference } = costs}
       <table data-testid="exercise-costs">

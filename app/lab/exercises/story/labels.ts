@@ -2,12 +2,13 @@
 
 import { compact } from "./story.ts";
 
-const FLAT_RECORD_IN_LIST = /(?<=\[|, ?)\{(?:"?[a-z]\w*"?: ?(?:"[\w-]+"|[\w.-]+)(?:, ?|(?=\}))){2,4}\}(?=[\],])/g;
+const FLAT_RECORD_IN_LIST = /(\[|, ?)(\{(?:"?[a-z]\w*"?: ?(?:"[\w-]+"|[\w.-]+)(?:, ?|(?=\}))){2,4}\})(?=[\],])/g;
 
 /** Omits the field names in a list of small records, so that a log reads `[1·x,2·y]`. */
 export function tersely(shown: string): string {
-  return shown.replaceAll(FLAT_RECORD_IN_LIST, (record) =>
-    record.replaceAll(/\w+"?:|[" {}]/g, "").replaceAll(",", "·"),
+  return shown.replaceAll(
+    FLAT_RECORD_IN_LIST,
+    (_, before: string, record: string) => before + record.replaceAll(/\w+"?:|[" {}]/g, "").replaceAll(",", "·"),
   );
 }
 
