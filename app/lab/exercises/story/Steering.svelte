@@ -97,6 +97,11 @@
   button {
     padding-inline: 0.6em;
   }
+  @media (pointer: fine) {
+    button {
+      min-height: 2rem;
+    }
+  }
   [aria-busy="true"] button {
     cursor: progress;
   }

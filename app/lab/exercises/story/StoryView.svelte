@@ -31,6 +31,7 @@
 
   let current = $derived(story.steps.length - 1);
   let [width, height] = $state([0, 0]);
+  let isScrolled = $state(false);
   let showsText = $state(false);
   let frame: HTMLElement, details: HTMLElement;
 
@@ -85,6 +86,7 @@
     role="group"
     aria-label="The history"
     tabindex="0"
+    onscroll={() => (isScrolled = frame.scrollTop > 8)}
     bind:this={frame}
     bind:clientWidth={width}
     bind:clientHeight={height}
@@ -103,9 +105,13 @@
         {/each}
       </ol>
     {:else}
+      {#if isScrolled}<p class="earlier small soft" aria-hidden="true">
+          ↑{width / story.nodes.length > 150 ? " earlier" : ""}
+        </p>{/if}
       <StoryDiagram {story} drawing={shown} {current} {choose} />
     {/if}
   </div>
+  {#if moves}<div class="moves small" role="group" aria-label="Your next move">{@render moves(current)}</div>{/if}
   <div class="stepper tight">
     <div class="buttons">
       <button aria-label="Previous step" aria-keyshortcuts="ArrowLeft" onclick={() => choose(current - 1)}>←</button>
@@ -126,7 +132,6 @@
       <Prose text={words} />
     </div>
   </div>
-  {#if moves}<div class="moves small" role="group" aria-label="Your next move">{@render moves(current)}</div>{/if}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
     <NodeStates {story} {current} />
@@ -204,6 +209,13 @@
     grid-area: frame;
     overflow: hidden auto;
   }
+  .earlier {
+    position: sticky;
+    top: 0.4rem;
+    z-index: 2;
+    height: 0;
+    white-space: nowrap;
+  }
   .frame button {
     display: grid;
     width: 100%;
@@ -278,7 +290,7 @@
     height: 36dvh;
   }
   .narrow .moves {
-    max-height: 40dvh;
+    max-height: 38dvh;
     margin-bottom: var(--gap-s);
   }
   .narrow .stepper {

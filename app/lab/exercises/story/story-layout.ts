@@ -75,7 +75,7 @@ export class Layout {
   readonly #open = new Map<string, Span>();
   /** The messages that arrive, and those that are lost. All others stay in flight. */
   readonly #fates = new Map<number, Mark["is"]>();
-  /** The labels and the types of the messages so far. It stays empty unless the history has failed. */
+  /** The labels and types of messages that are shown. It stays empty unless the history has failed. */
   readonly #introduced = new Set<string>();
   readonly #hasFailed: boolean;
   #cuts: readonly (readonly [number, number])[] = [];
@@ -88,8 +88,10 @@ export class Layout {
   constructor({ nodes, steps, failure }: Story, width: number, linesMax: number) {
     [this.width, this.gap, this.#nodes, this.#linesMax] = [width, width / nodes.length, nodes.length, linesMax];
     this.#hasFailed = failure !== "";
-    for (const mark of steps.flatMap(({ marks }) => marks))
-      if ("message" in mark && mark.is !== "send") this.#fates.set(mark.message, mark.is);
+    const all = steps.flatMap(({ marks }) => marks);
+    for (const mark of all) if ("message" in mark && mark.is !== "send") this.#fates.set(mark.message, mark.is);
+    for (const mark of this.#hasFailed ? all : [])
+      if (mark.is === "send" && this.#fates.get(mark.message) === "arrive") this.#introduced.add(typeOf(mark.label));
     for (const [step, { marks, atMs = 0 }] of steps.entries()) {
       this.#step = step;
       const pauseMs = atMs - (steps[step - 1]?.atMs ?? atMs);
@@ -129,7 +131,7 @@ export class Layout {
       this.#y = y + height / 2;
       return;
     }
-    if (mark.is === "timer") this.#dot(mark.node, 0);
+    if (mark.is === "timer") this.#dot(mark.node, this.#free(x - 12, x + 12) + LINE / 2);
     if (mark.is === "store" || mark.is === "timer") {
       // The labels of the step's messages take one side of the line, or else the arrow that has just arrived does.
       const sent = marks.slice(index).find((each) => each.is === "send" && each.label !== "");
@@ -200,8 +202,8 @@ export class Layout {
       fromY = Math.max(this.#y, this.#free(x - 1, x + 1) - 4);
       const alike = marks.filter(isAlike);
       const arriving = alike.filter((each) => "message" in each && this.#fates.get(each.message) === "arrive");
-      const [isFaint, type] = [arriving.length === 0, label.split(" ")[0]!];
-      // A message that never arrives has no part in a failure, so its label is shown only if it says something new.
+      const [isFaint, type] = [arriving.length === 0, typeOf(label)];
+      // A message that never arrives is labelled only if the label says something new.
       if (label !== "" && !(isFaint && this.#introduced.has(this.#fates.has(message) ? label : type))) {
         if (this.#hasFailed) this.#introduced.add(label).add(type);
         const side = sideOf(isFaint ? alike : arriving, node);
@@ -212,6 +214,9 @@ export class Layout {
         const { y, height } = this.#label({ ...mark, isFaint }, x, side, fromY + 3, room, this.#linesMax);
         [this.#y, fromY] = [y, y + height + 1];
       }
+      // The arrows leave below the boxes that they would otherwise run under.
+      for (const each of alike)
+        if (each.is === "send") fromY = Math.max(fromY, each.to < node ? this.#free(x - 12, x) : this.#free(x, x + 12));
       this.#taken.push({ from: x - 5, to: x + 5, bottom: fromY + 2 });
     }
     const reach = (Math.sign(to - node) || 0.5) * Math.min(STUB, this.gap * 0.4);
@@ -238,6 +243,10 @@ export class Layout {
       return;
     }
     const end = { step, x: this.x(to), y: this.#dot(to, fromY + SLOPE) };
+    for (let passed = Math.min(node, to) + 1; passed < Math.max(node, to); passed++) {
+      const bottom = fromY + ((end.y - fromY) * (passed - node)) / (to - node);
+      this.#taken.push({ from: this.x(passed) - 12, to: this.x(passed) + 12, bottom: bottom + 2 });
+    }
     if (sent.end === undefined) return void (sent.end = { ...end, fate: "arrived" });
     this.arrows.push({ ...sent, step, end: { ...end, fate: "duplicate" } });
     this.#label({ is: "duplicate", label: "duplicate" }, end.x, -side, end.y - LINE / 2, this.width, 1);
@@ -321,6 +330,10 @@ export function fitted(story: Story, width: number, height: number, scales: read
   return { layout: new Layout(story, width / scale, 3), scale, stretch: 1 };
 }
 
+function typeOf(label: string): string {
+  return `type ${label.split(/[ :]/)[0]!}`;
+}
+
 /** The side on which a node's first message leaves. */
 function sideOf(marks: readonly Mark[], node: number): number {
   const first = marks.find((mark) => mark.is === "send" && mark.to !== node);
@@ -348,6 +361,6 @@ function wrapped(text: string, columns: number, linesMax: number): string[] {
   if (text.length <= columns || linesMax === 1) return [clipped(text, Math.max(2, columns))];
   const space = Math.max(text.lastIndexOf(" ", columns), text.lastIndexOf(",", columns - 1) + 1);
   const record = text.lastIndexOf("; ", columns - 1) + 1;
-  const end = record > 0 ? record : space > columns / 3 ? space : columns;
+  const end = record > 0 ? record : space > columns / 3 ? space : text.lastIndexOf(":", columns - 1) + 1 || columns;
   return [text.slice(0, end), ...wrapped(text.slice(end).trimStart(), columns, linesMax - 1)];
 }

@@ -41,7 +41,7 @@ export function storyOfNodes(exercise: string, history: NodeHistory, bookkeeping
   const told = steps.flatMap((step: Gap, index): StoryStep | [] => {
     const { kind, node: name, label = "", links = [], reports = [], latest = [] } = step;
     const received = messages[step.message ?? -1]?.text;
-    let words = received === undefined ? step.says : step.says.replace(received, () => `\`${received}\``);
+    let words = received === undefined ? step.says : step.says.replace(received, () => `\`${messageLabel(received)}\``);
     const marks: Mark[] = [];
     const states = latest.map(stateAfter);
     if (kind === "cut" || kind === "heal") {

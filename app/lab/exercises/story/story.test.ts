@@ -28,6 +28,16 @@ const OLD_LINK =
   "XMgVjQuIiwiZW5kc0F0IjoxMTM1MH1dLCJmYWlsdXJlIjoiVGhlIGNhcnQgaGFzIER1bmUgYW5kIEVtbWEuIER1bmUgbXVzdCBub3QgYmUgaW4ga" +
   "XQ6IEEgcmVtb3ZlZCBpdCwgYW5kIG5vYm9keSBoYXMgYWRkZWQgaXQgc2luY2UuIn0";
 
+/** Written by Tabring 0.4.0 for the starting code of `broadcast`. */
+const NODE_LINK =
+  "2.rVSxbtswEP2Vw00NIBROaxetNwvo1k7tZmmgpVNEiBYdkrIbGAY89QPatf05f0mPdGxTVTI4yCYe772743unLdIPMoW0hFNcGC3KQliHCVZCqs" +
+  "746Oc1mQdodUmw7KyDO3JAIbYWqqMEFp0DUTkyMAFLhW5LCxvpas3xSnTKWUjBOqkUKFE0FjJcqW6Z4Vuu43ktTuc440OKeYLW0cpHtrjRpuQv_F" +
+  "5TqG-ZRRjnYcJ95ZtRgkthmmO29Kmi8M375HCrxIIUh3GXPJFwGyeEysKFZrYXhrUwUixUCM_5xBNbJvjGj7DdYc6oUtqGL3Nf4sx7BSwAT6N-kW" +
+  "0Ds8P-dwrSQtFFw777mPAIqRJLKnFaCWVpMH5LjpkaxjA01B4lt77aac4Bf39w_qaqoiJg-bAysnW-3HG8U5czKJSk1rHcXuzD_s_ZOuClPez_gt" +
+  "Mwi5r_FDfvDPtmIF1rN2Ri9Qzd87O5npL9QnD4-Qt0c5HXNxRTOB3kWJK14q7viW1QZeppdhcCpXkVYsBLjHEy-P9Kx68bWn2TYZph4hGBIcPpGX" +
+  "vDbIZW6oGT6g-r-wxv_Ho8I0nYkaP6UBOb4_L24_cvME7kmQH1K3nGkCgfnZImsKllUT-aEnRVQdfyLwOkA_8IkqKBJqPx-Fo7sQnOdor23vcQTD" +
+  "TPn_4FXLnLPYVP6rUTXXmV5_lAwXz3Dw77ed2287";
+
 function step(kind: Step["kind"], node: string | undefined, more: Partial<Step> = {}): Step {
   return { kind, node, atMs: 0, says: kind, effects: [], printed: [], variables: [], disk: [], ...more };
 }
@@ -82,9 +92,33 @@ test("a label that is too long loses the names of fields and most of an id, and 
   expect(labels.find(({ is }) => is === "send")!.lines).toEqual(["store 3b… {red}"]);
 });
 
+test("reports, logs and a lost node are drawn, and undelivered messages stop short of a cut", () => {
+  const log = '[{"term":1,"value":"x"},{"term":2,"value":"y"}]';
+  const text = (term: number) => `{"type":"append","term":${term},"entries":${log}}`;
+  const story = storyOfNodes("replicated-log", {
+    ...HISTORY,
+    steps: [
+      step("timer", "A", { label: "beat", reports: ['commit(1, "x")'], disk: [["log", log]] }),
+      step("cut", undefined, { links: [["A", "B"]] }),
+      step("crash", "C", { label: "is lost for good" }),
+    ],
+    messages: [2, 3].map((term) => ({ from: "A", to: "B", text: text(term), sentIn: 0, fate: "in flight" })),
+    requests: [],
+  });
+  const { labels, arrows, spans } = new Layout(story, 900, 2);
+  expect(labels.map(({ is, lines }) => `${is}: ${lines.join(" ")}`)).toEqual([
+    ...["timer: timer beat", "store: log=[1·x,2·y]", "report: commit(1, x)", "send: append term:2 entries:[1·x,2·y]"],
+    ...["network: Link A–B is cut", "crash: is lost for good"],
+  ]);
+  expect(spans.map(({ is }) => is)).toEqual(["partition", "gone"]);
+  expect(arrows.map(({ stub }) => stub.y < spans[0]!.fromY && stub.x < spans[0]!.xs[0]!)).toEqual([true, true]);
+  expect([stateAt(story, 2, 2).isLost, story.steps[2]!.atMs]).toEqual([true, undefined]);
+});
+
 test("a node's state at a step says what that step changed", () => {
   expect(stateAt(STORY, 2, 1)).toEqual({
     isDown: false,
+    isLost: false,
     variables: [{ name: "seen", value: "2", was: { value: "1" } }],
     disk: [{ name: "value", value: "1", was: { value: undefined } }],
   });
@@ -93,15 +127,18 @@ test("a node's state at a step says what that step changed", () => {
 });
 
 test.each(Object.keys(EXERCISE_TITLES) as ExerciseId[])(
-  "a typical mistake in %s is drawn on one screen, with no label over another",
+  "a typical mistake in %s is drawn with no label over another, and on one screen if it is short",
   async (id) => {
-    const [source] = Object.values(SOLUTIONS[id].wrong)[0]!;
-    const { replay, summary } = withReplay(id, await check(EXERCISES[id], source, 1));
+    const { problem } = EXERCISES[id];
+    const source = problem?.starter ?? Object.values(SOLUTIONS[id].wrong)[0]![0];
+    const { replay, summary } = withReplay(id, await check(EXERCISES[id], source, 1, undefined, { effort: 0.02 }));
     const story = decodeReplay(replay!)!;
     expect(story.failure).toBe(summary);
     // The size of the frame in a window of 1280 by 800.
     const { layout, scale } = fitted(story, 840, 620, [1, 0.85]);
-    expect((layout.height + HEAD) * scale).toBeLessThanOrEqual(620);
+    // The length of a node's history depends on what the search finds, and a long one scrolls.
+    if (story.steps.length <= 12 || problem === undefined)
+      expect((layout.height + HEAD) * scale).toBeLessThanOrEqual(620);
     for (const { labels, arrows, width } of [layout, new Layout(story, 340, 2)]) {
       for (const [i, a] of labels.entries()) {
         expect([a.x >= 0, a.x + a.width <= width]).toEqual([true, true]);
@@ -140,6 +177,18 @@ describe("a replay link", () => {
     const story = decodeReplay(text)!;
     expect([story.steps[0]!.words, story.steps.at(-1)!.words]).toEqual(["Earlier steps are not shown.", "The end."]);
     expect([stateAt(story, 1, 0).disk, stateAt(story, 1, 2).isDown]).toEqual([[{ name: "value", value: "1" }], true]);
+  });
+
+  test("of Tabring 0.4 opens with the labels that it had", () => {
+    const { labels } = new Layout(decodeReplay(NODE_LINK)!, 860, 2);
+    expect(labels.map(({ lines }) => lines.join(" "))).toEqual([
+      "Link A–B is cut",
+      "broadcast plum → ok",
+      "{value:plum}",
+      "The network heals",
+      "+5.0 s",
+      "read → []",
+    ]);
   });
 
   test("of Tabring 0.3 opens with every step, and with the versions instead of the protocol's messages", () => {
