@@ -93,6 +93,9 @@
       <path {d} class="shaft" />
       {#if fate === "lost"}<path d="M-4 -4L4 4M4 -4L-4 4" transform={tip} class="cross" />
       {:else}<path d="M-3 0L-11 -3.5V3.5Z" transform="{tip} rotate({angle})" class="tip" />{/if}
+      {#if (arrow.end ?? arrow.stub).x === arrow.stub.x && arrow.to !== arrow.node}
+        <text transform={tip} x={arrow.to < arrow.node ? -9 : 9} dy="0.35em">{story.nodes[arrow.to]}</text>
+      {/if}
     </g>
   {/each}
   {#each layout.dots as { step, node, y }, i (i)}
@@ -200,6 +203,7 @@
     stroke-dasharray: 6 2;
   }
   .gaps.gone {
+    stroke-width: 5;
     stroke-dasharray: none;
   }
   .target {
@@ -231,6 +235,11 @@
   }
   [data-fate="in-flight"] .tip {
     opacity: 0.4;
+  }
+  .arrow text {
+    fill: var(--soft);
+    font-size: 9px;
+    text-anchor: middle;
   }
   .faint text {
     fill: var(--soft);

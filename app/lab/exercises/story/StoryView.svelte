@@ -290,7 +290,7 @@
     height: 36dvh;
   }
   .narrow .moves {
-    max-height: 38dvh;
+    height: 38dvh;
     margin-bottom: var(--gap-s);
   }
   .narrow .stepper {

@@ -95,7 +95,9 @@ export class Layout {
     for (const [step, { marks, atMs = 0 }] of steps.entries()) {
       this.#step = step;
       const pauseMs = atMs - (steps[step - 1]?.atMs ?? atMs);
-      if (pauseMs >= PAUSE_MS && marks[0]?.is !== "caption") {
+      // The caption of a jump begins with its length.
+      const isTold = marks[0]?.is === "caption" && /^\d/.test(marks[0].label);
+      if (pauseMs >= PAUSE_MS && !isTold) {
         const label = `+${(pauseMs / 1_000).toFixed(1)} s`;
         this.#y = this.#label({ is: "pause", label }, 0, 0, this.#free(0, width) + 2, width, 1).y;
       }
@@ -216,13 +218,16 @@ export class Layout {
       }
       // The arrows leave below the boxes that they would otherwise run under.
       for (const each of alike)
-        if (each.is === "send") fromY = Math.max(fromY, each.to < node ? this.#free(x - 12, x) : this.#free(x, x + 12));
+        if (each.is === "send")
+          fromY = Math.max(fromY, each.to < node ? this.#free(x - STUB, x) : this.#free(x, x + STUB));
       this.#taken.push({ from: x - 5, to: x + 5, bottom: fromY + 2 });
     }
-    const reach = (Math.sign(to - node) || 0.5) * Math.min(STUB, this.gap * 0.4);
-    const stub = { x: this.x(node) + reach, y: fromY + 3 + 9 / (Math.abs(to - node) || 1) };
+    // The stubs to several nodes fan out, with the nearest node's lowest.
+    const beyond = to < node ? to : this.#nodes - 1 - to;
+    const reach = (Math.sign(to - node) || 0.5) * Math.min(STUB, this.gap * 0.35);
+    const stub = { x: this.x(node) + reach, y: fromY + 6 + (to === node ? 6 : 8 * beyond) };
     if (this.#fates.get(message) !== "arrive")
-      this.#taken.push({ from: stub.x - 5, to: stub.x + 5, bottom: stub.y + 2 });
+      this.#taken.push({ from: stub.x - 14, to: stub.x + 14, bottom: stub.y + 4 });
     const arrow = { step: this.#step, node, to, fromY, stub };
     this.arrows.push(arrow);
     this.#messages.set(message, arrow);
