@@ -182,7 +182,9 @@ export class Layout {
     const name = `request ${mark.request}`;
     const others = this.spans.filter(({ is, toY }) => is === "request" && toY === undefined);
     let x = this.x(mark.node);
-    while (others.some(({ xs }) => xs[0] === x)) x -= BAR + 2;
+    // Further bars overlap, because they would seem to belong to the neighbour.
+    const leftmost = x - Math.min(3 * BAR, this.gap / 6);
+    while (x > leftmost && others.some(({ xs }) => xs[0] === x)) x -= BAR + 2;
     x = this.#open.get(name)?.xs[0] ?? x;
     const top = Math.max(this.#y + 2, this.#open.has(name) ? 0 : this.#answeredY);
     const { y, height } = this.#label(mark, x, 0, top, Math.max(this.gap * 1.2, 230), 2);
