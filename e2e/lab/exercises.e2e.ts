@@ -218,6 +218,14 @@ test("solutions get the same verdicts in the sandbox @long", async ({ openPage }
     await editorOf(page).waitFor();
     const isNode = await page.getByText("The node’s API").isVisible();
     const wrong = Object.entries(SOLUTIONS[id].wrong).slice(0, FULL && !isNode ? undefined : 1);
+    if (wrong.length === 0) {
+      await page.getByTestId("exercise-check").click();
+      await expect(page.getByTestId("exercise-verdict"), `the starter of ${id}`).toHaveAttribute(
+        "data-outcome",
+        "failed",
+        { timeout: 90_000 },
+      );
+    }
     for (const [name, [source, failure]] of wrong) {
       const startedMs = performance.now();
       const verdict = await check(page, source);
