@@ -1,9 +1,9 @@
 <!--
-  A failing history on one screen: the broken promise, the diagram, and one step in detail. It opens at the last step.
+  A history on one screen: any broken promise, the diagram, and one step in detail. It opens at the last step.
   A parent may set its height as --story-height.
 -->
 <script lang="ts">
-  import { type Snippet, tick, untrack } from "svelte";
+  import { type Snippet, tick } from "svelte";
   import { MediaQuery } from "svelte/reactivity";
   import Prose from "../Prose.svelte";
   import NodeStates from "./NodeStates.svelte";
@@ -11,25 +11,38 @@
   import type { Story } from "./story.ts";
   import StoryDiagram from "./StoryDiagram.svelte";
 
-  let { story, big, actions }: { story: Story; big: boolean; actions: Snippet<[Story]> | undefined } = $props();
+  interface Props {
+    story: Story;
+    big: boolean;
+    actions: Snippet<[Story]> | undefined;
+    /** The headline if no promise is broken. */
+    status?: string | undefined;
+    /** Both receive the index of the current step. `moves` gets a column of its own. */
+    controls?: Snippet<[number]>;
+    moves?: Snippet<[number]> | undefined;
+  }
+  let { story, big, actions, status = "This history breaks no promise.", controls, moves }: Props = $props();
 
-  const { steps } = untrack(() => story);
-  const last = steps.length - 1;
+  const { steps } = $derived(story);
+  const last = $derived(steps.length - 1);
   /** A short history does not need the whole screen. */
-  const tallest = untrack(() => Math.max(480, 1.8 * new Layout(story, 700, 2).height + 170));
+  const tallest = $derived(Math.max(480, 1.8 * new Layout(story, 700, 2).height + 170));
   const narrow = new MediaQuery("(max-width: 48rem), (max-height: 30rem)");
 
-  let current = $state(last);
+  let current = $derived(story.steps.length - 1);
   let [width, height] = $state([0, 0]);
+  let isScrolled = $state(false);
   let showsText = $state(false);
   let frame: HTMLElement, details: HTMLElement;
 
   const { words, atMs, effects = [], printed = [] } = $derived(steps[current]!);
-  const scales = $derived(big ? [2.4, 2, 1.7, 1.5, 1.3, 1.15, 1, 0.9] : [1.2, 1.1, 1, 0.92, 0.85]);
+  // A diagram that grows with every move keeps its scale.
+  const scales = $derived(moves ? [0.92] : big ? [2.4, 2, 1.7, 1.5, 1.3, 1.15, 1, 0.9] : [1.2, 1.1, 1, 0.92, 0.85]);
+  const mayScroll = $derived(narrow.current || moves !== undefined);
   const drawing = $derived(
-    narrow.current ? fitted(story, width || 320, Infinity, [0.95]) : fitted(story, width || 320, height - 1, scales),
+    fitted(story, width || 320, mayScroll ? Infinity : height - 1, narrow.current ? [0.85] : scales),
   );
-  const shown = $derived(narrow.current ? { ...drawing, stretch: 1.1 } : drawing);
+  const shown = $derived(mayScroll ? { ...drawing, stretch: 1.1 } : drawing);
 
   async function choose(step: number): Promise<void> {
     current = Math.max(0, Math.min(last, step));
@@ -56,14 +69,24 @@
 
 <svelte:window {onkeydown} />
 
-<div class="story" class:big class:narrow={narrow.current} style:--tallest="{tallest}px" data-testid="story">
-  <p class="failure breaks" data-testid="story-failure">{story.failure}</p>
+<div
+  class="story"
+  class:big
+  class:steered={moves}
+  class:narrow={narrow.current}
+  style:--tallest="{tallest}px"
+  data-testid="story"
+>
+  <p class="failure breaks" class:kept={story.failure === ""} aria-live="polite" data-testid="story-failure">
+    {story.failure || status}
+  </p>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div
     class="frame"
     role="group"
     aria-label="The history"
     tabindex="0"
+    onscroll={() => (isScrolled = frame.scrollTop > 8)}
     bind:this={frame}
     bind:clientWidth={width}
     bind:clientHeight={height}
@@ -82,9 +105,13 @@
         {/each}
       </ol>
     {:else}
+      {#if isScrolled}<p class="earlier small soft" aria-hidden="true">
+          ↑{width / story.nodes.length > 150 ? " earlier" : ""}
+        </p>{/if}
       <StoryDiagram {story} drawing={shown} {current} {choose} />
     {/if}
   </div>
+  {#if moves}<div class="moves small" role="group" aria-label="Your next move">{@render moves(current)}</div>{/if}
   <div class="stepper tight">
     <div class="buttons">
       <button aria-label="Previous step" aria-keyshortcuts="ArrowLeft" onclick={() => choose(current - 1)}>←</button>
@@ -97,6 +124,7 @@
       />
       <button aria-label="Next step" aria-keyshortcuts="ArrowRight" onclick={() => choose(current + 1)}>→</button>
     </div>
+    {@render controls?.(current)}
     <div class="words breaks" aria-live="polite" data-testid="story-step">
       <span class="soft small numbers">
         Step {current + 1} of {steps.length}{atMs === undefined ? "" : `, at ${atMs} ms`}
@@ -106,18 +134,18 @@
   </div>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <div class="details small" role="group" aria-label="The nodes after this step" tabindex="0" bind:this={details}>
+    <NodeStates {story} {current} />
     {#if effects.length + printed.length > 0}
-      <ul class="calls breaks">
-        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
+      <ul class="calls breaks" aria-label="The calls in this step">
         {#each printed as line, i (i)}<li><code><span class="soft">console:</span> {line}</code></li>{/each}
+        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
       </ul>
     {/if}
-    <NodeStates {story} {current} />
   </div>
   <div class="foot row small">
     <p class="soft legend">
       Time runs down. Tinted box: on disk.
-      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted: still in flight.
+      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted stub: has not arrived.
       {:else}Arrow: a version is copied.{/if}
     </p>
     <button class="plain" onclick={() => (showsText = !showsText)}>
@@ -150,6 +178,18 @@
     grid-template-columns: minmax(0, 1fr) minmax(0, 33%);
     max-height: none;
   }
+  .steered:not(.narrow) {
+    grid-template:
+      "failure failure failure" auto
+      "frame moves stepper" auto
+      "frame moves details" minmax(0, 1fr)
+      "foot foot foot" auto / minmax(0, 1fr) minmax(0, 23%) minmax(0, 23%);
+    max-height: none;
+  }
+  .moves {
+    grid-area: moves;
+    overflow-y: auto;
+  }
   .failure {
     grid-area: failure;
     margin-bottom: var(--gap-s);
@@ -161,9 +201,20 @@
     font-weight: 600;
     line-height: 1.35;
   }
+  .kept {
+    border-color: var(--act);
+    background: var(--paper);
+  }
   .frame {
     grid-area: frame;
     overflow: hidden auto;
+  }
+  .earlier {
+    position: sticky;
+    top: 0.4rem;
+    z-index: 2;
+    height: 0;
+    white-space: nowrap;
   }
   .frame button {
     display: grid;
@@ -234,6 +285,13 @@
   }
   .narrow .frame {
     max-height: 62dvh;
+  }
+  .narrow.steered .frame {
+    height: 36dvh;
+  }
+  .narrow .moves {
+    height: 38dvh;
+    margin-bottom: var(--gap-s);
   }
   .narrow .stepper {
     padding-top: var(--gap-s);

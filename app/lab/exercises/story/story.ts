@@ -1,5 +1,5 @@
 /**
- * A story is a failing history in the form in which it is shown: steps in words, with what each adds to a space-time
+ * A story is a history in the form in which it is shown: steps in words, with what each adds to a space-time
  * diagram and to the nodes' state. Every kind of counterexample becomes one, and it needs no simulator and no code.
  *
  * Links contain stories, so a change to this schema must keep reading what it reads today. Nodes are referred to by
@@ -26,7 +26,13 @@ const markSchema = v.variant("is", [
   // A message that "bounces" reaches a node that is down. One that arrives twice was duplicated.
   v.object({ is: v.picklist(["arrive", "lose", "bounce"]), message: whole }),
   // "act" is a bare point on the node's line.
-  v.object({ is: v.picklist(["act", "say", "timer", "store", "crash", "restart"]), node: whole, label: text }),
+  v.object({
+    is: v.picklist(["act", "say", "timer", "store", "crash", "restart"]),
+    node: whole,
+    label: text,
+    /** Refines "say" and "crash". These are no kinds of their own, so that a tab of Tabring 0.4 can draw the story. */
+    variant: v.optional(v.picklist(["report", "for good"])),
+  }),
   // All links that are cut from here on.
   v.object({ is: v.literal("network"), cuts: list(v.tuple([whole, whole]), NODES_MAX ** 2), label: text }),
   v.object({ is: v.literal("caption"), label: text }),
@@ -36,6 +42,8 @@ const stepSchema = v.object({
   /** Text between backticks is code. */
   words: text,
   atMs: v.optional(whole),
+  /** The point in the plan from which a student can steer. */
+  position: v.optional(v.tuple([whole, whole])),
   /** Whether the failure is about this step. */
   isBlamed: v.optional(v.boolean()),
   marks: list(markSchema, MARKS_MAX),
@@ -49,6 +57,7 @@ const stepSchema = v.object({
 export const storySchema = v.pipe(
   v.object({
     exercise: text,
+    /** Empty if no promise is broken. */
     failure: text,
     nodes: v.pipe(list(v.pipe(v.string(), v.maxLength(3)), NODES_MAX), v.nonEmpty()),
     steps: v.pipe(list(stepSchema, STEPS_MAX), v.nonEmpty()),
@@ -93,6 +102,7 @@ export interface Entry {
 
 export interface NodeState {
   readonly isDown: boolean;
+  readonly isLost: boolean;
   readonly variables: readonly Entry[];
   readonly disk: readonly Entry[];
 }
@@ -111,5 +121,11 @@ export function stateAt({ steps }: Story, index: number, node: number): NodeStat
   };
   const marks = past.flatMap((step) => step.marks);
   const fate = marks.findLast((mark) => (mark.is === "crash" || mark.is === "restart") && mark.node === node);
-  return { isDown: fate?.is === "crash", variables: entriesOf("variables"), disk: entriesOf("disk") };
+  const isDown = fate?.is === "crash";
+  return {
+    isDown,
+    isLost: isDown && fate.variant === "for good",
+    variables: entriesOf("variables"),
+    disk: entriesOf("disk"),
+  };
 }
