@@ -29,6 +29,9 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   reclaim: async () => (await import("./usage.ts")).reclaim,
   trace: async () => (await import("./trace.ts")).trace,
   "dynamodb-dev": async () => (await import("./dynamodb-dev.ts")).dynamoDbDev,
+  exercise: async () => (await import("./checker/commands.ts")).exercise,
+  check: async () => (await import("./checker/commands.ts")).check,
+  mark: async () => (await import("./checker/commands.ts")).mark,
 };
 
 const TIMEOUT_MS_MAX = 86_400_000;
@@ -47,7 +50,7 @@ export const commandsHelp = async (): Promise<string> =>
     )),
     "",
     '"tabring COMMAND --help" describes a command. Exit codes: 0 success, 1 failure, 2 usage, 3 not found, 4 conflict,',
-    "5 unreachable, 6 refused, 7 incomplete, 8 invalid archive.",
+    "5 unreachable, 6 refused, 7 incomplete, 8 invalid archive, 9 wrong solution, 10 invalid exercise.",
   ].join("\n");
 
 export interface Invocation {

@@ -12,6 +12,8 @@ export const EXIT = {
   refused: 6,
   incomplete: 7,
   badArchive: 8,
+  wrongSolution: 9,
+  badExercise: 10,
 } as const;
 
 /** Ends a command with a message and an exit code. */

@@ -30,5 +30,6 @@ test("the viewer and the trace are served on loopback, and not under another hos
   expect([await (await fetch(page)).text(), await (await fetch(trace)).text()]).toEqual(["the viewer", "the trace"]);
   expect((await fetch(new URL("absent.js", page))).status).toBe(404);
   const [response] = (await once(get(trace, { headers: { host: "other.test" } }), "response")) as [IncomingMessage];
+  expect((await fetch(trace, { headers: { origin: "http://other.test" } })).status).toBe(403);
   expect(response.resume().statusCode).toBe(403);
 });

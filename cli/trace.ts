@@ -1,17 +1,11 @@
 /** `tabring trace`: serves a test's trace and the page that shows it, until it is interrupted. */
 
 import { once } from "node:events";
-import { existsSync } from "node:fs";
-import { createServer } from "node:http";
-import { createRequire } from "node:module";
-import type { AddressInfo } from "node:net";
-import { join } from "node:path";
-import { DEFAULT_HOST, listen } from "../signaling/http/listening.ts";
-import { answerText, requestedPath, serveStatic } from "../signaling/http/static-files.ts";
 import { readUserFile } from "../signaling/user-files.ts";
 import { usageFailure } from "./arguments.ts";
+import { builtFolder } from "./built-folder.ts";
 import type { Command } from "./command.ts";
-import { CommandFailure } from "./exit-codes.ts";
+import { type LocalPage, serveLocalPage } from "./local-page.ts";
 
 /** The path at which `app/trace-viewer/main.ts` looks for the trace. */
 const TRACE_PATH = "/tabring-trace.jsonl";
@@ -32,7 +26,7 @@ of a test that uses tabring/playwright.
       throw usageFailure(`--port is ${JSON.stringify(port)}`, "Use a number up to 65535, or 0 for any free port");
     // The file is read once, because the next run of the tests deletes it.
     const bytes = traceIn(file!);
-    const served = await serveTrace(viewerFolder(), bytes, Number(port));
+    const served = await serveTrace(builtFolder("trace-viewer"), bytes, Number(port));
     try {
       if (isJson) await terminal.json({ address: served.address });
       else await terminal.lines([`The trace is at ${served.address}`, "Ctrl-C stops this server."]);
@@ -56,41 +50,9 @@ function traceIn(file: string): Uint8Array {
   throw usageFailure(`${JSON.stringify(file)} is not a Tabring trace`, advice);
 }
 
-function viewerFolder(): string {
-  const folder = join(createRequire(import.meta.url).resolve("tabring/package.json"), "..", "dist", "trace-viewer");
-  if (existsSync(folder)) return folder;
-  throw new CommandFailure(
-    "failed",
-    `The trace viewer is missing from ${folder}. Nothing was started. Install the package again, or in a clone of ` +
-      'Tabring run "npm run prepare".',
-  );
-}
-
 /** @throws ListenError */
-export async function serveTrace(
-  folder: string,
-  bytes: Uint8Array,
-  port: number,
-): Promise<{ readonly address: string; close(): void }> {
-  // The viewer is a page of the demo, and gets its policy against foreign scripts.
-  const site = { folder, dataFolder: undefined, isDemo: true, spa: false };
-  const http = createServer((request, response) => {
-    // A trace holds a test's data. A web page could read it by pointing its own host name at this computer.
-    if (!/^(localhost|127\.0\.0\.1)(:\d+)?$/.test(request.headers.host ?? ""))
-      return answerText(response, 403, "The trace is served only under the names localhost and 127.0.0.1.");
-    const path = requestedPath(request.url ?? "/") ?? "/";
-    if (path === TRACE_PATH)
-      return void response
-        .writeHead(200, { "Content-Type": "application/jsonl", "Cache-Control": "no-store" })
-        .end(bytes);
-    serveStatic(site, path, request, response).then(
-      (isServed) => isServed || answerText(response, 404, "There is no such file."),
-      () => response.destroy(),
-    );
+export function serveTrace(folder: string, bytes: Uint8Array, port: number): Promise<LocalPage> {
+  return serveLocalPage(folder, port, {
+    [TRACE_PATH]: (_, response) => void response.writeHead(200, { "Content-Type": "application/jsonl" }).end(bytes),
   });
-  await listen(http, port, DEFAULT_HOST);
-  return {
-    address: `http://${DEFAULT_HOST}:${(http.address() as AddressInfo).port}/`,
-    close: () => http.close().closeAllConnections(),
-  };
 }

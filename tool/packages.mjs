@@ -145,6 +145,7 @@ const DEMO_PACKAGES = [
   "@mdn/browser-compat-data",
   "@sveltejs/vite-plugin-svelte",
   "acorn",
+  "csv-parse",
   "esbuild",
   "fflate",
   "lean-qr",

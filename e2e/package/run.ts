@@ -141,15 +141,21 @@ await step("the package is within its size limit", () => {
 
 await step("the package includes licences, but no demo or test code", () => {
   assert.deepEqual(
-    filesIn(plain).filter((path) => /\.test\.|^(app|e2e|src.(sim|lab|paper))\b/.test(path)),
+    filesIn(plain).filter((path) => /\.test\.|^(e2e|src.(sim|lab|paper))\b/.test(path)),
     [],
+  );
+  // These modules are `tabring/exercises`.
+  assert.deepEqual(
+    filesIn(plain).flatMap((path) => (/^app\b.*\.js$/.test(path) ? basename(path) : [])),
+    ["format.js", "problem.js", "spread.js"],
   );
   assert.deepEqual(
     ONLY_ON_REQUEST.filter((name) => existsSync(join(plain, "node_modules", name))),
     [],
   );
   const licences = readFileSync(join(plain, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
-  for (const name of ["@noble/hashes", "idb", "simple-peer"]) assert(licences.includes(`==== ${name} (`), name);
+  for (const name of ["@noble/hashes", "idb", "simple-peer", "csv-parse", "@jitl/quickjs-wasmfile-release-sync"])
+    assert(licences.includes(`==== ${name} (`), name);
 });
 
 await step("the package includes the manual, and every page and image that the manual links to", () => {

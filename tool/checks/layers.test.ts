@@ -86,7 +86,10 @@ const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "src/open/", to: ["src/node/"] },
   { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
   { from: "signaling/", to: ["cli/"], except: /^signaling\/main\.ts$|\.test\.ts$/ },
-  { from: "cli/", to: ["app/", "playwright/", "e2e/"] },
+  { from: "cli/", to: ["playwright/", "e2e/"] },
+  // Only the exercises' commands use the lab, and they are loaded on demand.
+  { from: "cli/", to: ["app/"], except: /^cli\/checker\/(?!commands\.ts)/ },
+  { from: "cli/", to: ["cli/checker/"], except: /^cli\/(checker\/|command-line\.ts)/ },
   { from: "playwright/", to: ["app/", "cli/", "e2e/"] },
 ];
 

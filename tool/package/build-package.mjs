@@ -2,7 +2,7 @@
  * Builds the published package into `dist`, unless it is up to date. npm runs this script after `npm install`, before
  * it packs, and twice when it installs the package from git.
  *
- *   src/, signaling/, playwright/
+ *   src/, signaling/, playwright/, app/
  *                      the modules and declarations that the entry points use; see `compile.ts`
  *   signaling/main.js, command/
  *                      the `tabring` command; see `command-bundle.ts`
@@ -10,6 +10,7 @@
  *   browser/           bundles for an import map, which load rarely used code on demand
  *   commonjs/          the library for loaders that cannot `require` an ES module; see `commonjs.ts`
  *   trace-viewer/      the page that `tabring trace` serves; see `trace-viewer.ts`
+ *   checker/           the worker and the page of `tabring check`; see `checker.ts`
  *   deep/              the targets of deep imports such as `tabring/src/index.ts`
  *   sources/           with TABRING_SOURCE_MAPS=1, the original files, which all source maps point to
  */
@@ -131,6 +132,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { DEEP, ENTRIES, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   const { buildTraceViewer } = await import("./trace-viewer.ts");
+  const { buildChecker } = await import("./checker.ts");
   const { reachable } = await import("./reachable.ts");
   await unregister();
   const modules = await compile(HAS_MAPS);
@@ -161,7 +163,8 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const bundles = chunks.map(({ fileName, code, map }) => [fileName, traced(code, map, inputOf)]);
   for (const [path, text] of filesOf(new Map(bundles))) write(`dist/${path}`, text);
   const inViewer = await buildTraceViewer(join(root, "dist", "trace-viewer"));
+  const inChecker = await buildChecker(join(root, "dist", "checker"));
   const inBundles = [...chunks, command, commonJs].flatMap((chunk) => chunk.moduleIds);
-  write(`dist/${LICENCES}`, licencesOf([...inBundles, ...inViewer]));
+  write(`dist/${LICENCES}`, licencesOf([...inBundles, ...inViewer, ...inChecker]));
   write(STAMP, digest);
 }

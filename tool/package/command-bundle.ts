@@ -10,7 +10,7 @@ import { type Mapped, traced } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
 
 /** The command uses little of these packages. All others stay outside, so that their fixes need no new release. */
-const INCLUDED = ["valibot", "big.js"];
+const INCLUDED = ["valibot", "big.js", "csv-parse"];
 
 /**
  * Each chunk has these files and whatever they import, unless an earlier chunk has it. The development mode loads the

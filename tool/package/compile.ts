@@ -54,7 +54,7 @@ async function transpile(entries: readonly string[], sourcemap: boolean): Promis
     sources.set(path, { ...source, transpiled: traced(code, map && { ...map, sources: [file] }, () => undefined) });
     for (const node of source.nodes) {
       const from = importOf(node, path) ?? "";
-      if (/^(src|signaling|cli|playwright)\//.test(from)) paths.add(from);
+      if (/^(src|signaling|cli|playwright|app)\//.test(from)) paths.add(from);
     }
   }
   return sources;

@@ -18,6 +18,7 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/dynamodb-dev": "signaling/dynamodb/dev-server.ts",
   "tabring/vite": "signaling/vite.ts",
   "tabring/playwright": "playwright/index.ts",
+  "tabring/exercises": "app/lab/exercises/format.ts",
 };
 
 /** The entry points as Node resolves them. The main one has the same exports, but another `openStore`. */

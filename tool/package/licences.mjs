@@ -35,7 +35,7 @@ export function licencesOf(files) {
     texts.add(`==== ${name} (${license})\n\n${text.trim()}\n`);
   }
   return [
-    "tabring.min.js and the files in browser/, command/, commonjs/, trace-viewer/ and, if present, " +
+    "tabring.min.js and the files in browser/, checker/, command/, commonjs/, trace-viewer/ and, if present, " +
       "sources/third-party/ contain code from these packages.\n",
     ...[...texts].sort((a, b) => (a < b ? -1 : 1)),
   ].join("\n");

@@ -2,16 +2,15 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import ExerciseWork from "../exercises/ExerciseWork.svelte";
-  import type { ExerciseId } from "../exercises/titles.ts";
   import type { Student } from "./hand-in.ts";
   import { type Homework, fragmentOfPage, seedOf } from "./homework.ts";
   import Page from "./Page.svelte";
   import { Drafts, isUnsaved } from "./saved.svelte.ts";
-  import { taskTitle } from "./tasks.ts";
+  import { exerciseOf, taskTitle } from "./tasks.ts";
   import TaskSteps from "./TaskSteps.svelte";
   import UnsavedWarning from "./UnsavedWarning.svelte";
 
-  const props: { homework: Homework; student: Student; task: ExerciseId } = $props();
+  const props: { homework: Homework; student: Student; task: string } = $props();
   const { homework, student, task } = untrack(() => props);
 
   const drafts = new Drafts(homework, student);
@@ -33,7 +32,7 @@
 >
   {#if isUnsaved()}<UnsavedWarning />{/if}
   <ExerciseWork
-    id={task}
+    id={exerciseOf(task)!}
     seed={seedOf(homework, student.number)}
     source={first}
     onSource={(source: string) => save(source, false)}

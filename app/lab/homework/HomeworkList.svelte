@@ -6,7 +6,7 @@
   import { type Homework, TEXT_LENGTH_MAX, fragmentOfPage, idOf, labelOf, lockOf } from "./homework.ts";
   import Page from "./Page.svelte";
   import { ownHomework } from "./saved.svelte.ts";
-  import { TASK_KINDS } from "./tasks.ts";
+  import { TASK_KINDS, newTaskOf } from "./tasks.ts";
 
   /** `template` fills in the form, with a unit's homework or that of another group. */
   let { template }: { template: Pick<Homework, "title" | "tasks"> | undefined } = $props();
@@ -14,7 +14,7 @@
   const earlier = $derived(ownHomework());
   let title = $state(untrack(() => template?.title) ?? "");
   let group = $state("");
-  const chosen = $state(Object.fromEntries(untrack(() => template?.tasks ?? []).map((id) => [id, true])));
+  const chosen = $state(Object.fromEntries(untrack(() => template?.tasks ?? []).map((id) => [newTaskOf(id), true])));
   let isRefused = $state(false);
   const tasks = $derived(TASK_KINDS.flatMap((kind) => kind.tasks.map(({ id }) => id)).filter((id) => chosen[id]));
 

@@ -10,6 +10,7 @@
   import Page from "./Page.svelte";
   import { type Row, csvRowsOf } from "./results.ts";
   import ResultsTable from "./ResultsTable.svelte";
+  import RosterField from "./RosterField.svelte";
   import { isUnsaved, removeOwnHomework } from "./saved.svelte.ts";
   import { taskTitle } from "./tasks.ts";
 
@@ -88,6 +89,7 @@
       </div>
     </form>
   </section>
+  <RosterField {homework} />
   <section class="stack" aria-labelledby="results">
     <div class="row spread">
       <div>

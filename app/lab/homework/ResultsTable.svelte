@@ -30,18 +30,19 @@
       </tr>
     </thead>
     <tbody>
-      {#each rows as { entry, name, number, handIn, points, total, notes, atMs } (entry.id)}
+      {#each rows as { entry, name, number, handIn, points, total, notes, atMs, isMissing } (entry.id)}
         <tr class:heed={notes.length > 0}>
           <th scope="row">
-            <button class="plain breaks" aria-haspopup="dialog" onclick={() => (openId = entry.id)}>
-              <bdi>{name.trim() || entry.from}</bdi>
-            </button>
+            {#if isMissing}<bdi class="missing breaks">{name || number}</bdi>{:else}
+              <button class="plain breaks" aria-haspopup="dialog" onclick={() => (openId = entry.id)}>
+                <bdi>{name.trim() || entry.from}</bdi>
+              </button>{/if}
           </th>
           <td class="number breaks">{number}</td>
           <td class="points"><strong>{total === undefined ? "" : `${total}/${tasks.length}`}</strong></td>
           {#each tasks as task, i (task)}
             <td class="points">
-              {#if handIn?.answers.has(task) === false}<span role="img" aria-label="no answer">–</span>
+              {#if isMissing || handIn?.answers.has(task) === false}<span role="img" aria-label="no answer">–</span>
               {:else if points[i] === 1}<span class="right" role="img" aria-label="right">✓</span>
               {:else if points[i] === 0}<span class="bad" role="img" aria-label="wrong">✗</span>{/if}
             </td>
@@ -65,6 +66,10 @@
     max-width: min(16rem, 36vw);
     text-align: left;
     text-decoration: underline;
+  }
+  .missing {
+    display: block;
+    padding: var(--gap-s);
   }
   .number {
     min-width: 6.5em;

@@ -2,9 +2,10 @@
 <script lang="ts">
   import { count } from "../../shared/words.ts";
   import type { Student } from "./hand-in.ts";
-  import { type Homework, TEXT_LENGTH_MAX, labelOf, normalNumber } from "./homework.ts";
+  import { type Homework, TEXT_LENGTH_MAX, labelOf } from "./homework.ts";
   import Page from "./Page.svelte";
   import { studentsOf } from "./saved.svelte.ts";
+  import { normalNumber } from "./student-number.ts";
 
   let { homework, choose }: { homework: Homework; choose: (student: Student) => void } = $props();
 

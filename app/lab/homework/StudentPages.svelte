@@ -2,12 +2,12 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import Loaded from "../../components/Loaded.svelte";
-  import { isExerciseId } from "../exercises/titles.ts";
   import type { Student } from "./hand-in.ts";
   import type { Homework } from "./homework.ts";
   import { chooseStudent, chosenStudent } from "./saved.svelte.ts";
   import StudentForm from "./StudentForm.svelte";
   import TaskList from "./TaskList.svelte";
+  import { exerciseOf } from "./tasks.ts";
 
   let { homework, task }: { homework: Homework; task: string | undefined } = $props();
 
@@ -27,7 +27,7 @@
   <StudentForm {homework} {choose} />
 {:else if task === undefined || !homework.tasks.includes(task)}
   <TaskList {homework} {student} leave={() => choose(undefined)} />
-{:else if isExerciseId(task)}
+{:else if exerciseOf(task) !== undefined}
   <Loaded code={code()} props={{ homework, student, task }} {...words} />
 {:else}
   <Loaded code={ring()} props={{ homework, student, task }} {...words} />

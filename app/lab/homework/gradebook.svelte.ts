@@ -12,6 +12,7 @@ import { type Homework, idOf, seedOf } from "./homework.ts";
 import type { Mark } from "./mark.ts";
 import { Marker } from "./marker.ts";
 import { type Entry, rowsOf } from "./results.ts";
+import { rosterOf } from "./saved.svelte.ts";
 
 const STORE = "hand-ins";
 const ENTRIES_MAX = 2_000;
@@ -29,7 +30,7 @@ export class Gradebook {
   isUnsaved = $state(false);
   /** The outcome of the last addition. */
   notice = $state("");
-  readonly rows = $derived.by(() => rowsOf(this.homework, this.#entries));
+  readonly rows = $derived.by(() => rowsOf(this.homework, this.#entries, rosterOf(this.homework)?.students));
   readonly waiting = $derived(this.rows.filter(({ handIn, entry }) => handIn && entry.marks === undefined));
 
   constructor(homework: Homework) {

@@ -9,7 +9,8 @@
 
 import * as v from "valibot";
 import { leadingPacked, pack, salvage, unpack } from "./envelope.ts";
-import { type Homework, TEXT_LENGTH_MAX, idOf, labelOf, normalNumber } from "./homework.ts";
+import { type Homework, TEXT_LENGTH_MAX, idOf, labelOf } from "./homework.ts";
+import { normalNumber } from "./student-number.ts";
 
 const VERSION = "1";
 const BEGIN = `[TABRING-HAND-IN-${VERSION}]`;

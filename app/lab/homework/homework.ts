@@ -10,6 +10,7 @@ import * as v from "valibot";
 import { md5Hex } from "../../state/hash.ts";
 import { SEED_MAX, fragmentOfPlace } from "../place.ts";
 import { pack, unpack } from "./envelope.ts";
+import { normalNumber } from "./student-number.ts";
 import { isTask } from "./tasks.ts";
 
 const VERSION = "1";
@@ -39,14 +40,6 @@ export function idOf({ lock, title, group, tasks }: Homework): string {
 
 export function labelOf({ title, group }: Homework): string {
   return group === "" ? title : `${title} (${group})`;
-}
-
-/** Student numbers are compared without regard to case, spaces and character width. Leading zeros are significant. */
-export function normalNumber(number: string): string {
-  return number
-    .normalize("NFKC")
-    .replace(/[\s\p{C}]/gu, "")
-    .toUpperCase();
 }
 
 /** A 32-bit seed above those that the practice pages and their tables of answers accept. */

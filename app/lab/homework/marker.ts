@@ -1,9 +1,9 @@
 /** Marks answers in the browser, in a worker. */
 
 import { checkSource } from "../exercises/check-source.ts";
-import { isExerciseId } from "../exercises/titles.ts";
 import { runJob } from "../jobs/run-job.ts";
 import { type Mark, type MarkRequest, WRONG_KIND } from "./mark.ts";
+import { exerciseOf } from "./tasks.ts";
 
 export class Marker {
   readonly #closing = new AbortController();
@@ -12,10 +12,11 @@ export class Marker {
   async mark(request: MarkRequest): Promise<Mark> {
     const { task, seed, answer } = request;
     const { signal } = this.#closing;
+    const exercise = exerciseOf(task);
     try {
-      if (!isExerciseId(task)) return await runJob("mark", request, { signal });
+      if (exercise === undefined) return await runJob("mark", request, { signal });
       if (!("source" in answer)) return WRONG_KIND;
-      const { outcome, summary, replay } = await checkSource(task, answer.source, seed, signal);
+      const { outcome, summary, replay } = await checkSource(exercise, answer.source, seed, signal);
       return { points: outcome === "passed" ? 1 : 0, summary, isNoted: outcome === "error", replay };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

@@ -10,6 +10,7 @@
  *   a damaged hand-in                             a row without marks, if it names a student who has no other
  *   another homework's hand-in, or an exact copy  it is not counted
  *   an answer that this browser failed to check   no mark for that task, and no total
+ *   nothing from a student on the roster          a row with no points
  */
 
 import type { CsvRows } from "../../shared/csv.ts";
@@ -17,6 +18,7 @@ import { listed } from "../../shared/words.ts";
 import { type HandIn, type Student, type Unreadable, readHandIn, unreadable } from "./hand-in.ts";
 import { type Homework, idOf } from "./homework.ts";
 import type { Mark } from "./mark.ts";
+import { normalNumber } from "./student-number.ts";
 import { taskTitle } from "./tasks.ts";
 
 const IGNORED_SHOWN_MAX = 5;
@@ -47,6 +49,8 @@ export interface Row extends Student {
   readonly atMs: number | undefined;
   /** Whether this is the student's row in the results. */
   readonly counts: boolean;
+  /** The row comes from the roster alone, so its entry is not stored. */
+  readonly isMissing?: boolean;
 }
 
 /** The rows are recomputed after each mark, and the hand-ins need to be decoded only once. */
@@ -59,7 +63,7 @@ function readingOf({ content }: Entry): HandIn | Unreadable {
 }
 
 /** `entries` are in the order in which they were added. The rows are sorted by student number. */
-export function rowsOf(homework: Homework, entries: readonly Entry[]): Row[] {
+export function rowsOf(homework: Homework, entries: readonly Entry[], roster?: readonly Student[]): Row[] {
   const id = idOf(homework);
   const firstWith = new Map<string, Entry>();
   const rows = entries.map((entry): Row => {
@@ -96,9 +100,24 @@ export function rowsOf(homework: Homework, entries: readonly Entry[]): Row[] {
   }
   const decided = new Map([...byStudent.values()].flatMap(withOneCounting).map((row) => [row.entry, row]));
   const collator = new Intl.Collator("en", { numeric: true });
-  return rows
-    .map((row) => decided.get(row.entry) ?? row)
-    .sort((a, b) => Number(a.number === "") - Number(b.number === "") || collator.compare(a.number, b.number));
+  const all = rows.map((row) => decided.get(row.entry) ?? row);
+  return (roster === undefined ? all : withRoster(homework, all, roster)).sort(
+    (a, b) => Number(a.number === "") - Number(b.number === "") || collator.compare(a.number, b.number),
+  );
+}
+
+function withRoster({ tasks }: Homework, rows: readonly Row[], roster: readonly Student[]): Row[] {
+  const absent = new Map(roster.map(({ number, name }) => [normalNumber(number), name]));
+  const present = rows.map((row) =>
+    !row.counts || absent.delete(row.number) ? row : { ...row, notes: ["Not on the roster.", ...row.notes] },
+  );
+  const problem = "No hand-in has this number.";
+  const missing = [...absent].map(([number, name]): Row => ({
+    entry: { id: `roster ${number}`, from: "", addedAtMs: 0, content: { problem } },
+    ...{ number, name, handIn: undefined, atMs: undefined, counts: true, isMissing: true },
+    ...{ points: tasks.map(() => 0), total: 0, notes: [problem] },
+  }));
+  return [...present, ...missing];
 }
 
 /** Of a student's hand-ins, the latest one that can be marked counts. Without times, that is the last one added. */

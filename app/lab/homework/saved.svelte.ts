@@ -1,5 +1,5 @@
 /**
- * Small records in IndexedDB: a lecturer's list of homework, and students' drafts. Pages read a reactive copy in
+ * Small records in IndexedDB: a lecturer's homework and rosters, and students' drafts. Pages read a reactive copy in
  * memory, which is complete once `loaded` resolves and follows the writes of other tabs. Each task has its own record,
  * so that two tabs do not overwrite each other.
  *
@@ -10,6 +10,7 @@ import { type IDBPDatabase, openDB } from "idb";
 import { SvelteMap, SvelteSet } from "svelte/reactivity";
 import type { Answer, Student } from "./hand-in.ts";
 import { type Homework, idOf } from "./homework.ts";
+import type { Roster } from "./roster.ts";
 
 const DATABASE = "tabring-homework-records";
 const STORE = "records";
@@ -86,8 +87,16 @@ export async function saveOwnHomework(homework: Homework, markingKey: string): P
     await write(`set/${idOf(homework)}`, { homework, markingKey, addedAtMs: Date.now() });
 }
 
-export function removeOwnHomework(homework: Homework): Promise<void> {
-  return write(`set/${idOf(homework)}`, undefined);
+export async function removeOwnHomework(homework: Homework): Promise<void> {
+  await Promise.all([saveRoster(homework, undefined), write(`set/${idOf(homework)}`, undefined)]);
+}
+
+export function rosterOf(homework: Homework): Roster | undefined {
+  return records.get(`roster/${idOf(homework)}`) as Roster | undefined;
+}
+
+export function saveRoster(homework: Homework, roster: Roster | undefined): Promise<void> {
+  return write(`roster/${idOf(homework)}`, roster);
 }
 
 export interface Draft {

@@ -1,21 +1,47 @@
 /** The tasks that a homework can contain. Assignments and exercises share one namespace of ids. */
 
 import { assignments, breakItTasks, retiredAssignments } from "../assignments/index.ts";
-import { EXERCISE_TITLES } from "../exercises/titles.ts";
+import { EXERCISE_TITLES, type ExerciseId, RETIRED_EXERCISES, isExerciseId } from "../exercises/titles.ts";
 
 interface Task {
   readonly id: string;
   readonly title: string;
 }
 
+/**
+ * Links, seeds, drafts and hand-ins all depend on a task's id, so a released id keeps its meaning. An exercise whose
+ * task has changed gets a new id in homework, which an older page refuses instead of showing the wrong task.
+ */
+const EXERCISE_OF_TASK = new Map<string, ExerciseId>([
+  ["small-dynamo", "first-dynamo"],
+  ["small-dynamo-2", "small-dynamo"],
+]);
+
+/** Undefined unless the task is a code exercise. */
+export function exerciseOf(task: string): ExerciseId | undefined {
+  return EXERCISE_OF_TASK.get(task) ?? (isExerciseId(task) ? task : undefined);
+}
+
+/** The id that an exercise or an assignment has in a new homework. */
+export function newTaskOf(id: string): string {
+  return [...EXERCISE_OF_TASK].find(([, exercise]) => exercise === id)?.[0] ?? id;
+}
+
+const exercises = Object.entries(EXERCISE_TITLES)
+  .filter(([id]) => !RETIRED_EXERCISES.includes(id))
+  .map(([id, title]) => ({ id, title }));
+
 export const TASK_KINDS: readonly { readonly kind: string; readonly tasks: readonly Task[] }[] = [
   { kind: "Assignments", tasks: assignments.filter((each) => !breakItTasks.includes(each)) },
   { kind: "Break it", tasks: breakItTasks },
-  { kind: "Code exercises", tasks: Object.entries(EXERCISE_TITLES).map(([id, title]) => ({ id, title })) },
+  { kind: "Code exercises", tasks: exercises.map(({ id, title }) => ({ id: newTaskOf(id), title })) },
 ];
 
 const TITLES = new Map(
-  [...TASK_KINDS.flatMap(({ tasks }) => tasks), ...retiredAssignments].map(({ id, title }) => [id, title]),
+  [...TASK_KINDS.flatMap(({ tasks }) => tasks), ...exercises, ...retiredAssignments].map(({ id, title }) => [
+    id,
+    title,
+  ]),
 );
 
 export function isTask(id: string): boolean {

@@ -1,0 +1,51 @@
+/** The results of `tabring mark`. Autograders read them as JSON, so a field never changes its meaning. */
+
+import type { Grade, Part } from "../../app/lab/exercises/grade.ts";
+import type { CsvRows } from "../../app/shared/csv.ts";
+import { counted, harmless } from "../printable.ts";
+import type { OtherFile } from "./hand-ins.ts";
+
+export interface Row extends Omit<Grade, "outcome"> {
+  readonly number: string;
+  readonly name: string;
+  readonly file: string | null;
+  readonly outcome: Grade["outcome"] | "missing" | "unchecked";
+  /** Null if the outcome is "unchecked", which must not count against the student. */
+  readonly points: number | null;
+}
+
+export interface Marks {
+  readonly exercise: string;
+  readonly seed: number;
+  readonly effort: number;
+  readonly parts: readonly Part[];
+  readonly pointsMax: number;
+  readonly students: readonly Row[];
+  readonly otherFiles: readonly OtherFile[];
+}
+
+export function csvRowsOf({ parts, pointsMax, students, otherFiles }: Marks): CsvRows {
+  return [
+    ["Student number", "Name", "Outcome", "Points", "Out of", ...parts, "File", "Notes"],
+    ...students.map(({ number, name, outcome, points, parts: own, file, summary }) => {
+      const earned = parts.map((_, i) => own[i]?.points ?? points ?? "");
+      return [number, name, outcome, points ?? "", pointsMax, ...earned, file ?? "", summary];
+    }),
+    ...otherFiles
+      .filter(({ unmatched }) => unmatched)
+      .map(({ file, reason }) => ["", "", "unmatched", "", "", ...parts.map(() => ""), file, reason]),
+  ].map((row) => row.map((cell) => (typeof cell === "string" ? harmless(cell) : cell)));
+}
+
+export function linesOf({ pointsMax, students, seed }: Marks): string[] {
+  const whoIs = ({ number, name }: Row): string => harmless(`${number} ${name}`.trim());
+  const width = Math.min(40, Math.max(...students.map((row) => whoIs(row).length)));
+  const lines = students.map((row) => {
+    const { outcome, points, parts, summary } = row;
+    const lost = parts.filter((part) => part.points === 0).map(({ name }) => name);
+    const why = outcome === "passed" ? "" : points ? `Fails: ${lost.join(", ")}` : harmless(summary.slice(0, 300));
+    return `${whoIs(row).padEnd(width)}  ${points ?? "-"}/${pointsMax}  ${outcome.padEnd(9)}  ${why}`.trimEnd();
+  });
+  const passed = students.filter(({ outcome }) => outcome === "passed").length;
+  return [...lines, "", `${passed} of ${counted(students.length, "student")} passed, with seed ${seed}.`];
+}
