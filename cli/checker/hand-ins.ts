@@ -1,4 +1,4 @@
-/** Decides which file of a folder is whose solution. Every file is accounted for, and a doubt is left to the lecturer. */
+/** Decides which file of a folder is whose solution. Every file is accounted for, and no doubt is hidden. */
 
 import { readdirSync } from "node:fs";
 import { join, posix } from "node:path";
@@ -75,7 +75,8 @@ export function assignFiles(
     const own = owned.filter(({ owners }) => owners.includes(student));
     if (own.length === 0) return { student };
     const scripts = own.filter(({ problem }) => problem === undefined);
-    if (scripts.length === 0) return { student, doubt: own.map((one) => `${one.path} is ${one.problem!}.`).join(" ") };
+    const unread = scripts.length === 0 ? own : own.filter(({ path }) => ARCHIVE.test(path));
+    if (unread.length > 0) return { student, doubt: unread.map((one) => `${one.path} is ${one.problem!}.`).join(" ") };
     const shared = scripts.find(({ owners }) => owners.length > 1);
     if (shared) return { student, doubt: `${shared.path} also matches another student. Rename it.` };
     const paths = likeliest(
@@ -99,12 +100,14 @@ export function assignFiles(
 }
 
 function problemOf(path: string): string | undefined {
-  if (ARCHIVE.test(path)) return "an archive, which you must unpack first";
+  if (ARCHIVE.test(path)) return "an archive, which you must unpack and remove";
   return SCRIPT.test(path) ? undefined : "not a .js file";
 }
 
 /** Prefers the exercise's folder, and then a file with its name or the starter's. A copy's name matches too. */
 function likeliest(paths: readonly string[], exercise: string): readonly string[] {
+  // Separate entries at the top are separate uploads, and their names do not tell which is the latest.
+  if (new Set(paths.map((path) => path.split("/")[0])).size > 1) return paths;
   const has = (text: string, word: string): boolean => keyOf(text).includes(keyOf(word));
   const inFolder = paths.filter((path) => has(posix.dirname(path), exercise));
   // A student's folder for another exercise loses, but a file outside any such folder may be a later version.

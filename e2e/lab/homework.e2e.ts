@@ -5,6 +5,7 @@ import { type Page, expect } from "@playwright/test";
 import { parse } from "csv-parse/sync";
 import { zipSync } from "fflate";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
+import { EXERCISES } from "../../app/lab/exercises/index.ts";
 import { SOLUTIONS } from "../../app/lab/exercises/testing/solutions.ts";
 import { pack } from "../../app/lab/homework/envelope.ts";
 import { type Answer, findHandIns, readHandIn, writeHandIn } from "../../app/lab/homework/hand-in.ts";
@@ -297,4 +298,44 @@ test("without storage or a clipboard, both sides are warned and can still hand i
   await paste(page, text);
   await expect(page.getByTestId("homework-progress")).toHaveText(/^1 of 1 student marked/);
   await expect(page.getByRole("alert")).toContainText("storage is blocked or full");
+});
+
+test("a homework of 0.4.0 keeps its small Dynamo and takes a roster, and its copy has today's task", async ({
+  openPage,
+}) => {
+  const recorded = await readFile(
+    new URL("../../app/lab/homework/testing/release-0.4.0.json", import.meta.url),
+    "utf8",
+  );
+  const { link, markingLink, handIn } = JSON.parse(recorded) as Record<"link" | "markingLink" | "handIn", string>;
+  const page = await openPage(markingLink, LECTURER);
+  await paste(page, handIn);
+  await expect(page.getByTestId("homework-progress")).toContainText("1 of 1 student marked");
+  await press(page, "Ada");
+  // The code throws the size of its cluster, and today's exercise begins with fewer nodes.
+  await expect(page.getByRole("dialog")).toContainText("one of 5 nodes");
+  await press(page, "Close");
+
+  const choose = (text: string) =>
+    page
+      .getByTestId("homework-roster")
+      .setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
+  await choose("Name\nAda\n");
+  await expect(page.getByRole("alert")).toContainText('needs a column "Student number"');
+  await choose("Student number;Name\n007;Ada\n008;Bo\n");
+  await expect(page.getByTestId("homework-results").locator("tbody tr")).toHaveText([/Ada/, /Bo\s*008\s*0\/1/]);
+  await assertAccessible(page);
+
+  await follow(page, "Set these tasks for another group");
+  await press(page, "Create the link");
+  const copy = await page.getByTestId("homework-link").inputValue();
+  for (const [address, exercise] of [
+    [copy, "small-dynamo"],
+    [new URL(link, copy).href, "first-dynamo"],
+  ] as const) {
+    await page.goto(address);
+    await signIn(page, "Ada", "007");
+    await follow(page, "Build a small Dynamo");
+    await expect(page.getByRole("main")).toContainText(EXERCISES[exercise].task(1).at(-1)!.replaceAll("`", ""));
+  }
 });

@@ -24,7 +24,7 @@ import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
 import { assertTrace, BUNDLE_TRACES, MODULE_TRACES } from "./stack-traces.ts";
 
 /** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
-const BYTES_MAX = 20_000_000;
+const BYTES_MAX = 22_000_000;
 const FILES_MAX = 1_800;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);

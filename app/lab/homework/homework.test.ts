@@ -18,8 +18,9 @@ import {
 } from "./homework.ts";
 import { markAssignment } from "./mark.ts";
 import { type Entry, csvRowsOf, rowsOf } from "./results.ts";
-import { TASK_KINDS } from "./tasks.ts";
+import { TASK_KINDS, exerciseOf } from "./tasks.ts";
 import { rightChoices, runFor } from "./testing/answers.ts";
+import released from "./testing/release-0.4.0.json" with { type: "json" };
 
 const homework: Homework = { lock: lockOf("key"), title: "Week 3", group: "Группа Б", tasks: ["owners", "counter"] };
 const student = { name: '李明 "Li"', number: "007" };
@@ -196,4 +197,22 @@ describe("the results", () => {
       { entry: { from: "whole" }, total: 2, notes: ["Another hand-in with this number is damaged."] },
     ]);
   });
+});
+
+test("a link and a hand-in of 0.4.0 keep their seed and their exercise, which no list offers", () => {
+  const old = decodeHomework(released.link.split("set=")[1]!) as Homework;
+  expect(old.tasks.map(exerciseOf)).toEqual(["first-dynamo"]);
+  expect(seedOf(old, "007")).toBe(released.seed);
+  expect(read(released.handIn)).toMatchObject([{ homework: idOf(old) }]);
+  const offered = TASK_KINDS.flatMap(({ tasks }) => tasks.map(({ id }) => exerciseOf(id)));
+  expect(offered.filter((id) => id?.endsWith("-dynamo"))).toEqual(["small-dynamo"]);
+});
+
+test("a roster adds the students who sent nothing, and points out those who are not on it", () => {
+  const entry = { id: "a", from: "a.txt", addedAtMs: 1, content: { block: findHandIns(text)[0]! } };
+  expect(rowsOf(homework, [entry], [{ number: "00 7", name: "Li" }])).toMatchObject([{ notes: [] }]);
+  expect(rowsOf(homework, [entry], [{ number: "8", name: "Bo" }])).toMatchObject([
+    { number: "007", notes: ["Not on the roster."] },
+    { name: "Bo", total: 0, counts: true },
+  ]);
 });

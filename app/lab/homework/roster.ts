@@ -18,7 +18,7 @@ const IDS = [
 const FULL_NAME = /^((full|student)?name|student)$/;
 const FIRST_NAME = /^((first|given|fore)names?|vorname)$/;
 const LAST_NAME = /^((last|family|sur)name|nachname)$/;
-const NO_STUDENT = /^((grand |sub)?total|sum|count|average|points possible)\b|^#\s/i;
+const NO_STUDENT = /^((grand |sub)?total|sum|count|average|points possible)(:|$)|^#\s/i;
 
 export interface Enrolled extends Student {
   /** The row's further ids, such as a user name or a mail address. */
@@ -49,6 +49,7 @@ export function readRoster(bytes: Uint8Array): Roster {
   if (text.includes("\0")) throw new RosterError('The roster is not a text file. Save it as "CSV UTF-8".');
   const notes = isGuessed ? ['The roster was read as Windows-1252. If names look wrong, save it as "CSV UTF-8".'] : [];
   const { header, ids, names, lines } = tableIn(text);
+  const mainId = ids.find((i) => lines.some(({ cells }) => cells[i]));
   const students = new Map<string, Enrolled>();
   for (const { at, cells } of lines) {
     if (cells.join() === header.join()) continue;
@@ -62,6 +63,8 @@ export function readRoster(bytes: Uint8Array): Roster {
     }
     if (cells.slice(header.length).some(Boolean))
       throw new RosterError(`${place} has more cells than the headings. Put quotes around a name with a comma.`);
+    if (mainId !== undefined && !cells[mainId])
+      notes.push(`${place} has no "${header[mainId]!}", so ${number} is used.`);
     const key = normalNumber(number || name);
     if (!students.has(key)) students.set(key, { number, name, aliases });
     else if (number !== "" && students.get(key)!.name === name) notes.push(`${place} repeats ${number}.`);
@@ -126,8 +129,9 @@ function columnsOf(cells: readonly string[]): { ids: number[]; names: number[] }
 
 /** Undoes what spreadsheets do to a number, or to keep it as text. */
 function idIn(cell: string, place: string): string {
-  if (/^\d([.,]\d+)?E\+\d+$/i.test(cell))
-    throw new RosterError(`${place} has ${cell}, which a spreadsheet has rounded. Format the column as text.`);
+  if (!/[\p{L}\p{N}]/u.test(cell)) return "";
+  if (/^\d([.,]\d+)?E\+\d+$|^#(N\/A|.*[!?])$/i.test(cell))
+    throw new RosterError(`${place} has ${cell} in place of an id. Format the column as text, and enter the id again.`);
   if (/^\d{1,3}([,.' ’]\d{3})+$/.test(cell)) return cell.replace(/\D/g, "");
   return cell.replace(/^="(.*)"$|^['#](\S+)$|^(\d+)[.,]00?$/, "$1$2$3");
 }
