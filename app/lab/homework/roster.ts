@@ -117,7 +117,7 @@ function columnsOf(cells: readonly string[]): { ids: number[]; names: number[] }
   const headings = cells.map((cell) =>
     cell
       .toLowerCase()
-      .replace(/(?<=\w ?)#/, "no")
+      .replace(/(\w) ?#/, "$1no")
       .replace(/[^\p{L}\d,;|]/gu, ""),
   );
   const find = (pattern: RegExp): number[] => headings.flatMap((heading, i) => (pattern.test(heading) ? i : []));
