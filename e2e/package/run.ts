@@ -24,7 +24,7 @@ import { BUNDLED_PROJECTS, PLAIN_PROJECT } from "./project-files.ts";
 import { assertTrace, BUNDLE_TRACES, MODULE_TRACES } from "./stack-traces.ts";
 
 /** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
-const BYTES_MAX = 20_000_000;
+const BYTES_MAX = 22_000_000;
 const FILES_MAX = 1_800;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
@@ -141,15 +141,21 @@ await step("the package is within its size limit", () => {
 
 await step("the package includes licences, but no demo or test code", () => {
   assert.deepEqual(
-    filesIn(plain).filter((path) => /\.test\.|^(app|e2e|src.(sim|lab|paper))\b/.test(path)),
+    filesIn(plain).filter((path) => /\.test\.|^(e2e|src.(sim|lab|paper))\b/.test(path)),
     [],
+  );
+  // These modules are `tabring/exercises`.
+  assert.deepEqual(
+    filesIn(plain).flatMap((path) => (/^app\b.*\.js$/.test(path) ? basename(path) : [])),
+    ["format.js", "problem.js", "spread.js"],
   );
   assert.deepEqual(
     ONLY_ON_REQUEST.filter((name) => existsSync(join(plain, "node_modules", name))),
     [],
   );
   const licences = readFileSync(join(plain, "node_modules/tabring/dist/THIRD-PARTY-LICENSES.txt"), "utf8");
-  for (const name of ["@noble/hashes", "idb", "simple-peer"]) assert(licences.includes(`==== ${name} (`), name);
+  for (const name of ["@noble/hashes", "idb", "simple-peer", "csv-parse", "@jitl/quickjs-wasmfile-release-sync"])
+    assert(licences.includes(`==== ${name} (`), name);
 });
 
 await step("the package includes the manual, and every page and image that the manual links to", () => {
