@@ -37,10 +37,7 @@ for (const [width, tag] of [
     await page.getByTestId("lab-put").click();
     await page.getByTestId("lab-step").click();
     await check("lab");
-    // The Trees, Bytes and Figures panels are checked by their own tests, which first fill them with data.
-    for (const panel of Object.values(PLACES)
-      .flat()
-      .filter((each) => !/Trees|Bytes|Figures/.test(each))) {
+    for (const panel of Object.values(PLACES).flat()) {
       await look(page, panel);
       await check(panel, "#panel");
     }
@@ -56,7 +53,7 @@ for (const [width, tag] of [
     await check("lesson");
   });
 
-test("five places have all panels, and each panel and world says what is simplified in it", async ({ openLab }) => {
+test("the groups have all panels, and each panel and world says what is simplified in it", async ({ openLab }) => {
   const page = await openLab();
   await page.getByTestId("lab-simplified").locator("summary").click();
   const said = new Map<string, string>();
@@ -70,7 +67,7 @@ test("five places have all panels, and each panel and world says what is simplif
       said.set(await tab.innerText(), await text.innerText());
     }
   }
-  expect(said.size).toBe(18);
+  expect(said.size).toBe(13);
   expect(Math.min(...[...said.values()].map(({ length }) => length))).toBeGreaterThan(100);
   const ofWorld = page.getByTestId("lab-simplified").locator("[data-of=world]");
   await expect(ofWorld).toContainText("simulated in this page");

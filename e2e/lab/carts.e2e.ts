@@ -1,7 +1,4 @@
-/**
- * Tests the Carts panel: it shows how each strategy would merge the stored versions, and choosing a result replaces
- * those versions.
- */
+/** Tests the Carts panel: two shoppers make siblings, and the panel shows their union. */
 
 import { type Page, expect } from "@playwright/test";
 import type { Key } from "../../src/core/protocol/identifiers.ts";
@@ -12,8 +9,6 @@ test.beforeEach(async ({ openLab }) => {
   page = await openLab();
 });
 
-const outcome = (strategy: string) => page.locator(`[data-testid=lab-cart-outcome][data-strategy="${strategy}"]`);
-const itemsOf = (strategy: string) => outcome(strategy).locator("[data-items]").getAttribute("data-items");
 const shopper = (by: string) => page.locator(`[data-shopper="${by}"]`);
 const found = () => page.getByTestId("lab-carts-found");
 
@@ -32,48 +27,7 @@ function onDisks(): Promise<string[]> {
   });
 }
 
-test("the story ends in two versions, each strategy shows its outcome, and a choice replaces both", async () => {
-  await page.reload();
-  await expect(page.getByTestId("lab-key")).toBeVisible();
-  const isLoaded = () =>
-    page.evaluate(() => performance.getEntriesByType("resource").some(({ name }) => name.includes("CartsPanel")));
-  expect(await isLoaded()).toBe(false);
-  await look(page, "Carts");
-  await expect(page.getByTestId("lab-carts")).toBeVisible();
-  expect(await isLoaded()).toBe(true);
-
-  // Click both buttons in one task, because the second button disappears once the story finishes playing.
-  await page.getByTestId("lab-carts-story").evaluate(async (story: HTMLElement) => {
-    story.click();
-    await Promise.resolve();
-    document.querySelector<HTMLElement>("[data-testid=lab-carts-finish]")!.click();
-  });
-  await expect(page.getByTestId("lab-cart-siblings").locator("mark")).toHaveText(["Emma", "Ulysses"]);
-  // The phone removed Emma, but never saw Ulysses.
-  await expect(page.getByTestId("lab-cart-siblings").locator("del")).toHaveText(["Emma, removed"]);
-  await expect(found()).toHaveAttribute("data-found", "2");
-  expect(await onDisks()).toEqual(["dune:1", "dune:1 emma:1 ulysses:1"]);
-  expect(await itemsOf("last-write-wins")).toBe("dune:1");
-  expect(await itemsOf("union")).toBe("dune:1 emma:1 ulysses:1");
-  expect(await itemsOf("observed-remove")).toBe("dune:1 ulysses:1");
-  expect(await itemsOf("yjs")).toBe("dune:1 ulysses:1");
-  await expect(outcome("last-write-wins").getByTestId("lab-cart-effects")).toContainText("Loses Ulysses");
-  await expect(outcome("union").getByTestId("lab-cart-effects")).toContainText("Brings back Emma");
-  for (const strategy of ["observed-remove", "yjs"])
-    await expect(outcome(strategy).getByTestId("lab-cart-effects")).toContainText("Loses nothing");
-
-  await assertAccessible(page, "#panel");
-
-  await outcome("ask-me").locator("input[data-book=walden]").fill("2");
-  await outcome("ask-me").locator("input[data-book=walden]").blur();
-  await outcome("ask-me").getByTestId("lab-cart-use").click();
-  await expect(found()).toHaveAttribute("data-found", "1");
-  await expect(found()).toHaveAttribute("data-versions", "1");
-  await pass(page, 1);
-  expect(await onDisks()).toEqual(["dune:1 ulysses:1 walden:2"]);
-});
-
-test("shoppers on two sides of a cut make a conflict, and the union writes the removed book back", async () => {
+test("shoppers on two sides of a cut make a conflict, and the union brings the removed book back", async () => {
   await look(page, "Carts");
   const step = (by: string, book: string, by1: 1 | -1) =>
     shopper(by).locator(`[data-book="${book}"] [data-step="${by1}"]`).click();
@@ -94,8 +48,8 @@ test("shoppers on two sides of a cut make a conflict, and the union writes the r
   await look(page, "Carts");
   await page.getByTestId("lab-carts-read").click();
   await expect(found()).toHaveAttribute("data-found", "2");
-  await outcome("union").getByTestId("lab-cart-use").click();
-  await expect(found()).toHaveAttribute("data-found", "1");
-  await pass(page, 1);
-  expect(await onDisks()).toEqual(["dune:1 emma:1"]);
+  expect(await onDisks()).toEqual(["", "dune:1 emma:1"]);
+  await expect(page.getByTestId("lab-cart-siblings").locator("del")).toHaveText(["Emma, removed"]);
+  await expect(page.getByTestId("lab-cart-union").locator("p")).toHaveAttribute("data-items", "dune:1 emma:1");
+  await assertAccessible(page, "#panel");
 });

@@ -88,7 +88,7 @@ test("Explore opens the bench on the same world, and the way back undoes the exp
   await expect(page).toHaveURL(/unit\/quorums$/);
 });
 
-test("a task keeps its card in sight beside its one panel, which cannot play the solution", async ({ openLab }) => {
+test("a task keeps its card in sight beside its one panel", async ({ openLab }) => {
   const page = await openLab();
   for (const [id, last] of [
     ["returning-book", "lab-carts-found"],
@@ -98,7 +98,6 @@ test("a task keeps its card in sight beside its one panel, which cannot play the
     await page.getByTestId(last).scrollIntoViewIfNeeded();
     await expect(page.locator(`[data-assignment=${id}]`)).toBeInViewport({ ratio: 1 });
     await expect(page.getByRole("tab")).toHaveCount(0);
-    await expect(page.getByText("Play the story")).toHaveCount(0);
   }
   await assertAccessible(page);
 });

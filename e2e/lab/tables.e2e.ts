@@ -9,16 +9,22 @@ const verdicts = (page: Page, half: number) =>
     .locator(`[data-half="${half}"] [data-cell]`)
     .evaluateAll((cells) => cells.map((cell) => cell.getAttribute("data-verdict")));
 
-test("the story shows what each store gives up, also in its link and not before it happened", async ({ openLab }) => {
+async function press(page: Page, half: number, button: string, seconds: number): Promise<void> {
+  await page.locator(`[data-half="${half}"]`).getByText(button, { exact: true }).click();
+  await pass(page, seconds);
+}
+
+test("the panel shows what each store gives up, also in its link and not before it happened", async ({ openLab }) => {
   const page = await openLab();
   await look(page, "Side by side");
   await expect(page.getByTestId("lab-seats")).toContainText("There is no table yet");
-  // The second click skips to the end. Click twice in one task, because the story could otherwise finish in between.
-  await page.getByTestId("lab-sides-story").evaluate(async (story: HTMLElement) => {
-    story.click();
-    await Promise.resolve();
-    story.click();
-  });
+  await press(page, 0, "Write", 10);
+  await page.getByTestId("lab-sides-cut").click();
+  await pass(page, 6);
+  await press(page, 0, "Write", 2);
+  await press(page, 0, "Read", 1);
+  await press(page, 1, "Read", 9);
+  await press(page, 1, "Write", 9);
   const assertOutcome = async (): Promise<void> => {
     await expect.poll(() => verdicts(page, 0)).toEqual(["answers", "answers", "answers", "answers"]);
     expect(await verdicts(page, 1)).toEqual(["old", "refuses", "answers", "refuses"]);
@@ -48,13 +54,9 @@ test("by hand: the leader has a lease after a write, and a cut-off copy answers 
 }) => {
   const page = await openLab();
   await look(page, "Side by side");
-  const press = async (half: number, button: string, seconds: number): Promise<void> => {
-    await page.locator(`[data-half="${half}"]`).getByText(button, { exact: true }).click();
-    await pass(page, seconds);
-  };
-  await press(0, "Write", 8);
+  await press(page, 0, "Write", 8);
   await page.getByTestId("lab-sides-cut").click();
-  await press(0, "Write", 1);
+  await press(page, 0, "Write", 1);
   const leader = page.locator("[data-seat][data-role=leading]");
   await expect(leader).toHaveAttribute("data-lease", "true");
   const entries = await page
@@ -62,7 +64,7 @@ test("by hand: the leader has a lease after a write, and a cut-off copy answers 
     .evaluateAll((seats) => seats.map((seat) => seat.querySelectorAll("[data-term]").length));
   expect(Math.min(...entries)).toBeLessThan(await leader.locator("[data-term]").count());
   await page.getByLabel("Read any copy").check();
-  await press(1, "Read", 9);
+  await press(page, 1, "Read", 9);
   expect(await verdicts(page, 1)).toEqual(["old", "old", null, null]);
   await expect(leader).toHaveAttribute("data-lease", "false");
 });

@@ -1,10 +1,6 @@
-/**
- * Tests the message log: its filters alone and combined, its counts, keyboard use, and navigating from a message to its
- * bytes.
- */
+/** Tests the message log: its filters alone and combined, its counts, and keyboard use. */
 
 import { type Page, expect } from "@playwright/test";
-import { decodeMessage } from "../../src/wire/codec.ts";
 import { assertAccessible, look, numbersOf, pass, test } from "../support/lab-page.ts";
 
 interface Told {
@@ -110,7 +106,7 @@ test("filters by outcome, kind, node and key show exactly the matching messages,
   await expect(page.getByTestId("lab-wire-more")).toHaveCount(0);
 });
 
-test("the keyboard alone reaches a filter, a message and its bytes, and the filter is still set afterwards", async ({
+test("the keyboard alone reaches a filter and a message, and the filter is still set afterwards", async ({
   openLab,
 }) => {
   const page = await openLab();
@@ -133,16 +129,8 @@ test("the keyboard alone reaches a filter, a message and its bytes, and the filt
   await first.focus();
   await page.keyboard.press("Enter");
   const [id] = await numbersOf(page, "[data-testid=lab-flights] [aria-pressed=true]", "data-message");
-  await page.getByTestId("lab-open-bytes").focus();
-  await page.keyboard.press("Enter");
-  await expect(page.getByRole("tab", { name: "Bytes", exact: true })).toBeFocused();
-  await expect(page.locator("[data-testid=lab-message-bytes] [data-testid=lab-dump]")).toBeVisible();
-  const hex = await page
-    .locator("[data-testid=lab-message-bytes] [data-testid=lab-dump] [data-hex]")
-    .evaluateAll((all) => all.map((each) => each.getAttribute("data-hex")).join(" "));
-  const { message } = decodeMessage(Uint8Array.from(hex.split(" "), (byte) => Number.parseInt(byte, 16)));
-  expect(message.kind).toBe((await told(page)).find((flight) => flight.id === id)!.kind);
-  expect(message.kind).toMatch(/^replica-put/);
+  expect((await told(page)).find((flight) => flight.id === id)!.kind).toMatch(/^replica-put/);
+  await look(page, "Key");
   await look(page, "Messages");
   await expect(page.getByTestId("lab-wire-fate")).toHaveValue("any");
   await expect(page.getByTestId("lab-wire-key")).toHaveValue("ada");

@@ -243,7 +243,7 @@ test("the seats and the messages of the tables are those of the tabs", async () 
   const seats = (await namesOfTabs()).map((name) => `[data-seat="${name}"][data-votes="0"] [data-term]`);
   await expect(lab.locator(seats.join()).first()).toBeVisible();
   await expect(lab.locator('[data-seat][data-votes="1"]')).toHaveCount(1);
-  await expect(lab.getByTestId("lab-sides-story")).toHaveCount(0);
+  await expect(lab.getByTestId("lab-sides-cut")).toHaveCount(0);
   await look("Messages");
   await lab.getByTestId("lab-wire-fate").selectOption("any");
   await lab.getByText("By kind and node").click();

@@ -134,10 +134,8 @@ async function forget(context: BrowserContext, address: string): Promise<void> {
 /** The labels of the panels in each group. */
 export const PLACES = {
   Data: ["Key", "Request", "Versions", "Space-time", "Carts", "Side by side"],
-  Faults: ["Node", "World", "Messages"],
-  Repair: ["Hints", "Trees", "Gossip"],
-  Tuning: ["Plan", "Placements", "Quorum"],
-  Details: ["Trace", "Bytes", "Figures"],
+  Faults: ["Node", "World", "Messages", "Trace"],
+  Repair: ["Hints", "Gossip", "Plan"],
 };
 
 /** Opens a panel by script, because a real click waits for several frames. Only `access.e2e.ts` uses the mouse. */

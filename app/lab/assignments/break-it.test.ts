@@ -5,7 +5,7 @@ import { type RunLink, decodeRun, encodeRun } from "../../../src/lab/time/run-li
 import type { LabAction } from "../../../src/lab/worlds/actions.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";
 import { type Move, get, put, wait } from "../lessons/lesson.ts";
-import { callBoth } from "../tables/story.ts";
+import { callBoth } from "../tables/moves.ts";
 import { type Posed, timelineOf } from "./assignment.ts";
 import { assignmentNamed, breakItTasks } from "./index.ts";
 import { judgeRun, markRun } from "./mark-run.ts";

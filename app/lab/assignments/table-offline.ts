@@ -7,7 +7,7 @@ import { type LabWorld, isUp } from "../../../src/lab/worlds/world.ts";
 import { groupsOf } from "../bench/node-groups.ts";
 import { type Move, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
-import { callBoth } from "../tables/story.ts";
+import { callBoth } from "../tables/moves.ts";
 import { type Progress, played } from "./assignment.ts";
 import { labels, seeded } from "./seeded.ts";
 

@@ -16,7 +16,7 @@
   import { STATE_WORDS } from "../lab-words.ts";
   import type { Lesson } from "../lessons/lesson.ts";
   import type { Assignment, Posed } from "../assignments/assignment.ts";
-  import { ALL_PANELS, OF_RUNS, type Panel } from "../panels/panels.ts";
+  import { ALL_PANELS, type Panel } from "../panels/panels.ts";
   import { nodeLabel } from "../node-label.ts";
   import { fragmentOfPlace } from "../place.ts";
   import { LabSession } from "../session.svelte.ts";
@@ -86,10 +86,7 @@
   const world = tabs ? "tabs" : seeded ? "seed" : traced ? "trace" : "run";
   const isReal = world === "tabs" || world === "trace";
   const PANELS = ALL_PANELS.filter(
-    ([name]) =>
-      (world === "run" || !OF_RUNS.has(name)) &&
-      (!isReal || name !== "trees") &&
-      (world !== "trace" || name !== "tables"),
+    ([name]) => (world === "run" || name !== "carts") && (world !== "trace" || name !== "tables"),
   );
 
   const VIEWS = [
@@ -354,7 +351,7 @@
           {#await loaded}
             <p class="soft" role="status">Opening…</p>
           {:then { default: Opened }}
-            <Opened {session} {seenBy} {open} isTask={task !== undefined} />
+            <Opened {session} {seenBy} />
             <span hidden {@attach reveal}></span>
           {:catch}
             <p class="fault" role="alert">This panel could not be loaded. Reload the page when the server is back.</p>

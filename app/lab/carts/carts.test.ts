@@ -1,7 +1,4 @@
-/**
- * Plays the story of the conflict with real nodes, checks the cart that each strategy makes, and compares its
- * losses with a naive model.
- */
+/** Plays the story of the conflict with real nodes, and compares the merges with a naive model. */
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -9,23 +6,12 @@ import type { OperationId } from "../../../src/core/protocol/identifiers.ts";
 import { VALUE_LENGTH_MAX } from "../../../src/lab/worlds/actions.ts";
 import { defaultLabOptions } from "../../../src/lab/worlds/options.ts";
 import { Timeline } from "../../../src/lab/time/timeline.ts";
-import { CartWriter, EMPTY_CART, reconciledQuantities, setCopies } from "../../../src/reconcile/cart.ts";
+import { CartWriter, EMPTY_CART, setCopies } from "../../../src/reconcile/cart.ts";
 import type { Move } from "../lessons/lesson.ts";
-import {
-  type ReadCart,
-  boardOf,
-  cartOf,
-  chosen,
-  edited,
-  readCarts,
-  reconciled,
-  shown,
-  strategies,
-  textOf,
-} from "./cart-board.ts";
+import { cartOf, cartsIn, edited, shown, textOf } from "./cart-edits.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS, rolesAmong, storyBegins, storyGoesOn } from "./cart-story.ts";
 import { BOOKS, observedOf, plainCart, unionOf } from "./cart-text.ts";
-import { inHandAt, latestOf, quorumAt, writesOf } from "./shoppers.ts";
+import { inHandAt, latestOf, quorumAt } from "./shoppers.ts";
 
 const KEY = "carts/ada";
 const NAMES = defaultLabOptions.nodes.map(({ name }) => name);
@@ -49,12 +35,6 @@ function told(): Timeline {
   return timeline;
 }
 
-function foundAt(timeline: Timeline, name: string): readonly ReadCart[] {
-  const { world } = timeline;
-  const { id } = world.nodes.find((node) => node.name === name)!;
-  return readCarts(inHandAt(world.trace, id, KEY).texts, writesOf(world.trace, KEY));
-}
-
 describe("the story", () => {
   test("uses carts exactly as the shop encodes them", () => {
     const writer = writerOf("a");
@@ -65,44 +45,9 @@ describe("the story", () => {
     for (const text of [BOTH_HAVE, LAPTOP_HAS, PHONE_HAS]) expect(text.length).toBeLessThan(VALUE_LENGTH_MAX / 2);
   });
 
-  test("ends in two versions, and each strategy makes its own cart of them", () => {
-    const read = foundAt(told(), "a");
-    expect(read.map(({ text }) => text).sort()).toEqual([LAPTOP_HAS, PHONE_HAS].sort());
-    const { outcomes } = boardOf(read);
-    const facts = outcomes.map(({ strategy, quantities, lost, broughtBack }) => [
-      strategy,
-      Object.fromEntries(quantities),
-      lost.map(({ item }) => item),
-      broughtBack.map(({ item }) => item),
-    ]);
-    expect(facts).toEqual([
-      ["last-write-wins", { dune: 1 }, ["ulysses"], []],
-      ["union", { dune: 1, emma: 1, ulysses: 1 }, [], ["emma"]],
-      ["observed-remove", { dune: 1, ulysses: 1 }, [], []],
-      ["yjs", { dune: 1, ulysses: 1 }, [], []],
-    ]);
-  });
-
-  test.each(strategies)("a merge by %s, written with the context of the read, leaves one cart", (strategy) => {
-    const timeline = told();
-    const read = foundAt(timeline, "a");
-    const value = reconciled(read, strategy, writerOf("d"), "reader");
-    play(timeline, [
-      { do: "put", node: "a", key: KEY, value, context: "seen" },
-      { do: "wait", forMs: 1_000 },
-      { do: "get", node: "d", key: KEY },
-      { do: "wait", forMs: 1_000 },
-    ]);
-    const after = foundAt(timeline, "d");
-    expect(after.map(({ text }) => text)).toEqual([value]);
-    expect(after[0]!.cart.items).toEqual(boardOf(read).outcomes.find((one) => one.strategy === strategy)!.quantities);
-  });
-
-  test("a cart chosen by hand replaces every version", () => {
-    const wanted = new Map([["walden", 3]]);
-    const cart = cartOf(chosen(foundAt(told(), "a"), wanted, writerOf("d"), "reader"))!;
-    expect(cart.items).toEqual(wanted);
-    expect(reconciledQuantities([cart, cartOf(LAPTOP_HAS)!, cartOf(PHONE_HAS)!], "observed-remove")).toEqual(wanted);
+  test("ends in two versions", () => {
+    const { world } = told();
+    expect(inHandAt(world.trace, world.idOf("a"), KEY).texts.toSorted()).toEqual([LAPTOP_HAS, PHONE_HAS].sort());
   });
 
   test("needs three nodes, and puts phone and laptop on different sides", () => {
@@ -159,11 +104,11 @@ describe("the cart in hand", () => {
     expect(shown(["one book"]).size).toBe(0);
     expect(plainCart("one book")).toBeUndefined();
     expect(plainCart('{"a":1}')).toBeUndefined();
-    expect(readCarts(["one book"], new Map())).toEqual([]);
+    expect(cartsIn(["one book"])).toEqual([]);
   });
 });
 
-test("each strategy loses and brings back what a naive model of every copy predicts", () => {
+test("the union and the observed-remove set hold what a naive model of every copy predicts", () => {
   const books = BOOKS.map(({ id }) => id);
   const edit = fc.record({ book: fc.constantFrom(...books), adds: fc.boolean() });
   fc.assert(
@@ -195,29 +140,12 @@ test("each strategy loses and brings back what a naive model of every copy predi
         const countOf = (has: ReadonlySet<string>, book: string) =>
           [...has].filter((one) => one.startsWith(book)).length;
 
-        const read = sides.map(({ text }, i): ReadCart => {
-          const cart = cartOf(text)!;
-          return { text, cart, at: 100 - i, operation: String(i) as OperationId };
-        });
         const texts = sides.map(({ text }) => text);
-        const naive: Record<string, (book: string) => number> = {
-          "last-write-wins": (book) => countOf(sides[0]!.has, book),
-          union: (book) => Math.max(...sides.map(({ has }) => countOf(has, book))),
-          "observed-remove": (book) => countOf(wanted, book),
-        };
-        const board = boardOf(read);
-        for (const { strategy, quantities, lost, broughtBack } of board.outcomes)
-          for (const book of books) {
-            const copies = quantities.get(book) ?? 0;
-            if (strategy !== "yjs") expect(copies, `${strategy} ${book}`).toBe(naive[strategy]!(book));
-            const surplus = copies - countOf(wanted, book);
-            expect(lost.find(({ item }) => item === book)?.copies ?? 0).toBe(Math.max(0, -surplus));
-            expect(broughtBack.find(({ item }) => item === book)?.copies ?? 0).toBe(Math.max(0, surplus));
-          }
-        // The merges without Yjs have the same result.
-        const faithful = board.outcomes.find(({ strategy }) => strategy === "observed-remove")!.quantities;
-        expect(observedOf(texts)).toEqual(faithful);
-        expect(unionOf(texts)).toEqual(board.outcomes.find(({ strategy }) => strategy === "union")!.quantities);
+        for (const book of books) {
+          expect(unionOf(texts).get(book) ?? 0).toBe(Math.max(...sides.map(({ has }) => countOf(has, book))));
+          expect(observedOf(texts).get(book) ?? 0).toBe(countOf(wanted, book));
+        }
+        expect(shown(texts)).toEqual(observedOf(texts));
       },
     ),
     { numRuns: 150 },

@@ -71,7 +71,7 @@ export function writesOf(trace: readonly TraceRecord[], key: string): ReadonlyMa
 }
 
 /** Needs at least one write. */
-export function latest<Each extends Written>(writes: readonly Each[]): Each {
+function latest<Each extends Written>(writes: readonly Each[]): Each {
   return writes.reduce((a, b) => (b.at > a.at || (b.at === a.at && b.operation > a.operation) ? b : a));
 }
 

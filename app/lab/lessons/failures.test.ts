@@ -3,7 +3,6 @@
 import { expect, test } from "vitest";
 import { Timeline } from "../../../src/lab/time/timeline.ts";
 import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
-import { talksBetween } from "../../../src/lab/views/tree-comparison.ts";
 import { spanWords } from "../lab-words.ts";
 import { Playback } from "../playback.ts";
 import type { SpreadSubject } from "../subjects/spread.ts";
@@ -30,8 +29,8 @@ function watched(id: string) {
   return { drawn: drawn.at(-1)!, world: time.world, seen: lesson.rounds.at(-1)!.observe(time.world).seen };
 }
 
-test("a tree comparison descends along one hash in eight, and sends the records that the panel counts", () => {
-  const { drawn, world, seen } = watched("merkle-trees");
+test("a tree comparison descends along one hash in eight, and sends one record each way", () => {
+  const { drawn, seen } = watched("merkle-trees");
   const verdicts = (drawn as TreesSubject[]).map(({ levels }) =>
     levels.map((hashes) => hashes.flatMap(({ verdict, isOnPath }) => (verdict ? `${verdict} ${isOnPath}` : [])).sort()),
   );
@@ -41,7 +40,7 @@ test("a tree comparison descends along one hash in eight, and sends the records 
   const { records, hashesSent, recordsSent } = drawn.at(-1) as TreesSubject;
   expect(hashesSent).toBe(3 * (1 + 8) + records.length);
   expect(records[0]).toEqual({ key: "carts/7", values: ["2 books", "2 books"] });
-  expect(recordsSent).toBe(talksBetween(world, world.idOf("a"), world.idOf("b"))[0]!.records);
+  expect(recordsSent).toBe(2);
   expect(seen).toBe(`For 500 keys, A and B sent ${hashesSent} hashes and ${recordsSent} records.`);
 });
 

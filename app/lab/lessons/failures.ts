@@ -2,7 +2,6 @@
 
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
-import { lonelyWrites } from "../../../src/lab/views/tree-comparison.ts";
 import { treeDescent } from "../../../src/lab/views/tree-descent.ts";
 import type { Flight, LabWorld } from "../../../src/lab/worlds/world.ts";
 import { count } from "../../shared/words.ts";
@@ -258,7 +257,7 @@ const merkleTrees: Lesson = {
   ],
   key: CHANGED,
   subject: treesOf("a", "b"),
-  panel: "trees",
+  panel: "messages",
   rounds: [
     round({
       question:
@@ -276,7 +275,16 @@ const merkleTrees: Lesson = {
       why: "The root covers every key, so equal roots mean equal copies. That would also hold for a billion keys.",
     }),
     round({
-      setup: lonelyWrites("a", ["b"], [CHANGED], "2 books"),
+      // A crashes before it stores a hint, and loses its log of recent writes, so only the trees can find this write.
+      setup: [
+        { do: "cut", side: ["a"], other: ["b"] },
+        put("a", CHANGED, "2 books", "own", { w: 1 }),
+        wait(50),
+        { do: "crash", node: "a" },
+        wait(50),
+        { do: "restart", node: "a" },
+        wait(500),
+      ],
       question:
         `In a network partition, one write reached only A, and left no hint. After healing, how many hashes must A ` +
         `and B send to find that key among ${KEYS}?`,

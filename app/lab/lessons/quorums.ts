@@ -190,7 +190,7 @@ const staleRead: Lesson = {
   discuss: "For which data is an old answer better than no answer? For which is it worse?",
   simplified:
     "The partition lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” " +
-    "again. The Quorum panel measures how often reads are stale.",
+    "again.",
   section: "4.5 Execution of get and put operations, and 4.6 Handling failures",
   file: "src/core/requests/get-coordinator.ts",
 };

@@ -166,7 +166,7 @@ const cart: Lesson = {
   before: storyBegins(FIVE, KEY),
   key: KEY,
   subject: carts(),
-  // The Carts panel shows the result of every merge, which would answer the later questions.
+  // The Carts panel shows the union, which would answer a later question.
   panel: "versions",
   note: ({ name }) => (["phone", "laptop"] as const).find((device) => rolesAmong(FIVE)?.[device] === name),
   valueWords: cartLabel,
@@ -249,7 +249,7 @@ const cart: Lesson = {
   discuss:
     "Which is worse for a shop: a book that comes back, or one that vanishes? Would you build a bank account this way?",
   simplified:
-    "These are real carts from the shop. Each is stored in three forms, so that the Carts panel can merge the same " +
+    "These are real carts from the shop. Each is stored in three forms, so that the lesson can merge the same " +
     "conflict in every way.",
   section: "4.4 Data versioning: “deleted items can resurface”",
   file: "src/reconcile/",

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../../../src/lab/worlds/actions.ts";
   import { type Letter, isUp } from "../../../src/lab/worlds/world.ts";
+  import { encodeMessage } from "../../../src/wire/codec.ts";
   import { count } from "../../shared/words.ts";
   import { FATE_WORDS, ROLE_WORDS, momentWords } from "../lab-words.ts";
   import WireLog from "./WireLog.svelte";
@@ -12,19 +13,20 @@
   import { catchWords } from "../tabs/fault-words.ts";
   import Choice from "./Choice.svelte";
 
-  let { session, open }: { session: LabSession; open: (panel: "bytes") => void } = $props();
+  let { session }: { session: LabSession } = $props();
 
   const DOES = { drop: "Drop it", delay: "Delay it by 1 s", duplicate: "Send it twice" };
   const kindWords = (kind: CatchableKind): string => `${kind} (${FAMILIES[familyOf(kind, undefined)].word})`;
 
   const scene = $derived(session.scene);
   const picked = $derived(scene.world.flights.find(({ id }) => id === session.flight));
-  /** Loads the codec together with this panel, because only the sizes need it. */
-  let sizeOf = $state.raw<((letter: Letter) => number) | undefined>();
-  void import("../../../src/lab/views/byte-fields.ts").then((bytes) => (sizeOf = bytes.sizeOf));
+  /** The log is drawn in every frame, so each message is encoded only once. */
+  const sizes = new WeakMap<Letter, number>();
   function bytesOf(flight: number): number | undefined {
     const letter = scene.world.letterOf(flight);
-    return letter === undefined ? undefined : sizeOf?.(letter);
+    if (letter === undefined) return undefined;
+    if (!sizes.has(letter)) sizes.set(letter, encodeMessage(letter.message, letter.epoch, letter.protocol).length);
+    return sizes.get(letter);
   }
   const up = $derived(scene.nodes.filter(isUp));
   const senders = $derived(up.filter(({ id }) => session.live?.recording.reports(id)).map(({ name }) => name));
@@ -117,9 +119,6 @@
           {@const disabled = picked.endedAt !== undefined || (how !== "drop" && picked.fate === "held")}
           <button data-act={how} {disabled} onclick={() => touch(how, picked.id)}>{DOES[how]}</button>
         {/each}
-      {/if}
-      {#if scene.world.letterOf(picked.id) !== undefined}
-        <button data-testid="lab-open-bytes" onclick={() => open("bytes")}>Show its bytes</button>
       {/if}
     </div>
   </section>

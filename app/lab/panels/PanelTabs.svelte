@@ -1,4 +1,4 @@
-<!-- The five panel groups, and the tabs of the open group. The arrow keys move through all panels. -->
+<!-- The panel groups, and the tabs of the open group. The arrow keys move through all panels. -->
 <script lang="ts">
   import { PLACES, PURPOSES, type Panel } from "./panels.ts";
 

@@ -15,9 +15,9 @@
   import type { LabSession } from "../session.svelte.ts";
   import { answerWords, proofWords } from "../tables/call-words.ts";
   import Seats from "../tables/Seats.svelte";
-  import { callBoth, cutOf, storyBegins, storyGoesOn } from "../tables/story.ts";
+  import { callBoth, cutOf } from "../tables/moves.ts";
 
-  let { session, isTask }: { session: LabSession; isTask: boolean } = $props();
+  let { session }: { session: LabSession } = $props();
 
   const VERDICTS: Readonly<Record<Verdict, string>> = {
     waits: "… waiting",
@@ -58,13 +58,6 @@
       ({ act, node }) => act.store === store && isWriteCall(act) === isWrite && half.some(({ id }) => id === node),
     );
   }
-  function playStory(): void {
-    session.perform(storyBegins(callerIn(halves[0]!), session.key));
-    const made = cutOf(session.time.world);
-    const large = scene.nodes.find(({ name, state }) => state === "running" && made?.other.includes(name));
-    if (made !== undefined && large !== undefined)
-      session.show(storyGoesOn(made, large.name, made.side[0]!, session.key));
-  }
   function priceOf(store: CallAction["store"]): readonly string[] {
     const answered = calls.filter(({ act, verdict }) => act.store === store && verdict !== "waits");
     const times = (wanted: Verdict): number => answered.filter(({ verdict }) => verdict === wanted).length;
@@ -96,14 +89,6 @@
     A bucket is Dynamo: any copies may answer. A table has a leader, and needs a majority of the votes.
   </p>
   <div class="row">
-    {#if !isTask}<button
-        class="primary"
-        data-testid="lab-sides-story"
-        disabled={cut === undefined}
-        onclick={() => (session.performing ? session.finish() : playStory())}
-      >
-        {session.performing ? "Skip to the end" : "Play the story"}
-      </button>{/if}
     <button data-testid="lab-sides-cut" disabled={!act || session.performing} onclick={() => act && session.act(act)}>
       {scene.cuts.length > 0 ? "Heal the network" : "Cut the network"}
     </button>

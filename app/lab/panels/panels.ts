@@ -1,6 +1,6 @@
 /**
  * The panels of the bench, in the order of their number keys. Each is loaded when it is first opened, because some
- * need codecs, exchanges or Yjs.
+ * need codecs or Yjs.
  */
 
 import type { Component } from "svelte";
@@ -11,9 +11,6 @@ interface PanelModule {
   readonly default: Component<{
     session: LabSession;
     seenBy: LabNode | undefined;
-    open: (panel: Panel) => void;
-    /** True beside a task, which a panel's story would solve for the student. */
-    isTask: boolean;
   }>;
 }
 
@@ -28,27 +25,18 @@ export const ALL_PANELS = [
   ["plan", "Plan", (): Promise<PanelModule> => import("./PlanPanel.svelte")],
   ["trace", "Trace", (): Promise<PanelModule> => import("./TracePanel.svelte")],
   ["world", "World", (): Promise<PanelModule> => import("./WorldPanel.svelte")],
-  ["trees", "Trees", (): Promise<PanelModule> => import("./TreesPanel.svelte")],
-  ["bytes", "Bytes", (): Promise<PanelModule> => import("./BytesPanel.svelte")],
-  ["figures", "Figures", (): Promise<PanelModule> => import("./FiguresPanel.svelte")],
-  ["quorum", "Quorum", (): Promise<PanelModule> => import("./QuorumPanel.svelte")],
-  ["placements", "Placements", (): Promise<PanelModule> => import("./PlacementsPanel.svelte")],
   ["carts", "Carts", (): Promise<PanelModule> => import("./CartsPanel.svelte")],
   ["tables", "Side by side", (): Promise<PanelModule> => import("./SideBySidePanel.svelte")],
   ["space-time", "Space-time", (): Promise<PanelModule> => import("../diagram/SpaceTime.svelte")],
 ] as const;
 
 export type Panel = (typeof ALL_PANELS)[number][0];
-/** These panels start worlds or skip time, so they need a simulated run. */
-export const OF_RUNS: ReadonlySet<Panel> = new Set<Panel>(["quorum", "placements", "carts"]);
 
 /** The top-level groups in which the panels are listed. */
 export const PLACES: readonly (readonly [word: string, panels: readonly Panel[]])[] = [
   ["Data", ["key", "request", "versions", "space-time", "carts", "tables"]],
-  ["Faults", ["node", "world", "messages"]],
-  ["Repair", ["hints", "trees", "beliefs"]],
-  ["Tuning", ["plan", "placements", "quorum"]],
-  ["Details", ["trace", "bytes", "figures"]],
+  ["Faults", ["node", "world", "messages", "trace"]],
+  ["Repair", ["hints", "beliefs", "plan"]],
 ];
 
 export const PURPOSES: Readonly<Record<Panel, string>> = {
@@ -56,18 +44,13 @@ export const PURPOSES: Readonly<Record<Panel, string>> = {
   request: "Which nodes a read or a write was waiting for, and for how long.",
   versions: "Which write replaced which, and which ones stay side by side (siblings).",
   "space-time": "Every read, write and message of the key, in order (a Lamport diagram).",
-  carts: "Two versions of a cart, and five ways to merge them (reconciliation).",
+  carts: "Change one cart on two devices, and see the union of its siblings.",
   tables: "What a bucket and a table each give up when the network is cut.",
   node: "Break or repair the chosen node.",
   world: "Break the network, start with other nodes, or share a link to this moment.",
   messages: "Find a single message, and drop, delay or repeat it.",
   hints: "Writes that are waiting for a node that is away (hinted handoff).",
-  trees: "How two nodes find the copies that differ (Merkle trees).",
   beliefs: "What each node has heard about the others (gossip).",
   plan: "Which copies would move if a node joined or left.",
-  placements: "Three ways to divide the ring among the nodes (partitioning).",
-  quorum: "How many copies to keep, and how many answers to wait for (N, R and W).",
   trace: "The log of everything that happened.",
-  bytes: "A copy or a message, byte by byte.",
-  figures: "How long requests take, and how busy each node is.",
 };

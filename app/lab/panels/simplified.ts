@@ -74,26 +74,9 @@ export const OF_PANEL: Readonly<Record<Panel, string>> = {
   world:
     "Delays are drawn evenly from a range, and each message is lost or not by itself, while real networks " +
     "lose several in a row. Callers use random nodes and do not wait for each other.",
-  trees:
-    "Both trees are read at the same moment, straight from the disks. Real nodes compare while writes " +
-    "continue, so what is on its way looks different for a while. The costs come from a rehearsal in this " +
-    "page with the real encoder.",
-  bytes:
-    "These bytes are made for you to look at: simulated messages travel as objects. Between tabs a message " +
-    "shares an encrypted frame with others, and the size of the frame itself is not counted.",
-  figures:
-    "Percentiles come from histograms and may be wrong by up to 1.6 percent. A node counts from its last " +
-    "start. The latencies are those of this world's network and disks, not of any real ones.",
-  quorum:
-    "The models leave out hints, read repair and nodes that are given up. The measurement runs real nodes in " +
-    "worlds of its own, with one writer and one reader for each key. Many writers would also see siblings, " +
-    "not only old values.",
-  placements:
-    "Shares are counted with evenly spread keys, without popular ones. Moving is free here: the cost of " +
-    "searching old ranges, which the paper names against its first placement, does not exist with partitions.",
   carts:
-    "There are two shoppers and one conflict. Yjs keeps a history that grows with each change, which these " +
-    'small carts do not show. "Last write wins" uses clocks that are right here unless you change them.',
+    "There are two shoppers. One who has read several versions merges them as an observed-remove set, as the shop " +
+    "does. R and W are lowered to the number of nodes that a shopper can reach.",
   tables:
     "There is one table, with one value for each key. A write to the bucket reads first, so that it replaces " +
     "what it saw. Only this page can tell that an answer is old, because it sees both halves; a caller cannot. " +

@@ -7,11 +7,10 @@
 
 import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
 import type { Message } from "../../core/protocol/message.ts";
-import { DEPTH, type Digest, FANOUT, leafOf } from "../../core/repair/merkle-forest.ts";
-import { positionOf } from "../../core/ring/address.ts";
+import { DEPTH, type Digest, FANOUT, MerkleForest, leafOf } from "../../core/repair/merkle-forest.ts";
+import { partitionOf, positionOf } from "../../core/ring/address.ts";
 import { textOf } from "../trace/tracer.ts";
 import type { LabWorld } from "../worlds/world.ts";
-import { forestOf, partitionOfKey } from "./tree-comparison.ts";
 
 interface TreeHash {
   /** What the asker and its peer have now. */
@@ -59,8 +58,12 @@ function contentOf(message: Message): (Omit<TreeMessage, "id"> & { readonly isRe
 /** Describes the first comparison that `asker` began with `peer` at or after `since`. Both must have their disks. */
 export function treeDescent(world: LabWorld, asker: NodeId, peer: NodeId, key: Key, since: Millis): TreeDescent {
   const partitions = Math.max(...world.nodes.map(({ id }) => world.listsAt(id).length), 1);
-  const trees = [asker, peer].map((id) => world.treeOf(id, partitionOfKey(key, partitions))!);
-  const forests = trees.map(forestOf);
+  const trees = [asker, peer].map((id) => world.treeOf(id, partitionOf(positionOf(key), partitions))!);
+  const forests = trees.map(({ leaves }) => {
+    const forest = new MerkleForest();
+    for (const { leaf, digest } of leaves) forest.set(leaf, digest);
+    return forest;
+  });
   const verdicts = new Map<string, TreeHash["verdict"]>();
   const messages: TreeMessage[] = [];
   for (const { id, from, to, endedAt } of world.flights.filter(({ sentAt }) => sentAt >= since)) {

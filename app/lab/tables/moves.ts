@@ -2,8 +2,6 @@
 
 import { type CallAction, type LabAction, STORES } from "../../../src/lab/worlds/actions.ts";
 import { type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
-import { type Move, wait } from "../lessons/lesson.ts";
-import { nodeLabel } from "../node-label.ts";
 
 /** One call for each store. */
 export function callBoth(node: string, how: CallAction["how"], key: string, value = ""): readonly CallAction[] {
@@ -23,24 +21,4 @@ export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | unde
   const others = nodes.filter(({ id }) => !seats.has(id)).reverse();
   const side = [...(follower ? [follower] : []), ...others].slice(0, nodes.length >> 1).map(({ name }) => name);
   return { do: "cut", side, other: world.nodes.map(({ name }) => name).filter((name) => !side.includes(name)) };
-}
-
-/** The opening moves. The voters are known only after these have run. */
-export function storyBegins(node: string, key: string): readonly Move[] {
-  return [{ do: "heal" }, ...callBoth(node, "write", key, "before"), wait(10_000)];
-}
-
-/** Each side writes and reads. `large` is a node on the leader's side. */
-export function storyGoesOn(cut: LabAction, large: string, small: string, key: string): readonly Move[] {
-  return [
-    cut,
-    wait(6_000),
-    ...callBoth(large, "write", key, `by ${nodeLabel(large)}`),
-    wait(2_000),
-    ...callBoth(large, "read", key),
-    ...callBoth(small, "read", key),
-    wait(9_000),
-    ...callBoth(small, "write", key, `by ${nodeLabel(small)}`),
-    wait(9_000),
-  ];
 }
