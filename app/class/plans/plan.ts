@@ -1,5 +1,6 @@
 /** A plan is a named list of tasks and of the teacher's own questions. It travels as a JSON file, or in a link. */
 
+import { type ParseError, parse } from "jsonc-parser";
 import * as v from "valibot";
 import { pack, unpack } from "../../lab/homework/envelope.ts";
 import { fragmentOfPlace } from "../../lab/place.ts";
@@ -76,7 +77,9 @@ export const planFragment = (plan: Plan): string =>
 /** Reads a plan's file or link. Otherwise says why it cannot. */
 export function readPlan(text: string): { readonly plan: Plan } | { readonly fault: string } {
   const refused = (why: string) => ({ fault: `This plan cannot be opened, and nothing was saved. ${why}` });
-  const json = text.length > PLAN_TEXT_LENGTH_MAX ? undefined : jsonIn(text);
+  if (text.length > PLAN_TEXT_LENGTH_MAX) return refused("It is too long to be a plan.");
+  const { json, mistake } = /^\s*(\{(?!\\rtf)|\/[/*])/.test(text) ? readFile(text) : readLink(text);
+  if (mistake !== undefined) return refused(mistake);
   if (!v.is(v.object({ format: v.pipe(v.string(), v.startsWith("tabring-plan-")) }), json))
     return refused("It is truncated, or is not a plan. Ask for it again.");
   if (json.format !== FORMAT) return refused("It needs a newer release of Tabring.");
@@ -86,11 +89,30 @@ export function readPlan(text: string): { readonly plan: Plan } | { readonly fau
   return refused(`${typeof step === "number" ? `Step ${step + 1}: ` : ""}${issues[0].message}`);
 }
 
-function jsonIn(text: string): unknown {
+interface Parsed {
+  readonly json?: unknown;
+  readonly mistake?: string;
+}
+
+/** Teachers edit these files by hand, so comments and trailing commas are allowed. */
+function readFile(text: string): Parsed {
+  const errors: ParseError[] = [];
   try {
-    return JSON.parse(text);
+    const json: unknown = parse(text.replace(/^\uFEFF/, " "), errors, { allowTrailingComma: true });
+    if (errors.length === 0) return { json };
   } catch {
-    // Mail programs wrap and quote long links.
-    return unpack(/#\/lab\/plan\?of=([\w-]+)/.exec(text.replace(/[\s>]|%(0A|0D|20|3E)/gi, ""))?.[1] ?? "");
+    // The parser is recursive, and throws only if the stack overflows.
+    return { mistake: "It is nested too deeply to be a plan." };
   }
+  const { offset } = errors[0]!;
+  const lines = text.slice(0, offset).split(/\r\n?|\n/);
+  if (offset >= text.trimEnd().length)
+    return { mistake: `It is truncated at line ${lines.length}, or lacks a closing bracket.` };
+  const where = `line ${lines.length}, column ${lines.at(-1)!.length + 1}`;
+  return { mistake: `It is not valid JSON at ${where}. Check the commas, quotes and brackets there and just before.` };
+}
+
+/** Mail programs wrap and quote long links. */
+function readLink(text: string): Parsed {
+  return { json: unpack(/#\/lab\/plan\?of=([\w-]+)/.exec(text.replace(/[\s>]|%(0A|0D|20|3E)/gi, ""))?.[1] ?? "") };
 }
