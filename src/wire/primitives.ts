@@ -96,17 +96,12 @@ export function startDecoding(bytes: Uint8Array): Decoder {
 }
 
 /**
- * Receives each range of bytes that is read and its meaning, so that the lab can display them. Every byte is reported
- * once, in order.
+ * Receives each range of bytes that is read and its meaning, so that the fuzzer can replace whole fields. Every byte
+ * is reported once, in order.
  */
 export interface ReadObserver {
   /** The bytes from `start` up to, but not including, `end` are `what` and mean `value`. Not called for zero bytes. */
   read(what: string, start: number, end: number, value: unknown): void;
-  /** Gives a more readable form of the value that `read` reported last. */
-  means(value: unknown): void;
-  /** Everything read until the matching `leave` is part of `what`. */
-  enter(what: string): void;
-  leave(): void;
 }
 /** Shared by all decoders. Without an observer, the overhead is one comparison per read. */
 let observer: ReadObserver | undefined;
@@ -120,14 +115,6 @@ export function observeReads<T>(by: ReadObserver, read: () => T): T {
   } finally {
     observer = undefined;
   }
-}
-
-/** Tell the observer where a compound value begins and ends. A reader that throws need not call `leave`. */
-export function enter(what: string): void {
-  observer?.enter(what);
-}
-export function leave(): void {
-  observer?.leave();
 }
 
 /** Throws if bytes are left over. */
@@ -212,9 +199,7 @@ export function writeMillis(encoder: Encoder, millis: Millis): void {
   writeUint(encoder, Math.max(0, Math.floor(millis)));
 }
 export function readMillis(decoder: Decoder, what: string): Millis {
-  const millis = readUint(decoder, what);
-  observer?.means(`${millis} ms`);
-  return millis;
+  return readUint(decoder, what);
 }
 
 /** One byte, 0 or 1. */
@@ -224,7 +209,6 @@ export function writeBoolean(encoder: Encoder, value: boolean): void {
 export function readBoolean(decoder: Decoder, what: string): boolean {
   const byte = readByte(decoder, what);
   if (byte > 1) throw malformed(`${what} is ${byte}, but must be 0 or 1`);
-  observer?.means(byte === 1);
   return byte === 1;
 }
 
@@ -237,7 +221,6 @@ export function writeChoice<T>(encoder: Encoder, choices: readonly T[], value: T
 export function readChoice<T>(decoder: Decoder, what: string, choices: readonly T[]): T {
   const place = readByte(decoder, what);
   if (place >= choices.length) throw malformed(`${what} is ${place}, but must be below ${choices.length}`);
-  observer?.means(choices[place]);
   return choices[place] as T;
 }
 
@@ -309,7 +292,6 @@ export function readText(decoder: Decoder, what: string, bytesMin: number, bytes
   const text = textBetween(bytes, at, (decoder.at += length));
   observer?.read(what, at, decoder.at, bytes.subarray(at, decoder.at));
   if (text === undefined) throw malformed(`${what} is not valid UTF-8`);
-  observer?.means(text);
   return text;
 }
 

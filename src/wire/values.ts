@@ -66,8 +66,6 @@ import {
   damaged,
   type Decoder,
   type Encoder,
-  enter,
-  leave,
   malformed,
   readBoolean,
   readByte,
@@ -151,7 +149,6 @@ export const clock: PlainField<Clock> = {
     for (const dot of dots) writeDot(encoder, dot);
   },
   read(decoder) {
-    enter("clock");
     const count = readCount(decoder, "clock entries", CLOCK_ENTRIES_MAX, DOT_BYTES_MIN);
     const dots: Dot[] = [];
     for (let i = 0; i < count; i++) {
@@ -159,7 +156,6 @@ export const clock: PlainField<Clock> = {
       if (i > 0 && dot.actor <= dots[i - 1]!.actor) throw malformed("a clock is unsorted or repeats an actor");
       dots.push(dot);
     }
-    leave();
     // Copy to trim the array: one grown by `push` has spare capacity for 16 items, which a cached record would keep.
     return dots.slice();
   },
@@ -223,14 +219,11 @@ export const dvvSet: PlainField<DvvSet> = {
     lastSet = { set, bytes: lastSetRoom.subarray(0, encoder.at - start) };
   },
   read(decoder) {
-    enter("set");
     const covering = clock.read(decoder);
     const count = readCount(decoder, "siblings", SIBLINGS_DECODED_MAX, SIBLING_BYTES_MIN);
     const siblings: Sibling[] = [];
     for (let i = 0; i < count; i++) {
-      enter("sibling");
       const sibling = readSibling(decoder, covering);
-      leave();
       if (i > 0 && sibling.operation <= siblings[i - 1]!.operation)
         throw malformed("siblings are unsorted or repeat an operation");
       for (const dot of sibling.dots)
@@ -241,7 +234,6 @@ export const dvvSet: PlainField<DvvSet> = {
       const dots = siblings.flatMap((sibling) => sibling.dots.map((dot) => `${dot.actor} ${dot.counter}`));
       if (new Set(dots).size < dots.length) throw malformed("two siblings carry the same dot");
     }
-    leave();
     return { clock: covering, siblings: siblings.slice() };
   },
 };
@@ -443,11 +435,7 @@ export function writeMembers(
 function readMembers(decoder: Decoder, parameters: ClusterParameters, form: number): Member[] {
   const count = readCount(decoder, "members", MEMBERS_MAX, MEMBER_BYTES_MIN + holderBytes(parameters.partitions) - 1);
   const members: Member[] = [];
-  for (let i = 0; i < count; i++) {
-    enter("member");
-    members.push(readMember(decoder, parameters, form));
-    leave();
-  }
+  for (let i = 0; i < count; i++) members.push(readMember(decoder, parameters, form));
   assertNodeOrder(members, ({ node }) => node);
   return members;
 }

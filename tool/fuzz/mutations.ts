@@ -61,7 +61,7 @@ export function mutateBytes(prng: Prng, valid: Uint8Array): Uint8Array {
 export function mutateFields(prng: Prng, valid: Uint8Array, decode: (bytes: Uint8Array) => unknown): Uint8Array {
   const fields: (readonly [number, number])[] = [];
   const observer = { read: (_: string, start: number, end: number) => void fields.push([start, end]) };
-  observeReads({ ...observer, means() {}, enter() {}, leave() {} }, () => decode(valid));
+  observeReads(observer, () => decode(valid));
   if (fields.length === 0 || prng.chance(0.2)) return mutateBytes(prng, valid);
   return several(prng, valid, (bytes) => replaceSpan(prng, bytes, prng.pick(fields)!));
 }

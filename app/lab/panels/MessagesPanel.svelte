@@ -1,8 +1,8 @@
 <!-- The message log, and the actions available for the selected message. -->
 <script lang="ts">
   import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../../../src/lab/worlds/actions.ts";
-  import { type Letter, isUp } from "../../../src/lab/worlds/world.ts";
-  import { encodeMessage } from "../../../src/wire/codec.ts";
+  import { isUp } from "../../../src/lab/worlds/world.ts";
+  import { sizeOf } from "../../../src/lab/views/message-size.ts";
   import { count } from "../../shared/words.ts";
   import { FATE_WORDS, ROLE_WORDS, momentWords } from "../lab-words.ts";
   import WireLog from "./WireLog.svelte";
@@ -20,13 +20,9 @@
 
   const scene = $derived(session.scene);
   const picked = $derived(scene.world.flights.find(({ id }) => id === session.flight));
-  /** The log is drawn in every frame, so each message is encoded only once. */
-  const sizes = new WeakMap<Letter, number>();
   function bytesOf(flight: number): number | undefined {
     const letter = scene.world.letterOf(flight);
-    if (letter === undefined) return undefined;
-    if (!sizes.has(letter)) sizes.set(letter, encodeMessage(letter.message, letter.epoch, letter.protocol).length);
-    return sizes.get(letter);
+    return letter && sizeOf(letter);
   }
   const up = $derived(scene.nodes.filter(isUp));
   const senders = $derived(up.filter(({ id }) => session.live?.recording.reports(id)).map(({ name }) => name));

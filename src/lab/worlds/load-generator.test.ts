@@ -99,8 +99,9 @@ test("its puts mostly replace each other, so that siblings do not accumulate", (
   const of = world();
   of.act({ ...load, readsPercent: 0, keys: 2, perSecond: 100 });
   of.runUntil(12_000);
+  const keys = new Set(asked(of).map(({ key }) => key!));
   const siblings = of.nodes.flatMap(({ id }) =>
-    of.storedAt(id).map(({ key }) => of.recordsOf(id, key).record!.siblings.length),
+    [...keys].flatMap((key) => of.recordsOf(id, key).record?.siblings.length ?? []),
   );
   expect(siblings.length).toBeGreaterThanOrEqual(6);
   expect(Math.max(...siblings)).toBeLessThan(20);

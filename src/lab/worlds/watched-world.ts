@@ -21,16 +21,7 @@ import type { VirtualStorage } from "../../sim/world/virtual-storage.ts";
 import type { LabAction } from "./actions.ts";
 import { listIn, listsIn, planIn } from "./rings.ts";
 import type { SimulationObserver } from "./simulation-observer.ts";
-import type {
-  Flight,
-  LabNode,
-  LabWorld,
-  Letter,
-  PartitionTree,
-  RecordsOfKey,
-  StoredKey,
-  TraceRecord,
-} from "./world.ts";
+import type { Flight, LabNode, LabWorld, Letter, PartitionTree, RecordsOfKey, TraceRecord } from "./world.ts";
 
 export abstract class WatchedWorld implements LabWorld {
   readonly kind = "simulated";
@@ -131,13 +122,6 @@ export abstract class WatchedWorld implements LabWorld {
     const stored = disk.get("records", address);
     const damaged = disk.isDamaged("records", address);
     return { record: stored?.set, damaged, hints, minted: stored?.minted };
-  }
-
-  storedAt(node: NodeId): readonly StoredKey[] {
-    return [...(this.#diskOf(node)?.all("records") ?? [])].map(([address, { set }]) => {
-      const key = keyOfRecord(address);
-      return { key, bytes: set.siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), key.length) };
-    });
   }
 
   treeOf(node: NodeId, partition: Partition): PartitionTree | undefined {

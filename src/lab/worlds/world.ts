@@ -50,8 +50,6 @@ export interface LabWorld {
   statisticsOf(node: NodeId): StatisticsSnapshot | undefined;
   /** What the node's disk holds for a key. */
   recordsOf(node: NodeId, key: Key): RecordsOfKey;
-  /** The keys on the node's disk, excluding hints. Not every world supports this. */
-  storedAt?(node: NodeId): readonly StoredKey[];
   /** The status of the load generator, if it is running. */
   readonly load?: LoadStatus | undefined;
   /** The partitioned table and the writes to it, in a simulated world with tables. */
@@ -132,12 +130,6 @@ export interface PartitionTree {
   readonly leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[];
   /** The records in storage order. `set` is undefined if the record is corrupt. */
   readonly records: readonly { readonly key: Key; readonly set: DvvSet | undefined }[];
-}
-
-export interface StoredKey {
-  readonly key: Key;
-  /** The size of the key and its values, counted as in the preview of a membership change. */
-  readonly bytes: number;
 }
 
 export interface LoadStatus {
