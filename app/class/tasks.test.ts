@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { answerTo } from "../lab/assignments/assignment.ts";
 import { assignmentNamed, assignments } from "../lab/assignments/index.ts";
-import { EXERCISE_TITLES } from "../lab/exercises/titles.ts";
+import { EXERCISE_TITLES, RETIRED_EXERCISES } from "../lab/exercises/titles.ts";
 import { lessons } from "../lab/lessons/index.ts";
 import { nowCodec } from "./class-record.ts";
 import { TIMED_PLANS } from "./plans/plan.ts";
@@ -29,7 +29,8 @@ const offered = TASK_GROUPS.flatMap(({ tasks }) => tasks.map(({ name }) => taskN
 
 test("the chooser offers every lesson, assignment and exercise once", () => {
   const titles = [...lessons, ...assignments].map(({ title }) => title);
-  const all = ["The tour", "The room is the ring", ...titles, ...Object.values(EXERCISE_TITLES)];
+  const exercises = Object.entries(EXERCISE_TITLES).filter(([id]) => !RETIRED_EXERCISES.includes(id));
+  const all = ["The tour", "The room is the ring", ...titles, ...exercises.map(([, title]) => title)];
   expect(offered.map(({ title }) => title).sort()).toEqual(all.sort());
 });
 

@@ -75,7 +75,7 @@ export const UNIT_TASKS: readonly TaskGroup[] = UNITS.map((unit, i) => ({
   tasks: [
     ...ofKind("Lesson", unit.lessons),
     ...ofKind("Question", unit.questions.map(asAssignment)),
-    ...ofKind("Break it", [asAssignment(unit.breakIt)]),
+    ...ofKind("Break it", unit.breakIt.map(asAssignment)),
     ...ofKind("Exercise", unit.exercises),
   ],
 }));

@@ -146,7 +146,7 @@
     <section class="stack" aria-labelledby="lab-title">
       <h2 class="minor" id="lab-title">The course and the lab</h2>
       <p class="soft">
-        Six units, from consistent hashing to consensus. Break a simulated cluster, and write its nodes.
+        Seven units, from consistent hashing to consensus. Break a simulated cluster, and write its nodes.
       </p>
       <div class="row">
         <a class="button plain" href="#/lab/lessons" data-testid="to-lessons">Take the course</a>

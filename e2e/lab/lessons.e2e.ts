@@ -6,7 +6,6 @@
 import { expect } from "@playwright/test";
 import { assignments } from "../../app/lab/assignments/index.ts";
 import { UNITS } from "../../app/lab/course/units.ts";
-import { EXERCISE_TITLES } from "../../app/lab/exercises/titles.ts";
 import { lessonNamed, lessons } from "../../app/lab/lessons/index.ts";
 import { unbroken } from "../../app/lab/lessons/lesson.ts";
 import { STEPS } from "../../app/lab/tour/steps.ts";
@@ -123,6 +122,10 @@ test("the first prediction counts after going back, after a reload and when a le
   await page.getByTestId("lab-next").click();
   await predict("both");
   await assertAccessible(page, ".task");
+  await page.getByTestId("lab-next").click();
+  await page.locator("[data-choice=emma]").click();
+  await page.getByTestId("lab-finish").click();
+  await expect(page.getByTestId("lesson-outcome")).toHaveAttribute("data-right", "true");
   await expect(page.getByTestId("lesson-takeaway")).toHaveCount(0);
   await page.getByTestId("lab-next").click();
   await expect(page.getByTestId("lesson-takeaway")).toBeVisible();
@@ -145,7 +148,7 @@ test("the course's pages link to every lesson, assignment and exercise, and to t
   const links = [
     ...lessons.map(({ id }) => `#/lab/lesson/${id}`),
     ...assignments.map(({ id }) => `#/lab/assignment/${id}?seed=1`),
-    ...Object.keys(EXERCISE_TITLES).map((id) => `#/lab/exercise/${id}?seed=1`),
+    ...UNITS.flatMap(({ exercises }) => exercises).map((id) => `#/lab/exercise/${id}?seed=1`),
     "#/lab/homework",
   ];
   expect(links.filter((href) => !found.includes(href))).toEqual([]);

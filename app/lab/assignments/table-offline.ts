@@ -43,7 +43,7 @@ export const tableOffline = seeded(
       },
       why:
         "A table needs a majority of its voters, however many other nodes are left, and without one it cannot even " +
-        "replace them. This is the CAP theorem: in a network partition, the table stays linearizable and the " +
+        "replace them. The CAP theorem forces this choice: in a partition, the table stays linearizable and the " +
         "bucket stays available.",
     };
   },

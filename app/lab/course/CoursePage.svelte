@@ -1,4 +1,4 @@
-<!-- The course: its six units, the exercises in which students write the node, and the lessons of the appendix. -->
+<!-- The course: its units, the exercises in which students write the node, and the lessons of the appendix. -->
 <script lang="ts">
   import { manualPage } from "../../shared/manual.ts";
   import { lessons } from "../lessons/index.ts";
@@ -30,8 +30,8 @@
     </nav>
     <h1>A course in distributed systems</h1>
     <p class="lead">
-      Six units follow Dynamo, Amazon’s database that keeps working when computers and networks fail. You predict what
-      real nodes will do, break them, and then write your own.
+      Seven units lead from Dynamo, Amazon’s database that keeps working when computers and networks fail, to consensus
+      with Raft. You predict what real nodes will do, break them, and then write your own.
     </p>
     {#if upNext !== undefined}
       <p>
@@ -64,7 +64,7 @@
     <h2 id="ladder">Write the node</h2>
     <p class="soft">
       Your code sends the messages. A simulator loses, repeats and reorders them, cuts the network and crashes your
-      nodes, and shows you the shortest history that goes wrong.
+      nodes, and shows you a short history that goes wrong.
     </p>
     <TaskCards id="ladder" links={exerciseLinks(LADDER)} isNumbered />
   </section>

@@ -40,6 +40,11 @@
     {#each [[34, 40], [20, 68], [48, 68], [100, 68]] as [cx, cy] (cx)}<circle class="off" {cx} {cy} r="6" />{/each}
     {#each [[60, 12], [86, 40]] as [cx, cy] (cx)}<circle class="on" {cx} {cy} r="6" />{/each}
     <circle class="key" cx="72" cy="68" r="6" />
+  {:else if unit === "consensus"}
+    <path class="strong" d="M20 58L42 22" />
+    <path class="second" d="M72 8L64 21L72 34L64 47L72 60L64 73" />
+    {#each [[20, 58], [42, 22]] as [cx, cy] (cx)}<circle class="on" {cx} {cy} r="7" />{/each}
+    <circle class="off" cx="98" cy="40" r="7" />
   {:else}
     {#each LOGS as length, row (row)}
       {#each { length }, i (i)}

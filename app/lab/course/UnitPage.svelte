@@ -22,7 +22,7 @@
         about: "A new cluster each time.",
         links: assignmentLinks(unit.questions),
       },
-      { id: "break-it", title: "Break it", about: "Cause the fault yourself.", links: assignmentLinks([unit.breakIt]) },
+      { id: "break-it", title: "Break it", about: "Cause the fault yourself.", links: assignmentLinks(unit.breakIt) },
       {
         id: "exercises",
         title: "Exercises",

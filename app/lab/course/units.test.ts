@@ -1,24 +1,31 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { assignmentNamed, assignments, breakItTasks } from "../assignments/index.ts";
-import { EXERCISE_TITLES, isExerciseId } from "../exercises/titles.ts";
+import { EXERCISE_TITLES, RETIRED_EXERCISES, isExerciseId } from "../exercises/titles.ts";
 import { isTask } from "../homework/tasks.ts";
 import { lessonNamed, lessons } from "../lessons/index.ts";
 import { fragmentOfPlace, labPlaceIn } from "../place.ts";
 import { LADDER, UNITS, unitNamed, unitOf } from "./units.ts";
 
+const OFFERED = Object.keys(EXERCISE_TITLES).filter((id) => !RETIRED_EXERCISES.includes(id));
 const sorted = (ids: readonly string[]) => ids.toSorted();
 const idsOf = (tasks: readonly { id: string }[]) => tasks.map(({ id }) => id);
 
 test("every assignment and exercise is in exactly one unit, and the lessons begin with those of the units", () => {
-  expect(sorted(UNITS.map(({ breakIt }) => breakIt))).toEqual(sorted(idsOf(breakItTasks)));
-  expect(sorted(UNITS.flatMap(({ questions, breakIt }) => [...questions, breakIt]))).toEqual(
+  expect(sorted(UNITS.flatMap(({ breakIt }) => breakIt))).toEqual(sorted(idsOf(breakItTasks)));
+  expect(sorted(UNITS.flatMap(({ questions, breakIt }) => [...questions, ...breakIt]))).toEqual(
     sorted(idsOf(assignments)),
   );
-  expect(sorted(UNITS.flatMap(({ exercises }) => exercises))).toEqual(sorted(Object.keys(EXERCISE_TITLES)));
+  expect(sorted(UNITS.flatMap(({ exercises }) => exercises))).toEqual(sorted(OFFERED));
   expect(LADDER.filter((id) => !isExerciseId(id))).toEqual([]);
   const inUnits = UNITS.flatMap((unit) => unit.lessons);
   expect(idsOf(lessons).slice(0, inUnits.length)).toEqual(inUnits);
+});
+
+test("the units meet the node exercises in the ladder's order, from the first unit to Raft's log in the last", () => {
+  expect(UNITS.flatMap(({ exercises }) => exercises).filter((id) => LADDER.includes(id))).toEqual(LADDER);
+  expect(UNITS[0]!.exercises).toContain(LADDER[0]);
+  expect(UNITS.at(-1)!.exercises.at(-1)).toBe("replicated-log");
 });
 
 test.each(UNITS)("the homework of $id has only its own tasks, and its page has an address", (unit) => {
@@ -44,7 +51,7 @@ test("the manual links to every unit, lesson and exercise, and to nothing that t
     ...UNITS.map(({ id }) => `unit/${id}`),
     ...lessons.map(({ id }) => `lesson/${id}`),
     ...breakItTasks.map(({ id }) => `assignment/${id}`),
-    ...Object.keys(EXERCISE_TITLES).map((id) => `exercise/${id}`),
+    ...OFFERED.map((id) => `exercise/${id}`),
   ];
   expect(expected.filter((path) => !read("course").includes(`#/lab/${path})`))).toEqual([]);
 });

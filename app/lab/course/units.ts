@@ -1,4 +1,4 @@
-/** The six units of the course, by the ids of their tasks. Pages import this file, which loads no simulator. */
+/** The units of the course, by the ids of their tasks. Pages import this file, which loads no simulator. */
 
 export interface Unit {
   readonly id: string;
@@ -12,7 +12,7 @@ export interface Unit {
   readonly lessons: readonly string[];
   /** Multiple-choice assignments. */
   readonly questions: readonly string[];
-  readonly breakIt: string;
+  readonly breakIt: readonly string[];
   readonly exercises: readonly string[];
   readonly homework: readonly string[];
   readonly reading: readonly { readonly paper: keyof typeof PAPERS; readonly section: string }[];
@@ -28,6 +28,11 @@ export const PAPERS = {
     name: "Conflict-free replicated data types (Shapiro et al., 2011)",
     href: "https://doi.org/10.1007/978-3-642-24550-3_29",
   },
+  cap: { name: "Brewer’s conjecture (Gilbert and Lynch, 2002)", href: "https://doi.org/10.1145/564585.564601" },
+  commit: {
+    name: "Consensus on transaction commit (Gray and Lamport, 2006)",
+    href: "https://lamport.azurewebsites.net/video/consensus-on-transaction-commit.pdf",
+  },
   raft: { name: "Raft (Ongaro and Ousterhout, 2014)", href: "https://raft.github.io/raft.pdf" },
 } as const;
 
@@ -41,12 +46,13 @@ export const UNITS: readonly Unit[] = [
       "find the owners of a key on the ring",
       "explain why a new node moves only a small share of the keys",
       "say what virtual nodes and zones are for",
+      "write nodes that copy a value through a lossy network",
     ],
     lessons: ["partitioning", "zones"],
     questions: ["owners"],
-    breakIt: "key-offline",
-    exercises: ["preference-list"],
-    homework: ["owners", "key-offline", "preference-list"],
+    breakIt: ["key-offline"],
+    exercises: ["preference-list", "broadcast"],
+    homework: ["owners", "key-offline", "preference-list", "broadcast"],
     reading: [
       { paper: "dynamo", section: "4.2 Partitioning algorithm" },
       { paper: "dynamo", section: "4.3 Replication" },
@@ -61,11 +67,12 @@ export const UNITS: readonly Unit[] = [
       "choose N, R and W for an outage that must be survived",
       "show that read and write quorums overlap if R + W > N",
       "explain why a sloppy quorum can still return a stale value",
+      "count a request once, although its client got no reply and sent it again",
     ],
     lessons: ["quorums", "stale-read"],
     questions: ["acknowledged"],
-    breakIt: "stale-read",
-    exercises: ["choose-quorum"],
+    breakIt: ["stale-read"],
+    exercises: ["choose-quorum", "count-once"],
     homework: ["acknowledged", "stale-read", "choose-quorum"],
     reading: [{ paper: "dynamo", section: "4.5 Execution of get and put operations" }],
   },
@@ -81,7 +88,7 @@ export const UNITS: readonly Unit[] = [
     ],
     lessons: ["vector-clocks", "last-write-wins"],
     questions: ["versions-found"],
-    breakIt: "three-siblings",
+    breakIt: ["three-siblings"],
     exercises: ["compare-clocks"],
     homework: ["versions-found", "three-siblings", "compare-clocks"],
     reading: [{ paper: "dynamo", section: "4.4 Data versioning" }],
@@ -94,12 +101,11 @@ export const UNITS: readonly Unit[] = [
     goals: [
       "explain why a removed book can return to a merged cart",
       "design a merge that is commutative, associative and idempotent",
-      "count a request once although messages are lost and repeated",
     ],
     lessons: ["cart"],
     questions: [],
-    breakIt: "returning-book",
-    exercises: ["merge-carts", "merge-removals", "counter", "count-once"],
+    breakIt: ["returning-book"],
+    exercises: ["merge-carts", "merge-removals", "counter"],
     homework: ["returning-book", "merge-removals", "counter"],
     reading: [
       { paper: "dynamo", section: "4.4 Data versioning" },
@@ -114,13 +120,13 @@ export const UNITS: readonly Unit[] = [
     goals: [
       "follow a write to an owner that was down",
       "find the keys in which two nodes differ with a Merkle tree",
-      "write nodes that spread an update through a lossy network",
+      "write a small Dynamo that survives the loss of a node",
     ],
     lessons: ["hinted-handoff", "read-repair", "merkle-trees", "gossip"],
     questions: ["hint-keeper", "lacking-owner"],
-    breakIt: "lose-write",
-    exercises: ["broadcast", "small-dynamo"],
-    homework: ["hint-keeper", "lose-write", "broadcast"],
+    breakIt: ["lose-write"],
+    exercises: ["small-dynamo"],
+    homework: ["hint-keeper", "lose-write", "small-dynamo"],
     reading: [
       { paper: "dynamo", section: "4.6 Handling failures: hinted handoff" },
       { paper: "dynamo", section: "4.7 Handling permanent failures: replica synchronization" },
@@ -128,30 +134,60 @@ export const UNITS: readonly Unit[] = [
     ],
   },
   {
+    // Released links and plans name this id.
     id: "consensus",
-    title: "CAP and consensus",
+    title: "CAP and transactions",
     question: "What if only one answer is allowed?",
-    terms: ["CAP theorem", "linearizability", "consensus", "Raft", "lease"],
+    terms: ["CAP theorem", "linearizability", "two-phase commit"],
     goals: [
       "say what a store must give up during a network partition",
-      "explain why a majority and a lease prevent two leaders",
       "write a register that is linearizable",
+      "write two-phase commit, and explain why it can block while the coordinator is down",
     ],
-    lessons: ["last-ticket", "sleeping-leader"],
+    lessons: ["last-ticket"],
     questions: [],
-    breakIt: "table-offline",
-    exercises: ["register"],
+    breakIt: ["table-offline"],
+    exercises: ["register", "two-phase-commit"],
     homework: ["table-offline", "register"],
     reading: [
       { paper: "dynamo", section: "2.3 Design considerations" },
-      { paper: "dynamodb", section: "3 Architecture" },
+      { paper: "cap", section: "2 Formal model" },
+      { paper: "commit", section: "3 Two-phase commit" },
+    ],
+  },
+  {
+    id: "raft",
+    title: "Consensus with Raft",
+    question: "How do nodes agree when their leader can fail?",
+    terms: ["consensus", "term", "leader election", "replicated log", "lease"],
+    goals: [
+      "explain why each term has at most one leader, although two nodes can believe that they lead",
+      "say what a lease assumes about clocks",
+      "write Raft’s election and log, and say when an entry is committed",
+    ],
+    lessons: ["sleeping-leader"],
+    questions: [],
+    breakIt: [],
+    exercises: ["leader-election", "replicated-log"],
+    homework: ["leader-election", "replicated-log"],
+    reading: [
       { paper: "raft", section: "5 The Raft consensus algorithm" },
+      { paper: "raft", section: "8 Client interaction" },
+      { paper: "dynamodb", section: "3 Architecture, which uses leases with Multi-Paxos instead of Raft" },
     ],
   },
 ];
 
 /** The exercises in which students write the node, in the order in which each needs one new idea. */
-export const LADDER: readonly string[] = ["broadcast", "count-once", "register", "small-dynamo"];
+export const LADDER: readonly string[] = [
+  "broadcast",
+  "count-once",
+  "small-dynamo",
+  "register",
+  "two-phase-commit",
+  "leader-election",
+  "replicated-log",
+];
 
 export function unitNamed(id: string): Unit | undefined {
   return UNITS.find((unit) => unit.id === id);
@@ -160,6 +196,6 @@ export function unitNamed(id: string): Unit | undefined {
 /** Undefined for a lesson of the appendix. */
 export function unitOf(kind: "lesson" | "assignment" | "exercise", id: string): Unit | undefined {
   const idsIn = ({ lessons, questions, breakIt, exercises }: Unit) =>
-    ({ lesson: lessons, assignment: [...questions, breakIt], exercise: exercises })[kind];
+    ({ lesson: lessons, assignment: [...questions, ...breakIt], exercise: exercises })[kind];
   return UNITS.find((unit) => idsIn(unit).includes(id));
 }

@@ -272,7 +272,7 @@ const merkleTrees: Lesson = {
         }),
       ],
       observe: hashesSent,
-      why: "The root covers every key, so equal roots mean equal copies. That would also hold for a billion keys.",
+      why: "The root covers every key, so equal roots mean equal copies of any size, unless hashes collide.",
     }),
     round({
       // A crashes before it stores a hint, and loses its log of recent writes, so only the trees can find this write.

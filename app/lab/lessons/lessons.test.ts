@@ -17,7 +17,7 @@ const RIGHT: Readonly<Record<string, readonly string[]>> = {
   quorums: ["failed", "after", "fresh"],
   "stale-read": ["stale", "error"],
   "vector-clocks": ["both", "one", "both"],
-  "last-write-wins": ["stale"],
+  "last-write-wins": ["stale", "emma"],
   cart: ["both", "ulysses", "yes", "wanted"],
   "hinted-handoff": ["yes", "none"],
   "read-repair": ["right", "after"],

@@ -159,6 +159,13 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
         "“new” has the timestamp 12:00:02: confirmed, but dropped",
       ],
     },
+    {
+      given: ["B’s clock is correct", "C’s clock is correct"],
+      reveals: [
+        "“Dune” has the timestamp 12:00:00: confirmed, but dropped",
+        "“Emma” has the timestamp 12:00:02: confirmed and kept",
+      ],
+    },
   ],
   cart: [
     { given: ["cut off B C", "Phone: Dune in cart, Emma in cart, Ulysses never seen"], reveals: CARTS },
@@ -202,18 +209,18 @@ const EXPECTED: Readonly<Record<string, readonly Expected[]>> = {
     {
       given: [PARTITIONED],
       reveals: [
-        "At A, B and C: Ada bought it, the bucket’s ticket is sold to Ada",
-        "At D and E: Bob bought it, the bucket’s ticket is sold to Bob",
+        "At A, B and D: Ada bought it, the bucket’s ticket is sold to Ada",
+        "At C and E: Bob bought it, the bucket’s ticket is sold to Bob",
       ],
     },
     {
-      given: [PARTITIONED, "At D and E: Bob wants the ticket"],
+      given: [PARTITIONED, "At C and E: Bob wants the ticket"],
       reveals: [
-        "At A, B and C: Ada bought it, the table’s ticket is sold to Ada",
-        "At D and E: Bob refused, no majority",
+        "At A, B and D: Ada bought it, the table’s ticket is sold to Ada",
+        "At C and E: Bob refused, no majority",
       ],
     },
-    { given: [], reveals: ["At D and E: Bob too late, the table’s ticket is sold to Ada"], ends: [PARTITIONED] },
+    { given: [], reveals: ["At C and E: Bob too late, the table’s ticket is sold to Ada"], ends: [PARTITIONED] },
   ],
   "sleeping-leader": [
     {

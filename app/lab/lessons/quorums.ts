@@ -82,8 +82,8 @@ const quorums: Lesson = {
       ],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
       why:
-        "A kept the value on its disk, and passed it on when the network healed. That all copies agree in the end " +
-        "is called eventual consistency.",
+        "A kept the value on its disk, and passed it on when the network healed. That all copies agree in the end, " +
+        "once writes stop, is called eventual consistency.",
     }),
     round({
       setup: [
@@ -115,7 +115,8 @@ const quorums: Lesson = {
   discuss: "Your payment timed out. Have you paid?",
   simplified:
     "With more nodes on its side, A would have used them as fallbacks for the missing owners, and the write would " +
-    "have succeeded. The next lesson shows what that costs.",
+    "have succeeded. The next lesson shows what that costs. Overlap alone is not linearizability: while a write " +
+    "is under way, one read can return it and a later read miss it.",
   section: "4.5 Execution of get and put operations",
   file: "src/core/requests/put-coordinator.ts",
 };

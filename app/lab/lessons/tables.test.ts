@@ -47,14 +47,14 @@ function begin(id: string) {
   };
 }
 
-test("the last ticket: the voters never change, and Bob is refused while the table's ticket is unsold", () => {
+test("the last ticket: the voters never change, and Bob is refused although he reaches one of them", () => {
   const { lesson, time, play, seatsAt, votesAt, leaders, last, rounds } = begin("last-ticket");
   const assertVoters = () => expect([leaders(), seatsAt("a")]).toEqual([["a"], "a b c"]);
   assertVoters();
   play(rounds[0]!, assertVoters);
   play(rounds[1]!, () => {
     expect(last().answer).toMatchObject({ outcome: "refused", why: "no-majority", mayTakeEffect: false });
-    expect(votesAt(last().act.node)).toBe(0);
+    expect(votesAt(last().act.node)).toBe(1);
     assertVoters();
   });
   play(rounds[2]!, assertVoters);

@@ -35,7 +35,7 @@ const roleOf = (world: LabWorld, { id }: LabNode) => world.viewOf(id)?.tables?.r
 
 /** The table's ticket has its own key, so that the bucket's copies and hints are not drawn in the table's rounds. */
 const TICKETS = { bucket: "tickets/medea", table: "tickets/antigone" };
-const BUYER_AT = { Ada: "b", Bob: "d" };
+const BUYER_AT = { Ada: "d", Bob: "e" };
 type Buyer = keyof typeof BUYER_AT;
 type Store = CallAction["store"];
 
@@ -69,14 +69,18 @@ const lastTicket: Lesson = {
     "So far, all data was in buckets, which are eventually consistent. Tabring also has tables, whose voters reach " +
     "consensus on each write by a majority. Ada and Bob both want the last ticket for a play.",
   takeaway:
-    "In a network partition, a store cannot be both available and linearizable: that is the CAP theorem. A bucket " +
-    "stays available, and can sell one ticket twice. A table acts like a single copy, but refuses the minority.",
-  options: five,
+    "The CAP theorem: in a network partition, no store is both linearizable and available, which means that every " +
+    "running node serves every request. A bucket serves both sides, and can sell one ticket twice. A table refuses " +
+    "the side without a majority of its voters.",
+  // A, B and C are servers, which keep their votes when they are cut off. A tab would be replaced within seconds.
+  options: optionsWith({
+    nodes: nodesNamed(5).map((each, i) => (i < 3 ? { ...each, capacity: 0, zone: "seed" } : each)),
+    parameters: { n: 2, r: 1, w: 1 },
+  }),
   before: [
     call("a", "table", "read", "tickets/macbeth"),
     wait(10_000),
-    // No voter is cut off, because the leader would replace it at once, and the voters would change under the question.
-    { do: "cut", side: ["d", "e"], other: ["a", "b", "c"] },
+    { do: "cut", side: ["c", "e"], other: ["a", "b", "d"] },
     wait(10_000),
   ],
   key: TICKETS.table,
@@ -84,8 +88,8 @@ const lastTicket: Lesson = {
   without: "owners",
   subject: sidesOf(
     [
-      { names: ["a", "b", "c"], buyer: "Ada", at: BUYER_AT.Ada },
-      { names: ["d", "e"], buyer: "Bob", at: BUYER_AT.Bob },
+      { names: ["a", "b", "d"], buyer: "Ada", at: BUYER_AT.Ada },
+      { names: ["c", "e"], buyer: "Bob", at: BUYER_AT.Bob },
     ],
     TICKETS,
   ),
@@ -94,7 +98,7 @@ const lastTicket: Lesson = {
       key: TICKETS.bucket,
       question:
         "The network is partitioned, and the last ticket is in an eventually consistent bucket. Ada tries to buy it " +
-        "at B, and then Bob at D. Who gets it?",
+        "at D, and then Bob at E. Who gets it?",
       choices: BUYERS,
       action: "Each buyer checks that the ticket is unsold, and then writes their name.",
       moves: [
@@ -110,20 +114,20 @@ const lastTicket: Lesson = {
     }),
     round({
       question:
-        "Another last ticket is in a table, whose voters A, B and C decide by consensus. Bob tries first at D, and " +
-        "then Ada at B. Who gets it?",
+        "Another last ticket is in a table, whose voters A, B and C decide by consensus. Bob tries first at E, and " +
+        "then Ada at D. Who gets it?",
       choices: BUYERS,
       action: "Each buyer asks the table to write their name, unless the ticket is sold.",
       moves: [
         buy("Bob", "table"),
-        pauseAfter(9_000, "D could not reach a majority of the voters, so Bob was refused. Now Ada tries."),
+        pauseAfter(9_000, "E reached only one of the three voters, so Bob was refused. Now Ada tries."),
         buy("Ada", "table"),
         wait(2_000),
       ],
       observe: buyers("table"),
       why:
-        "At most one side of a partition has a majority of the voters, so at most one side can sell. The price is " +
-        "availability: Bob was refused while the ticket was still unsold.",
+        "Bob’s side has one of the three voters, and Ada’s has two. At most one side can have a majority. " +
+        "The price is availability: Bob was refused while the ticket was still unsold.",
     }),
     round({
       question: "The network heals, and Bob asks the table again. What is he told?",
@@ -131,7 +135,7 @@ const lastTicket: Lesson = {
       action: "We heal the network, and Bob tries again.",
       moves: [
         { do: "heal" },
-        pauseAfter(10_000, "The network has healed, so D can reach the leader again."),
+        pauseAfter(10_000, "The network has healed, so E can reach the leader again."),
         buy("Bob", "table"),
         wait(2_000),
       ],
@@ -141,13 +145,15 @@ const lastTicket: Lesson = {
         return { answer, seen: told("Bob", "table", world) };
       },
       why:
-        "Every request to a table sees all writes that were confirmed before it began. This is linearizability. The " +
-        "bucket has converged too, but on two buyers for one seat.",
+        "The table is linearizable: it acts like a single copy, on which each request takes effect at one instant " +
+        "between its start and its reply. Once anybody has seen the sale, every later request sees it.",
     }),
   ],
   discuss: "Why can the two sides never both have a majority?",
-  simplified: "The leader is on the majority’s side here. Otherwise, that side would first have to elect a new one.",
-  section: "3 Architecture, of the DynamoDB paper (2022)",
+  simplified:
+    "The leader is on the majority’s side here. Otherwise, that side would first have to elect a new one. The " +
+    "bucket is stored on D and E, with R = W = 1. With larger quorums, it too would refuse a side with too few nodes.",
+  section: "2 and theorem 1 of Gilbert and Lynch’s proof of the CAP theorem (2002)",
   file: "src/core/tables/group.ts",
 };
 
@@ -170,11 +176,11 @@ const sleepingLeader: Lesson = {
   id: "sleeping-leader",
   title: "Raft and leases: the leader fell asleep",
   idea:
-    "A table’s voters reach consensus with Raft. They elect a leader for a numbered term, and an entry of its log is " +
-    "committed once a majority has it. A majority also grants the leader a two-second lease to answer reads alone.",
+    "In Raft, the voters elect at most one leader for each numbered term. When a majority has an entry of its own " +
+    "term, the leader commits it and all before it. Tabring adds a two-second lease, to answer reads alone.",
   takeaway:
-    "Two nodes can both believe that they lead, but at most one holds the lease. A linearizable read is refused " +
-    "rather than stale; an eventually consistent read is answered, but may be stale.",
+    "Leaders of different terms can coexist, but only one holds the lease, if clock drift is bounded. A linearizable " +
+    "read is refused rather than stale; an eventually consistent read is answered, but may be stale.",
   options: five,
   before: [
     call(SLEEPER, "table", "write", PRICE, "€10"),
@@ -222,8 +228,8 @@ const sleepingLeader: Lesson = {
         return { answer: tookMs < 1_000 ? "once" : "seconds", seen };
       },
       why:
-        "B and C are a majority, so they can elect a leader and commit entries. But the winner must wait until A’s " +
-        "lease has certainly expired, or A might still answer reads. The two leases never overlap.",
+        "B and C are a majority, so they can elect a leader. The winner waits 1.5 times the length of A’s lease, so " +
+        "the leases cannot overlap unless its clock runs 1.5 times as fast as A’s.",
     }),
     round({
       question: "A wakes up, cut off, and still believes that it leads. What does a linearizable read at A return?",
@@ -237,8 +243,8 @@ const sleepingLeader: Lesson = {
       ],
       observe: sleepersRead,
       why:
-        "A lease expires by the clock, so nobody has to tell the old leader. Without a lease, A needs a majority to " +
-        "confirm a read, and it cannot reach one.",
+        "A times its lease on its own clock, which may show the wrong time but must run at nearly the right speed. " +
+        "Without a lease, A needs a majority to confirm a read, and it cannot reach one.",
     }),
     round({
       question: "The client at A asks again, and now accepts an eventually consistent read. What does it get?",
@@ -251,12 +257,14 @@ const sleepingLeader: Lesson = {
         "of the new term, so the price is stale.",
     }),
   ],
-  discuss: "Why must the new leader wait? What would a longer lease change?",
+  discuss: "Why must the new leader wait? What could a read return if A’s clock had stopped while it slept?",
   simplified:
     "Entries without a price are Raft’s own; one makes D, which is not drawn, a voter in A’s place. Dashed " +
     "entries are not committed. An idle leader lets its lease expire. In a sleeping laptop one clock may stop, so a " +
-    "node watches two.",
-  section: "3 Architecture, of the DynamoDB paper (2022)",
+    "node watches two. Only the lease depends on clocks; the log is safe without them. An entry of an earlier term " +
+    "can be overwritten even when a majority has it (the paper’s figure 8). DynamoDB uses such leases with " +
+    "Multi-Paxos, another consensus algorithm.",
+  section: "5 of the Raft paper (2014), and section 8 for reads and leases",
   file: "src/core/tables/group.ts",
 };
 

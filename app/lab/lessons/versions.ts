@@ -25,6 +25,7 @@ import {
 
 const KEY = "carts/ada";
 const SESSION = "sessions/ada";
+const WISHES = "sessions/wishes";
 const five = optionsWith({ nodes: nodesNamed(5) });
 
 const WRITES: readonly Record<string, string>[] = [{ V1: "a" }, { V2: "a" }, { V3: "c", V4: "d" }, { V5: "a" }];
@@ -262,8 +263,8 @@ const lastWrite: Lesson = {
     "Instead of keeping siblings, a bucket (a group of keys) can use the rule “last write wins”. Computers’ clocks " +
     "never agree exactly.",
   takeaway:
-    "“Last write wins” really means that the highest timestamp wins. A wrong clock can silently discard a confirmed " +
-    "write.",
+    "“Last write wins” means that the highest timestamp wins. A wrong clock can discard the later write, and even " +
+    "perfect clocks discard one of two concurrent writes.",
   options: five,
   before: [
     { do: "bucket", node: "a", bucket: "sessions", policy: "last-write-wins" },
@@ -292,6 +293,28 @@ const lastWrite: Lesson = {
       why:
         "The timestamp of “old” is three seconds later than that of “new”. Both writes were confirmed, yet one is " +
         "gone without an error. That is why this rule is off by default in Tabring.",
+    }),
+    round({
+      key: WISHES,
+      setup: [{ do: "skew", node: "b", byMs: 0 }, wait(10_000), get("b", WISHES), get("c", WISHES), wait(500)],
+      subject: wallClocks({ b: "Dune", c: "Emma" }),
+      question:
+        "Now the clocks are perfect. Ada and Ben have both read an empty wish list. Ada adds Dune at B, and then Ben " +
+        "adds Emma at C. What is on the list?",
+      choices: { dune: "Only Dune", emma: "Only Emma", both: "Dune and Emma" },
+      action: "Each writes back the list that they read, with their book added. Then a client reads at A.",
+      moves: [
+        put("b", WISHES, "Dune", "seen"),
+        pauseAfter(2_000, "Ada’s write is confirmed. Ben still sees the empty list."),
+        put("c", WISHES, "Emma", "seen"),
+        wait(1_000),
+        get("a", WISHES),
+        wait(1_000),
+      ],
+      observe: byRead(WISHES, (found) => (found.length > 1 ? "both" : found[0] === "Emma" ? "emma" : "dune")),
+      why:
+        "This is a lost update. A timestamp says that Ben wrote later, but not whether he had seen Ada’s write. " +
+        "Vector clocks would show that the writes are concurrent, and keep both.",
     }),
   ],
   discuss: "Which merge rule, R and W would you choose for a cart, a profile picture and a concert seat?",
