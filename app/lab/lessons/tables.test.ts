@@ -7,6 +7,7 @@ import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
 import { versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
+import { cutOf } from "../tables/moves.ts";
 import { lessonNamed } from "./index.ts";
 import { leaseLeftMs, leasesOf } from "../../../src/lab/views/lease.ts";
 import type { Move } from "./lesson.ts";
@@ -61,6 +62,8 @@ test("the last ticket: the voters never change, and Bob is refused although he r
   expect(last().answer?.values).toEqual(["Ada"]);
   const inBucket = versionsIn(time.world, lesson.rounds[0]!.key as Key).versions.filter(({ isSibling }) => isSibling);
   expect(inBucket.map(({ value }) => value)).toEqual(["Ada", "Bob"]);
+  // After "Explore", the panel can make the same cut again.
+  expect(cutOf(time.world)?.side).toEqual(["c", "e"]);
 });
 
 test("the lease countdown runs only while the leader itself reports a lease", () => {

@@ -69,8 +69,8 @@ const lastTicket: Lesson = {
     "So far, all data was in buckets, which are eventually consistent. Tabring also has tables, whose voters reach " +
     "consensus on each write by a majority. Ada and Bob both want the last ticket for a play.",
   takeaway:
-    "The CAP theorem: in a network partition, no store is both linearizable and available, which means that every " +
-    "running node serves every request. A bucket serves both sides, and can sell one ticket twice. A table refuses " +
+    "The CAP theorem: in a network partition, no store is both linearizable and available (every " +
+    "running node serves every request). A bucket serves both sides, and can sell one ticket twice. A table refuses " +
     "the side without a majority of its voters.",
   // A, B and C are servers, which keep their votes when they are cut off. A tab would be replaced within seconds.
   options: optionsWith({
@@ -176,10 +176,10 @@ const sleepingLeader: Lesson = {
   id: "sleeping-leader",
   title: "Raft and leases: the leader fell asleep",
   idea:
-    "In Raft, the voters elect at most one leader for each numbered term. When a majority has an entry of its own " +
-    "term, the leader commits it and all before it. Tabring adds a two-second lease, to answer reads alone.",
+    "In Raft, the voters elect at most one leader for each numbered term. Once a majority has an entry of the " +
+    "leader’s term, it and all before it are committed. Tabring adds a two-second lease, to answer reads alone.",
   takeaway:
-    "Leaders of different terms can coexist, but only one holds the lease, if clock drift is bounded. A linearizable " +
+    "Leaders of different terms can coexist, but at most one holds the lease, if clock drift is bounded. A linearizable " +
     "read is refused rather than stale; an eventually consistent read is answered, but may be stale.",
   options: five,
   before: [
@@ -228,8 +228,8 @@ const sleepingLeader: Lesson = {
         return { answer: tookMs < 1_000 ? "once" : "seconds", seen };
       },
       why:
-        "B and C are a majority, so they can elect a leader. The winner waits 1.5 times the length of A’s lease, so " +
-        "the leases cannot overlap unless its clock runs 1.5 times as fast as A’s.",
+        "B and C are a majority, so they can elect a leader. The winner waits for A’s lease to expire, with a " +
+        "margin for clock drift. The leases cannot overlap unless one clock runs 1.5 times as fast as another.",
     }),
     round({
       question: "A wakes up, cut off, and still believes that it leads. What does a linearizable read at A return?",
@@ -243,7 +243,7 @@ const sleepingLeader: Lesson = {
       ],
       observe: sleepersRead,
       why:
-        "A times its lease on its own clock, which may show the wrong time but must run at nearly the right speed. " +
+        "The lease expires by A’s own clock, which may show the wrong time but must run at about the right speed. " +
         "Without a lease, A needs a majority to confirm a read, and it cannot reach one.",
     }),
     round({

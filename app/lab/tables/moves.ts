@@ -10,10 +10,11 @@ export function callBoth(node: string, how: CallAction["how"], key: string, valu
 
 /**
  * Partitions off at most half of the nodes: one voter that is not the leader, plus non-voters. That side has a copy of
- * the table but no majority. Returns undefined with fewer than three nodes.
+ * the table but no majority. A single server stays out of it. Returns undefined with fewer than three nodes.
  */
 export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | undefined {
-  const nodes = world.nodes.filter((node) => isServing(node) && !node.isServer);
+  const hasOneServer = world.nodes.filter(({ isServer }) => isServer).length === 1;
+  const nodes = world.nodes.filter((node) => isServing(node) && !(node.isServer && hasOneServer));
   if (nodes.length < 3) return undefined;
   const tables = nodes.map(({ id }) => world.viewOf(id)?.tables).find((view) => view?.role === "leading");
   const seats = new Set([...(tables?.reached ?? []), ...(tables?.missing ?? [])].map(({ node }) => node));
