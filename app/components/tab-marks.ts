@@ -22,7 +22,7 @@ import { NODE_MARKS } from "./node-marks.ts";
 
 export interface TabMark {
   readonly name: string;
-  /** For `NodeMark`. */
+  /** An index into `NODE_COLOURS`. */
   readonly mark: number;
 }
 

@@ -195,7 +195,7 @@ export class LabSession {
   /** The name of a node as it is shown. */
   readonly labelOf = (id: NodeId): string => nodeLabel(this.nameOf(id));
 
-  /** The colour of a node, for `NodeMark`. A real tab has the same one as in the shop. */
+  /** The colour of a node, as an index into `NODE_COLOURS`. A real tab has the same one as in the shop. */
   markOf(id: string): number {
     return this.live?.markOf(id) ?? this.#marks.get(id) ?? 0;
   }

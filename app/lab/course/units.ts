@@ -52,7 +52,7 @@ export const UNITS: readonly Unit[] = [
     questions: ["owners"],
     breakIt: ["key-offline"],
     exercises: ["preference-list", "broadcast"],
-    homework: ["owners", "key-offline", "preference-list", "broadcast"],
+    homework: ["owners", "key-offline", "preference-list"],
     reading: [
       { paper: "dynamo", section: "4.2 Partitioning algorithm" },
       { paper: "dynamo", section: "4.3 Replication" },

@@ -179,8 +179,8 @@ const sleepingLeader: Lesson = {
     "In Raft, the voters elect at most one leader for each numbered term. Once a majority has an entry of the " +
     "leader’s term, it and all before it are committed. Tabring adds a two-second lease, to answer reads alone.",
   takeaway:
-    "Leaders of different terms can coexist, but at most one holds the lease, if clock drift is bounded. A linearizable " +
-    "read is refused rather than stale; an eventually consistent read is answered, but may be stale.",
+    "Leaders of different terms can coexist, but at most one holds the lease, if clock drift is bounded. A " +
+    "linearizable read is refused rather than stale; an eventually consistent read is answered, but may be stale.",
   options: five,
   before: [
     call(SLEEPER, "table", "write", PRICE, "€10"),
