@@ -53,7 +53,7 @@ for (const viewport of [
     for (const [name, place, seen, presses] of [
       ["tour", "", "tour", 0],
       ["tour-hint", "", "tour", 7],
-      ["lessons", "/lessons", "lessons", 0],
+      ["lessons", "/lessons", "units", 0],
       ["question", "/lesson/cart", "lesson", 1],
       ["stop", "/lesson/cart", "lesson", 2],
       ["outcome", "/lesson/cart", "lesson", 1],
