@@ -7,7 +7,7 @@ import { type LabWorld, isUp } from "../../../src/lab/worlds/world.ts";
 import { groupsOf } from "../bench/node-groups.ts";
 import { type Move, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
-import { callBoth } from "../tables/story.ts";
+import { callBoth } from "../tables/moves.ts";
 import { type Progress, played } from "./assignment.ts";
 import { labels, seeded } from "./seeded.ts";
 
@@ -43,7 +43,7 @@ export const tableOffline = seeded(
       },
       why:
         "A table needs a majority of its voters, however many other nodes are left, and without one it cannot even " +
-        "replace them. This is the CAP theorem: in a network partition, the table stays linearizable and the " +
+        "replace them. The CAP theorem forces this choice: in a partition, the table stays linearizable and the " +
         "bucket stays available.",
     };
   },

@@ -82,8 +82,8 @@ const quorums: Lesson = {
       ],
       observe: byRead(KEY, (found) => (found.length > 1 ? "both" : found[0] === "new" ? "after" : "before")),
       why:
-        "A kept the value on its disk, and passed it on when the network healed. That all copies agree in the end " +
-        "is called eventual consistency.",
+        "A kept the value on its disk, and passed it on when the network healed. That all copies agree in the end, " +
+        "once writes stop, is called eventual consistency.",
     }),
     round({
       setup: [
@@ -115,7 +115,8 @@ const quorums: Lesson = {
   discuss: "Your payment timed out. Have you paid?",
   simplified:
     "With more nodes on its side, A would have used them as fallbacks for the missing owners, and the write would " +
-    "have succeeded. The next lesson shows what that costs.",
+    "have succeeded. The next lesson shows what that costs. Overlap alone is not linearizability: while a write " +
+    "is under way, one read can return it and a later read miss it.",
   section: "4.5 Execution of get and put operations",
   file: "src/core/requests/put-coordinator.ts",
 };
@@ -190,7 +191,7 @@ const staleRead: Lesson = {
   discuss: "For which data is an old answer better than no answer? For which is it worse?",
   simplified:
     "The partition lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” " +
-    "again. The Quorum panel measures how often reads are stale.",
+    "again.",
   section: "4.5 Execution of get and put operations, and 4.6 Handling failures",
   file: "src/core/requests/get-coordinator.ts",
 };

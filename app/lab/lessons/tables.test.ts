@@ -7,6 +7,7 @@ import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
 import { versionsIn } from "../../../src/lab/views/version-graph.ts";
 import type { Key } from "../../../src/core/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
+import { cutOf } from "../tables/moves.ts";
 import { lessonNamed } from "./index.ts";
 import { leaseLeftMs, leasesOf } from "../../../src/lab/views/lease.ts";
 import type { Move } from "./lesson.ts";
@@ -47,20 +48,22 @@ function begin(id: string) {
   };
 }
 
-test("the last ticket: the voters never change, and Bob is refused while the table's ticket is unsold", () => {
+test("the last ticket: the voters never change, and Bob is refused although he reaches one of them", () => {
   const { lesson, time, play, seatsAt, votesAt, leaders, last, rounds } = begin("last-ticket");
   const assertVoters = () => expect([leaders(), seatsAt("a")]).toEqual([["a"], "a b c"]);
   assertVoters();
   play(rounds[0]!, assertVoters);
   play(rounds[1]!, () => {
     expect(last().answer).toMatchObject({ outcome: "refused", why: "no-majority", mayTakeEffect: false });
-    expect(votesAt(last().act.node)).toBe(0);
+    expect(votesAt(last().act.node)).toBe(1);
     assertVoters();
   });
   play(rounds[2]!, assertVoters);
   expect(last().answer?.values).toEqual(["Ada"]);
   const inBucket = versionsIn(time.world, lesson.rounds[0]!.key as Key).versions.filter(({ isSibling }) => isSibling);
   expect(inBucket.map(({ value }) => value)).toEqual(["Ada", "Bob"]);
+  // After "Explore", the panel can make the same cut again.
+  expect(cutOf(time.world)?.side).toEqual(["c", "e"]);
 });
 
 test("the lease countdown runs only while the leader itself reports a lease", () => {

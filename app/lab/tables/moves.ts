@@ -2,8 +2,6 @@
 
 import { type CallAction, type LabAction, STORES } from "../../../src/lab/worlds/actions.ts";
 import { type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
-import { type Move, wait } from "../lessons/lesson.ts";
-import { nodeLabel } from "../node-label.ts";
 
 /** One call for each store. */
 export function callBoth(node: string, how: CallAction["how"], key: string, value = ""): readonly CallAction[] {
@@ -12,10 +10,11 @@ export function callBoth(node: string, how: CallAction["how"], key: string, valu
 
 /**
  * Partitions off at most half of the nodes: one voter that is not the leader, plus non-voters. That side has a copy of
- * the table but no majority. Returns undefined with fewer than three nodes.
+ * the table but no majority. A single server stays out of it. Returns undefined with fewer than three nodes.
  */
 export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | undefined {
-  const nodes = world.nodes.filter((node) => isServing(node) && !node.isServer);
+  const hasOneServer = world.nodes.filter(({ isServer }) => isServer).length === 1;
+  const nodes = world.nodes.filter((node) => isServing(node) && !(node.isServer && hasOneServer));
   if (nodes.length < 3) return undefined;
   const tables = nodes.map(({ id }) => world.viewOf(id)?.tables).find((view) => view?.role === "leading");
   const seats = new Set([...(tables?.reached ?? []), ...(tables?.missing ?? [])].map(({ node }) => node));
@@ -23,24 +22,4 @@ export function cutOf(world: LabWorld): Extract<LabAction, { do: "cut" }> | unde
   const others = nodes.filter(({ id }) => !seats.has(id)).reverse();
   const side = [...(follower ? [follower] : []), ...others].slice(0, nodes.length >> 1).map(({ name }) => name);
   return { do: "cut", side, other: world.nodes.map(({ name }) => name).filter((name) => !side.includes(name)) };
-}
-
-/** The opening moves. The voters are known only after these have run. */
-export function storyBegins(node: string, key: string): readonly Move[] {
-  return [{ do: "heal" }, ...callBoth(node, "write", key, "before"), wait(10_000)];
-}
-
-/** Each side writes and reads. `large` is a node on the leader's side. */
-export function storyGoesOn(cut: LabAction, large: string, small: string, key: string): readonly Move[] {
-  return [
-    cut,
-    wait(6_000),
-    ...callBoth(large, "write", key, `by ${nodeLabel(large)}`),
-    wait(2_000),
-    ...callBoth(large, "read", key),
-    ...callBoth(small, "read", key),
-    wait(9_000),
-    ...callBoth(small, "write", key, `by ${nodeLabel(small)}`),
-    wait(9_000),
-  ];
 }
