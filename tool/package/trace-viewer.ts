@@ -4,7 +4,7 @@ import type { Plugin } from "vite";
 import { buildLocalPage } from "./local-page.ts";
 
 /** A trace never opens these panels (`panels.ts`), which would bring the simulator's workloads and Yjs with them. */
-const UNUSED_PANELS = /[\\/](Quorum|Placements|Carts|SideBySide|Trees)Panel\.svelte$/;
+const UNUSED_PANELS = /[\\/](Carts|SideBySide)Panel\.svelte$/;
 
 const withoutUnusedPanels: Plugin = {
   name: "without-unused-panels",

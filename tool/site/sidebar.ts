@@ -24,7 +24,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "CHANGELOG.md",
     "SECURITY.md",
   ],
-  Teach: docs("shop", "lab", "course", "exercises", "teaching", "homework", "checker"),
+  Teach: docs("shop", "lab", "course", "exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
     ...docs("design", "glossary", "storage", "testing", "paper"),
     "src/README.md",

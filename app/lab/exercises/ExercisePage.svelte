@@ -61,11 +61,10 @@
     <p class="row onward">
       {#each following as next (next)}
         <a class="alone" href={fragmentOfPlace({ ...place, id: next })}>Next: {EXERCISE_TITLES[next]}</a>
-      {:else}
-        {#if nextUnit !== undefined}
-          <a class="alone" href={fragmentOfPlace({ page: "unit", id: nextUnit.id })}>Next unit: {nextUnit.title}</a>
-        {/if}
       {/each}
+      {#if nextUnit !== undefined && unit?.exercises.at(-1) === id}
+        <a class="alone" href={fragmentOfPlace({ page: "unit", id: nextUnit.id })}>Next unit: {nextUnit.title}</a>
+      {/if}
       <a class="alone" href={fragmentOfPlace({ ...place, seed: (seed % SEED_MAX) + 1 })}>Try another number</a>
     </p>
   {:else}

@@ -41,9 +41,7 @@ export async function grade(
     for (const name of names) {
       if (name === "full check" || failures.has(name) || failures.has("no faults")) continue;
       const faults = name === "no faults" ? [] : [name];
-      // Clocks that disagree belong to "delay".
-      const earlier = plans.map((plan) => (name === "delay" ? plan : { ...plan, skewMsMax: 0 }));
-      record(name, await check(exercise, source, seed, onProgress, { faults, earlier, effort: share * effort }));
+      record(name, await check(exercise, source, seed, onProgress, { faults, earlier: plans, effort: share * effort }));
     }
   const parts = names.map((name): Grade["parts"][number] => {
     // Every part includes the histories without faults.

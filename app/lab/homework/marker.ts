@@ -17,7 +17,12 @@ export class Marker {
       if (exercise === undefined) return await runJob("mark", request, { signal });
       if (!("source" in answer)) return WRONG_KIND;
       const { outcome, summary, replay } = await checkSource(exercise, answer.source, seed, signal);
-      return { points: outcome === "passed" ? 1 : 0, summary, isNoted: outcome === "error", replay };
+      return {
+        points: outcome === "passed" ? 1 : 0,
+        summary,
+        isNoted: outcome === "error",
+        replay: outcome === "failed" ? replay : undefined,
+      };
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       return { points: undefined, summary: `Not marked. ${reason}`, isNoted: true };

@@ -39,8 +39,8 @@ export default defineExercise({
   title: "Elect a leader",
   task: [
     "Three to five nodes elect a leader. Time is divided into terms, numbered from 1. A node calls `elected(term)` " +
-      "as soon as it has won a term. No two nodes may ever win the same term, and no node may win without a majority " +
-      "of all nodes, itself included. A leader of an earlier term may still believe that it leads.",
+      "as soon as it has won a term. No two nodes may ever win the same term, and no node may win without the " +
+      "votes of a majority of all nodes, its own included. An earlier term’s leader may still believe that it leads.",
     'Reply at once to `{ type: "leader" }` with the name of the leader that this node knows, or `null`.',
     "Messages are lost, duplicated and delayed, links are cut, and clocks run at any speed. A node may crash even in " +
       "the middle of a handler, and keeps only its disk. One node may be lost for good.",

@@ -76,8 +76,9 @@ export default defineExercise<Access>({
     'Three to five nodes keep one value, a register. Clients send `{ type: "write", value }` and ' +
       '`{ type: "read" }` to any node, often several at once. Reply to a read with the value, at first `null`.',
     "Make the register linearizable: each request must seem to take effect at one instant between its start and its " +
-      "reply. So once a value has been written or read, no later read may return an older one. A write without a " +
-      "reply may take effect at any later time, or never. The same value may be written again.",
+      "reply. So once a write has been confirmed, or a read has returned its value, no read that starts later may " +
+      "return an older one. A write without a reply may take effect at any later time, or never. The same value " +
+      "may be written again.",
     "A node that can reach a majority, itself included, must reply within a second. Any other node may stay silent. " +
       "Messages are lost, duplicated and delayed, links are cut, and clocks disagree. A node may crash even in the " +
       "middle of a handler, and keeps only its disk. Clients wait two seconds, and never repeat a request.",

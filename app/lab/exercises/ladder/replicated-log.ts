@@ -63,7 +63,7 @@ export default defineExercise<Append>({
       "Values are strings, and may repeat. Each request adds at most one entry of its own, and is never sent again.",
     "Each node calls `commit(index, value)` for every entry that it knows to be final, in order from index 1. It may " +
       "repeat these calls, as after a crash. No two calls may ever give one index different values. An entry that " +
-      "you add for your own purposes has the value `null`.",
+      "you add for your own purposes has the value `null`. Raft calls this step applying an entry.",
     "Reply with the entry’s index after `commit` has been called for it. A node that does not lead may reply `null`, " +
       "which promises nothing, and a request that meets a fault may stay unanswered.",
     "Messages are lost, duplicated and delayed, links are cut, and clocks run at any speed. A node may crash even in " +

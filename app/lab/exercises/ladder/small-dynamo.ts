@@ -191,7 +191,7 @@ function onTimer(name) {
 }
 `,
   hint:
-    "Give each version a vector clock (also called a version vector): the put’s context, with this node’s entry set " +
+    "Give each version a version vector (Dynamo’s vector clock): the put’s context, with this node’s entry set " +
     "to a counter that it keeps on its disk. An owner keeps each version whose clock no other one includes, and a " +
     "get’s context is the maximum of their clocks. Reply to a put once two disks have it, and ask other nodes if " +
     "no owner answers. The coordinator may be lost, so every node that has a version must offer it to the owners " +

@@ -67,7 +67,8 @@ class Judge {
     const { nodeCounts, benchmark } = this.#problem;
     for (const [replayed, plan] of earlier.entries()) {
       const moves = plan.moves.filter(({ kind }) => isAllowed(kind, this.#faults));
-      const failure = nodeCounts.includes(plan.nodeCount) ? this.#replay({ ...plan, moves }) : undefined;
+      const skewMsMax = this.#faults.includes("delay") ? plan.skewMsMax : 0;
+      const failure = nodeCounts.includes(plan.nodeCount) ? this.#replay({ ...plan, moves, skewMsMax }) : undefined;
       if (failure?.hasFailed) return { ...this.#failed(this.#shrink(failure, this.#work + SHRINK_WORK)), replayed };
     }
     // The search has its own budget, so that earlier failures do not shorten it.

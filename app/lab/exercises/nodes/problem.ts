@@ -91,6 +91,7 @@ export interface NodeFunction {
 export interface ExpectedReply {
   /** Such as "a number". */
   readonly words: string;
+  /** Whether the result has the right form. */
   test(result: unknown): boolean;
 }
 

@@ -7,7 +7,13 @@ const INTERVAL_MS = 20;
 /** Enough for a batch that is sent twice a second. */
 const TAIL_MS = 600;
 
-/** Sends updates to node A, and reads all nodes again and again to see how long each update takes to reach them. */
+/**
+ * Sends updates to node A, and reads all nodes again and again to see how long each update takes to reach them.
+ *
+ * ```ts
+ * spreadBenchmark(20, () => ({ type: "add" }), { type: "read" }, (total, _, index) => Number(total) > index);
+ * ```
+ */
 export function spreadBenchmark<Request extends Body>(
   count: number,
   updateOf: (index: number) => Request,
