@@ -101,7 +101,8 @@ function onTimer(name) {}
     "to date as its own. A follower accepts entries only if it has the one before them, and deletes its own only " +
     "where they conflict. A leader counts copies only for entries of its own term; figure 8 shows why.",
   lesson:
-    "A committed entry is on a majority, and every later leader needs a vote from that majority, so it has the entry. " +
+    "A committed entry is on a majority, and every later leader needs a vote from one of those nodes, which " +
+    "refuse a candidate whose log is behind. " +
     "Nodes that apply the same log in order have the same state. That is state machine replication, on which etcd " +
     "and Tabring’s tables are built. DynamoDB does the same with Multi-Paxos.",
   requestType: '{ type: "append"; value: string }',
@@ -133,7 +134,7 @@ function onTimer(name) {}
     const behind = nodes.find(
       (node) => node !== dead && !reports.some((each) => each.node === node && indexOf(each) === last),
     );
-    const says = `A second after index ${last} was acknowledged, ${behind} has not committed it, although nothing fails.`;
+    const says = `A second after index ${last} was acknowledged, ${behind} has still not committed it.`;
     return behind === undefined ? undefined : { promise: "catching up", says, about };
   },
 });

@@ -49,8 +49,8 @@ function needlessAbort({ nodes, groupOf }: Observed, asked: Operation<Transactio
 export default defineExercise<Transaction>({
   title: "Commit everywhere or nowhere",
   task: [
-    'Three or four nodes take part in every transaction. Clients send `{ type: "transaction", tx }` to the coordinator, ' +
-      'A, often several at once, each with a new name `tx`. Reply with `"commit"` or `"abort"`. A client that gets no ' +
+    'Three or four nodes share each transaction. Clients send `{ type: "transaction", tx }` to the coordinator, ' +
+      'A, often several at once, each with a new name `tx`. Reply with `"commit"` or `"abort"`. A client without a ' +
       "reply sends its request to A again.",
     "At each node, A included, `prepare(tx)` returns whether that node can commit, and `decide(tx, outcome)` carries " +
       "the outcome out. Both may be called again. All decisions and replies for a transaction must agree. It may " +
@@ -83,7 +83,7 @@ function onStart() {}
 function onTimer(name) {}
 `,
   hint:
-    "First collect the votes, and then announce the outcome. The coordinator saves the outcome before it tells anybody, " +
+    "First collect the votes, and then announce the outcome. The coordinator saves it before it tells anybody, " +
     "and repeats it, also after a restart, until every node has confirmed it. It may abort while a vote is missing. " +
     "What may a node do that has voted yes and then hears nothing?",
   lesson:
@@ -124,7 +124,8 @@ function onTimer(name) {}
     const decided = new Set(reports.filter(({ name }) => name === "decide").map(keyOf));
     const waiting = reports.find((report) => !decided.has(keyOf(report)) && canCommit(report.args[0], report.node));
     if (waiting === undefined) return undefined;
-    const says = `${waiting.node} prepared ${waiting.args[0] as string}, but has not decided it after 5 seconds without faults.`;
+    const tx = waiting.args[0] as string;
+    const says = `${waiting.node} prepared ${tx}, but has not decided it after 5 seconds without faults.`;
     return { promise: "termination", says, about: [waiting] };
   },
 });

@@ -133,7 +133,8 @@ export class Clients {
         : reached > 1
           ? `although it was connected to ${reached} of the ${all} nodes, itself included`
           : "which it must even while it is cut off";
-    const says = `${node} did not reply to “${this.#problem.label(body)}” within ${this.#problem.timeoutMs} ms, ${when}.`;
+    const label = this.#problem.label(body);
+    const says = `${node} did not reply to “${label}” within ${this.#problem.timeoutMs} ms, ${when}.`;
     this.#recorder?.timeout(cluster.nowMs, cluster.node(node).process, id);
     cluster.violation ??= { promise: `a reply to ${body.type}`, says, about: [operation] };
     this.hangUp(node, id);

@@ -1,6 +1,6 @@
 /**
  * The options among which one random history chooses. Having only a few of them repeats rare combinations, and finds
- * more mistakes than a uniform choice (Groce et al., "Swarm Testing", 2012). An option that is listed twice is likelier.
+ * more mistakes than a uniform choice (Groce et al., "Swarm Testing", 2012). An option listed twice is likelier.
  */
 
 import type { Prng } from "../../../../src/base/prng.ts";
@@ -63,7 +63,7 @@ const OPTIONS = {
 } as const;
 
 type Name = keyof typeof OPTIONS;
-export type Option<Of extends Name> = (typeof OPTIONS)[Of][number];
+export type Option<Of extends Name> = Of extends "rounds" | "audits" | "rate" ? number : (typeof OPTIONS)[Of][number];
 export type Habits = { readonly [Of in Name]: () => Option<Of> };
 export type Theme = { readonly [Of in Name]?: readonly Option<Of>[] };
 

@@ -61,7 +61,7 @@ test.each([
   ["", "did not reply"],
   [`setTimer("now", 0)`, "needs a delay of at least 1 ms, but was given 0 (line 2)"],
   ["setTimer(() => {}, 5)", "setTimer was given a function"],
-  [`reply(request, []); setTimer("spin", 1)`, "handlers within a second. Use longer timers"],
+  [`reply(request, []); for (const name of "abcde") setTimer(name, 1)`, "handlers within a second. Use longer timers"],
   [`disk.set("key")`, "disk.set needs a value"],
   [`for (;;) send(me, 1)`, "Look for an endless loop"],
   ["await null; request.a.b", "onRequest threw TypeError"],

@@ -102,14 +102,16 @@ class Judge {
   }
 
   #summary(): string {
-    const { systematic, random } = this.#played;
+    const [systematic, random] = [this.#played.systematic, this.#played.random].map((each) =>
+      each.toLocaleString("en"),
+    );
     const widest = this.#explored.filter(
       (one) => !this.#explored.some((other) => other !== one && other[0] >= one[0] && other[1] >= one[1]),
     );
     const bounds = widest
       .sort((a, b) => b[0] - a[0])
       .map(([inputs, deviations]) => `${count(inputs, "input")} with ${count(deviations, "deviation")}`);
-    const all = `No counterexample in ${systematic.toLocaleString("en")} systematic and ${random.toLocaleString("en")} random histories.`;
+    const all = `No counterexample in ${systematic} systematic and ${random} random histories.`;
     if (bounds.length === 0) return all;
     const terms = "An input is a request or a timeout, and a deviation is a fault or a change of order.";
     return `${all} On ${this.#usualCount} nodes, the search was complete up to ${listed(bounds)}. ${terms}`;

@@ -1,7 +1,7 @@
 /**
  * Plays every history within a bound, as delay-bounded scheduling does (Emmi, Qadeer and Rakamarić, 2011).
  *
- * An **input** is a request or a timeout, at any node. Ordinarily, messages arrive in the order in which they were sent,
+ * An **input** is a request or a timeout, at any node. Ordinarily, messages arrive in the order of sending,
  * and the next input waits for them. A **deviation** is any other choice: an early input, another order, or a fault.
  * Nodes get their first inputs in the order A, B, C, because the other orders only rename them.
  */
