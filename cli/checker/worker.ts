@@ -16,6 +16,8 @@ import { EXERCISE_TITLES, type ExerciseId } from "../../app/lab/exercises/titles
 import { editorFiles } from "./editor-files.ts";
 import type { Chosen } from "./inputs.ts";
 import type { SavedFailure } from "./saved-failures.ts";
+import type { Watch } from "./watchdog.ts";
+import { watched } from "./watched.ts";
 
 export type Jobs = typeof JOBS;
 export type WorkerReply =
@@ -25,7 +27,7 @@ export type WorkerReply =
 
 const PROGRESS_MS = 100;
 
-const [{ name, file, seed, effort }, job, input] = workerData as [Chosen, keyof Jobs, never];
+const [{ name, file, seed, effort }, job, input, watch] = workerData as [Chosen, keyof Jobs, never, Watch];
 const reply = (message: WorkerReply): void => parentPort!.postMessage(message);
 const titleOf = ({ problem }: Exercise): string => problem?.title ?? EXERCISE_TITLES[name as ExerciseId];
 
@@ -87,7 +89,7 @@ function wordsOf(error: unknown): string {
 }
 
 try {
-  reply({ result: await JOBS[job](await load(), input) });
+  reply({ result: await JOBS[job](watched(await load(), watch), input) });
 } catch (error) {
   const isOfExercise = error instanceof ExerciseError || !(error instanceof Error) || Boolean(foreignFrameOf(error));
   reply({ failure: wordsOf(error), isOfExercise });

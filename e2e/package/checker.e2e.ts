@@ -64,11 +64,13 @@ test("a starter has types and is never overwritten, and its failure is replayed 
 test("exit codes tell a wrong solution from a wrong exercise, command or time limit", () => {
   save("right.js", RIGHT);
   save("null.js", "function onRequest(request) { reply(request, null); }");
+  save("slow.js", "for (;;) new Array(1e6).fill(0);");
   save("typo.mjs", TICKETS.replace("requestsMax", "requestMax"));
   save("hangs.mjs", `${TICKETS}\nfor (;;);`);
   for (const [line, code, words] of [
     ["tickets.mjs right.js --effort 0.01", 0, /Passed/],
     ["compare-clocks right.js", 9, /no function named compare/],
+    ["tickets.mjs slow.js", 9, /did not finish/],
     ["typo.mjs right.js", 10, /`requestMax` is unknown/],
     ["tickets.mjs null.js", 10, /TypeError.*tickets\.mjs:11/],
     ["right.js tickets.mjs", 2, /is not an exercise/],
