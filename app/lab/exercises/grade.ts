@@ -40,7 +40,8 @@ export async function grade(
   for (const share of full.outcome === "passed" ? [] : [PART_EFFORT, 0])
     for (const name of names) {
       if (name === "full check" || failures.has(name) || failures.has("no faults")) continue;
-      const faults = name === "no faults" ? [] : [name];
+      // A crash within a handler includes one after its last effect.
+      const faults: FaultKind[] = name === "no faults" ? [] : name === "torn" ? [name, "crash"] : [name];
       record(name, await check(exercise, source, seed, onProgress, { faults, earlier: plans, effort: share * effort }));
     }
   const parts = names.map((name): Grade["parts"][number] => {

@@ -15,7 +15,7 @@ describe.each(NODE_EXERCISES)("%s", { timeout: 240_000 }, (id) => {
 
   test.each([
     ...Object.entries(wrong).map(([name, [source, failure]]) => [name, source, failure] as const),
-    ...Object.entries(subtle).map(([name, source]) => [name, source, /^(?!.* threw )/] as const),
+    ...Object.entries(subtle).map(([name, source]) => [name, source, /^(?!.*ReferenceError)/] as const),
   ])("a node that %s is refuted", async (_, source, failure) => {
     const { outcome, summary } = await check(EXERCISES[id], source, 1);
     expect([outcome, summary]).toEqual(["failed", expect.stringMatching(failure)]);

@@ -34,6 +34,7 @@ const OPTIONS = {
     "timer",
     "timers",
     "campaign",
+    "nap",
     "retry",
     "none",
   ],
@@ -111,6 +112,14 @@ const THEMES: readonly Theme[] = [
   { ...BARE_QUORUMS, input: ["twice", "twice", "two nodes"], order: ["random"], until: ["quiet", "result"] },
 ];
 
+/** One node falls behind in the middle of its work. */
+const NAPS: Theme = {
+  ...BARE_QUORUMS,
+  rounds: [1, 1, 1, 2, 3],
+  focus: ["any"],
+  input: ["nap", "nap", "nap", "request"],
+};
+
 /** Nodes time out one after another, each without knowing of the others. */
 const RIVALS: Theme = {
   ...BARE_QUORUMS,
@@ -121,7 +130,7 @@ const RIVALS: Theme = {
   until: ["quiet"],
   mishap: ["tear", "echo"],
   rate: [0, 0.5],
-  ending: ["crash others", "crash others", "hold"],
+  ending: ["crash others", "crash others", "crash others", "hold"],
 };
 
 /** Whichever node takes the lead is cut off soon after. */
@@ -138,14 +147,14 @@ const LOST_LEADERS: Theme = {
 
 /** `hasTimers` says whether the nodes act without requests, as in an election. The empty theme allows everything. */
 export function themesFor(hasTimers: boolean): Theme[] {
-  if (!hasTimers) return [{}, {}, ...THEMES];
+  if (!hasTimers) return [{}, {}, NAPS, ...THEMES];
   return [
     {},
     {},
     ...THEMES.map((theme): Theme => ({ ...theme, input: [...theme.input!, "campaign", "campaign"] })),
     // Nodes take turns.
     { network: ["healthy"], input: ["timers"], order: ["random"], until: ["steps", "quiet"], rate: [0.1, 0.3] },
-    ...[RIVALS, RIVALS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS],
+    ...[NAPS, NAPS, NAPS, RIVALS, RIVALS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS, LOST_LEADERS],
   ];
 }
 

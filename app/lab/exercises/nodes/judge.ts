@@ -22,7 +22,7 @@ import { BOUNDS, type Bound, explore } from "./systematic.ts";
 import { tooBusy } from "./traffic.ts";
 
 /** A unit of work takes about as long as one call into or out of the student's code. */
-const SEARCH_WORK = 700_000;
+const SEARCH_WORK = 900_000;
 const SHRINK_WORK = 150_000;
 const WORK_OF = { history: 2, step: 0.15, iteration: 0.005, character: 0.008 };
 /** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
@@ -160,7 +160,7 @@ class Judge {
     const plan = landmark ?? { seed: random.uint32(), nodeCount, skewMsMax, moves: [], isOpen: true };
     for (const process of this.#clusters.get(`random ${plan.nodeCount}`) ?? []) process.clearCache();
     const simulation = play(this.#begin(plan), plan);
-    const rounds = random.pick(landmark ? [0, 0, 1, 1, 2] : isLong ? [1, 1, 2, 3] : []);
+    const rounds = random.pick(landmark ? [0, 0, 1, 1, 2] : isLong ? [0, 1, 1, 2] : []);
     this.#themes ??= themesFor(simulation.cluster.nodes.some(({ timers }) => timers.length > 0)).map((theme) => ({
       theme,
       spent: 0,

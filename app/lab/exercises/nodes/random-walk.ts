@@ -98,8 +98,54 @@ export class RandomWalk {
     if (this.#random.chance(0.5)) for (const packet of old) this.#try(moveOn("deliver", packet));
   }
 
+  /** A node's messages stall in the middle of its work. The others go on, and then it returns with a new input. */
+  #nap(): void {
+    const { cluster, problem } = this.#simulation;
+    const [{ network, names }, sleeper] = [cluster, this.#focus];
+    const others = names.filter((node) => node !== sleeper);
+    const timerRate = cluster.node(sleeper).timers.length > 0 ? this.#pick(0.3, 1) : 0;
+    const stir = (node: string, type?: string) =>
+      (this.#random.chance(timerRate) && this.#try({ kind: "timer", node })) || this.#request(node, type);
+    const type = this.#random.chance(0.6) ? problem.audit : undefined;
+    this.#shapeNetwork("healthy");
+    stir(sleeper, type);
+    this.#hop(this.#pick(0, 1, 1, 1, 2, 2, 3, 3));
+    const stalled = network.flying.filter(({ from, to }) => (from === sleeper) !== (to === sleeper)).slice(0, 12);
+    for (const packet of stalled) this.#try(moveOn("hold", packet));
+    this.#shapeNetwork("alone");
+    for (let left = this.#pick(1, 1, 2); left > 0; left--) {
+      stir(this.#pick(...others));
+      if (this.#random.chance(0.25)) this.#tear(this.#pick(...others));
+      this.#work("quiet", 0);
+    }
+    for (const node of this.#pick([], [], [sleeper], [sleeper], others)) this.#reboot(node);
+    this.#shapeNetwork(this.#pick("healthy", "majority"));
+    if (this.#random.chance(0.25)) this.#simulation.wait(300, ROUND_STEPS_MAX);
+    const open = this.#simulation.clients.operations.findLast(({ node, reply }) => node === sleeper && !reply);
+    const isRetried = open !== undefined && this.#try({ kind: "retry", id: open.id, node: sleeper });
+    if (!isRetried && this.#random.chance(0.6)) stir(sleeper, type);
+    this.#hop(this.#pick(0, 0, 0, 2));
+    for (const packet of this.#random.shuffled(stalled)) this.#try(moveOn("deliver", packet));
+    this.#work("quiet", 0);
+  }
+
+  /** Delivers the messages that are on their way, then those that these have caused, and so on. */
+  #hop(count: number): void {
+    const { network } = this.#simulation.cluster;
+    for (let left = count; left > 0; left--)
+      for (const packet of network.flying.slice(0, ROUND_STEPS_MAX))
+        if (!this.#try(moveOn("deliver", packet))) this.#simulation.wait(10, 1);
+  }
+
   #linger(): void {
     const simulation = this.#simulation;
+    if (this.#random.chance(0.6)) {
+      // The long fault begins in the middle of a request.
+      this.#shapeNetwork("healthy");
+      this.#request(this.#focus);
+      this.#hop(this.#pick(0, 0, 1, 2, 2));
+      this.#shapeNetwork(this.#pick("alone", "other alone"));
+    }
     if (this.#random.chance(0.5)) {
       // Every node must show whether it can answer in this network.
       this.#shapeNetwork(this.#pick("same", "pair", "majority", "alone"));
@@ -111,7 +157,10 @@ export class RandomWalk {
       this.#try({ kind: "jump", ms: this.#pick(100_000, 7_200_000, 400 * 86_400_000) });
       simulation.wait(this.#pick(300, 1_200), 200);
     } else
-      simulation.wait(this.#pick(700, 950, 1_100, 5_100, 7_000, this.#random.between(20_000, 200_000)), STEPS_MAX.slow);
+      simulation.wait(
+        this.#pick(700, 950, 1_100, 5_100, 7_000, 35_000, this.#random.between(20_000, 200_000)),
+        STEPS_MAX.slow,
+      );
     if (this.#random.chance(0.5)) for (const node of simulation.cluster.names) this.#request(node);
   }
 
@@ -120,11 +169,13 @@ export class RandomWalk {
     for (const node of this.#simulation.cluster.names)
       if (this.#random.chance(0.4)) this.#try({ kind: "restart", node });
     this.#nextFocus();
+    const input = habits.input();
+    if (input === "nap") return this.#nap();
     this.#shapeNetwork(habits.network());
     const [rate, { cluster }] = [habits.rate(), this.#simulation];
     const { steps } = cluster;
     if (this.#random.chance(rate) && habits.mishap() === "tear") this.#tear(this.#focus);
-    this.#withOldMessages(() => this.#give(habits.input()));
+    this.#withOldMessages(() => this.#give(input));
     const until = habits.until();
     if (until !== "write" || cluster.node(this.#focus).wroteIn <= steps || this.#random.chance(0.6))
       this.#work(until, rate);

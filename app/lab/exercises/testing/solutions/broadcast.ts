@@ -144,7 +144,7 @@ export const broadcastSolutions: SolutionSet = {
         "setTimer(value, 200);",
         "setTimer(value, 200);\n  else reply(waiting.get(`? ${value}`));",
       ),
-      /even if it cannot reach other nodes/,
+      /did not reply/,
     ],
     "lists a duplicate twice": [edited(BATCHES, ".filter((value) => !log.includes(value))", ""), /lists "\w+" twice/],
     "acknowledges only new values": [

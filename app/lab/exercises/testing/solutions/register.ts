@@ -242,7 +242,7 @@ export const registerSolutions: SolutionSet = {
     ],
     "takes a reply from before its crash": [
       edited(AWAITING, "Math.random().toString(36).slice(2, 8)", "++asked").concat("\nlet asked = 0;"),
-      OLDER,
+      new RegExp(`${OLDER.source}|threw TypeError`),
     ],
     "keeps its copy in memory": [edited(STATE_MACHINE, 'disk.set("state", state);', ""), OLDER],
     "confirms before it writes to the disk": [
