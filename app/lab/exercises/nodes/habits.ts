@@ -92,6 +92,7 @@ const THEMES: readonly Theme[] = [
     until: ["write", "write", "result"],
     ending: ["crash", "crash others"],
   },
+  { ...BARE_QUORUMS, rounds: [2, 2, 3], focus: ["home"], network: ["laggards"], order: ["random"], ending: ["crash"] },
   // A handler is atomic.
   { ...BARE_QUORUMS, until: ["result"], mishap: ["tear"], rate: [0.5] },
   // A message arrives once.

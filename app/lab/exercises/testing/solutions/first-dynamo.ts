@@ -279,7 +279,10 @@ export const firstDynamoSolutions: SolutionSet = {
       VECTOR_CLOCKS.replaceAll(/disk(?=\.[gs]et\("hints")/g, "memory").concat("\nconst memory = new Map();"),
       EITHER,
     ],
-    "forgets to hand off after a restart": [wrong("function onStart() {\n  handOff(hints());\n}", ""), EITHER],
+    "forgets to hand off after a restart": [
+      wrong("function onStart() {\n  handOff(hints());\n}", ""),
+      new RegExp(`${EITHER.source}|is no owner`),
+    ],
     "waits for an owner before it replies": [
       wrong("  reply(request);\n}", "  if (added.length < 3) reply(request);\n  else gets.add(id);\n}").replace(
         'if (type === "stored")',
