@@ -10,13 +10,13 @@ import { type Move, isAllowed, linksAround, requestId } from "./plan.ts";
 import type { Body, FaultKind } from "./problem.ts";
 import type { Simulation } from "./simulation.ts";
 
-/** "crowded" has as many requests as the exercise allows, and in "slow" a fault lasts for minutes or days. */
-export type Walk = "mixed" | "crowded" | "slow";
+/** "crowded" has many requests. A fault lasts in "slow", and time jumps during it in "late". */
+export type Walk = "mixed" | "crowded" | "slow" | "late";
 
 /** More would let a node that serves one request at a time miss its deadline. */
 const OVERLAP_MAX = 4;
 const ROUND_STEPS_MAX = 80;
-const STEPS_MAX = { mixed: 500, crowded: 2_500, slow: 2_500 };
+const STEPS_MAX = { mixed: 500, crowded: 2_500, slow: 2_500, late: 500 };
 
 export class RandomWalk {
   readonly #simulation: Simulation;
@@ -54,7 +54,7 @@ export class RandomWalk {
     play(rounds);
     if (walk === "mixed" && (rounds === 0 || this.#random.chance(0.6))) this.#audit();
     if (walk === "mixed") return void (this.#random.chance(0.3) && this.#end("destroy"));
-    if (walk === "slow") this.#linger();
+    if (walk !== "crowded") this.#linger(walk);
     else {
       const [taste, until] = [this.#taste, this.#pick("quiet", "quiet", "result")];
       if (this.#random.chance(0.7)) this.#taste = () => 0;
@@ -137,7 +137,7 @@ export class RandomWalk {
         if (!this.#try(moveOn("deliver", packet))) this.#simulation.wait(10, 1);
   }
 
-  #linger(): void {
+  #linger(walk: "slow" | "late"): void {
     const simulation = this.#simulation;
     if (this.#random.chance(0.6)) {
       // The long fault begins in the middle of a request.
@@ -146,16 +146,16 @@ export class RandomWalk {
       this.#hop(this.#pick(0, 0, 1, 2, 2));
       this.#shapeNetwork(this.#pick("alone", "other alone"));
     }
-    if (this.#random.chance(0.5)) {
+    if (walk === "slow" && this.#random.chance(0.7)) {
       // Every node must show whether it can answer in this network.
       this.#shapeNetwork(this.#pick("same", "pair", "majority", "alone"));
       this.#give("all nodes");
       const { clients, problem } = simulation;
       if (clients.owed().length > 0)
         simulation.wait(problem.timeoutMs + 1, STEPS_MAX.slow, () => clients.owed().length === 0);
-    } else if (this.#random.chance(0.6)) {
-      this.#try({ kind: "jump", ms: this.#pick(100_000, 7_200_000, 400 * 86_400_000) });
-      simulation.wait(this.#pick(300, 1_200), 200);
+    } else if (walk === "late") {
+      this.#try({ kind: "jump", ms: this.#pick(100_000, 400 * 86_400_000, 400 * 86_400_000) });
+      simulation.wait(this.#pick(300, 1_200), ROUND_STEPS_MAX);
     } else
       simulation.wait(
         this.#pick(700, 950, 1_100, 5_100, 7_000, 35_000, this.#random.between(20_000, 200_000)),
