@@ -22,11 +22,11 @@ import { BOUNDS, type Bound, explore } from "./systematic.ts";
 import { tooBusy } from "./traffic.ts";
 
 /** A unit of work takes about as long as one call into or out of the student's code. */
-const SEARCH_WORK = 950_000;
+const SEARCH_WORK = 1_000_000;
 const SHRINK_WORK = 150_000;
 const WORK_OF = { history: 2, step: 0.15, iteration: 0.005, character: 0.008 };
 /** The shares of the work. Ending early hides what goes wrong late, so "whole" histories wait for the full time. */
-const SHARES = { systematic: 17, mixed: 38, guided: 28, whole: 2, slow: 8, late: 6, crowded: 6 };
+const SHARES = { systematic: 17, mixed: 38, guided: 28, whole: 2, slow: 7, late: 5, split: 5, crowded: 6 };
 const HISTORIES_MIN = 100;
 /** A failure with more steps is worth a search for a smaller one. */
 const SHORT_STEPS = 20;
@@ -46,7 +46,16 @@ class Judge {
   /** The size of cluster for the systematic search, and for most random histories. */
   readonly #usualCount: number;
   readonly #clusters = new Map<string, Process[]>();
-  readonly #spent = { systematic: 0, mixed: 0, guided: 8_000, whole: 2_000, slow: 1_000, late: 1_000, crowded: 5_000 };
+  readonly #spent = {
+    systematic: 0,
+    mixed: 0,
+    guided: 8_000,
+    whole: 2_000,
+    slow: 1_000,
+    late: 1_000,
+    split: 1_000,
+    crowded: 5_000,
+  };
   readonly #explored: Bound[] = [];
   readonly #exploring = this.#explore();
   readonly #landmarks = new Landmarks();
@@ -149,8 +158,8 @@ class Judge {
   #walk(search: Exclude<Search, "systematic">): Simulation {
     const { random } = this.#judging;
     const { nodeCounts } = this.#problem;
-    const isLong = search === "slow" || search === "late" || search === "crowded";
-    const nodeCount = random.chance(0.45)
+    const isLong = search !== "mixed" && search !== "guided" && search !== "whole";
+    const nodeCount = random.chance(search === "split" ? 1 : 0.45)
       ? random.pick([...nodeCounts, nodeCounts.at(-1)!])!
       : isLong
         ? nodeCounts[0]!
@@ -172,8 +181,9 @@ class Judge {
       () => this.#landmarks.note(simulation),
       rounds,
     );
+    const isAudited = search === "split" || ((turn ?? landmark) !== undefined && this.#problem.audit !== undefined);
     // After audits, the calm can only show a lack of progress, for which a sample is enough.
-    if ((turn ?? landmark) === undefined || this.#problem.audit === undefined || random.chance(0.2))
+    if (!isAudited || random.chance(0.2))
       calm(simulation, search !== "whole" && (search !== "crowded" || random.chance(0.5)));
     if (turn !== undefined) turn.spent += this.#work - before;
     this.#played.random++;

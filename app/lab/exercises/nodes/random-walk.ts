@@ -10,13 +10,16 @@ import { type Move, isAllowed, linksAround, requestId } from "./plan.ts";
 import type { Body, FaultKind } from "./problem.ts";
 import type { Simulation } from "./simulation.ts";
 
-/** "crowded" has many requests. A fault lasts in "slow", and time jumps during it in "late". */
-export type Walk = "mixed" | "crowded" | "slow" | "late";
+/**
+ * "crowded" has many requests. A fault lasts for minutes in "slow", and time jumps during it in "late". In "split",
+ * every node must show whether it can answer during a network partition.
+ */
+export type Walk = "mixed" | "crowded" | "slow" | "late" | "split";
 
 /** More would let a node that serves one request at a time miss its deadline. */
 const OVERLAP_MAX = 4;
 const ROUND_STEPS_MAX = 80;
-const STEPS_MAX = { mixed: 500, crowded: 2_500, slow: 2_500, late: 500 };
+const STEPS_MAX = { mixed: 500, crowded: 2_500, slow: 2_500, late: 500, split: 500 };
 
 export class RandomWalk {
   readonly #simulation: Simulation;
@@ -71,6 +74,7 @@ export class RandomWalk {
       }
       this.#taste = taste;
     }
+    if (walk === "split") return;
     for (const { id, node } of clients.operations.slice(0, 3))
       if (this.#random.chance(0.5)) this.#try({ kind: "retry", id, node: this.#pick(node, this.#anyNode()) });
     for (let left = this.#pick(0, 1, 3); left > 0; left--) this.#round();
@@ -137,18 +141,17 @@ export class RandomWalk {
         if (!this.#try(moveOn("deliver", packet))) this.#simulation.wait(10, 1);
   }
 
-  #linger(walk: "slow" | "late"): void {
+  #linger(walk: "slow" | "late" | "split"): void {
     const simulation = this.#simulation;
-    if (this.#random.chance(0.6)) {
+    if (walk !== "split" && this.#random.chance(0.6)) {
       // The long fault begins in the middle of a request.
       this.#shapeNetwork("healthy");
       this.#request(this.#focus);
       this.#hop(this.#pick(0, 0, 1, 2, 2));
       this.#shapeNetwork(this.#pick("alone", "other alone"));
     }
-    if (walk === "slow" && this.#random.chance(0.7)) {
-      // Every node must show whether it can answer in this network.
-      this.#shapeNetwork(this.#pick("same", "pair", "majority", "alone"));
+    if (walk === "split") {
+      this.#shapeNetwork(this.#pick("same", "pair", "pair", "majority", "alone"));
       this.#give("all nodes");
       const { clients, problem } = simulation;
       if (clients.owed().length > 0)
