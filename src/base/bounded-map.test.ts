@@ -10,3 +10,19 @@ test("a full BoundedMap evicts the key that was added first, even if its value w
 test("a full LatestMap evicts the key that was set least recently", () => {
   expect(filled(new LatestMap(2))).toBe("a,3 c,4");
 });
+
+test("eviction keeps its order across deletes, renewals and a clear", () => {
+  const map = new LatestMap<number, number>(5);
+  let expected: number[] = [];
+  for (let step = 1; step < 1_000; step++) {
+    const key = (step * step) % 23;
+    expected = step % 100 === 0 ? [] : expected.filter((each) => each !== key);
+    if (step % 100 === 0) map.clear();
+    else if (step % 7 === 0) map.delete(key);
+    else {
+      map.set(key, step);
+      expected = [...expected, key].slice(-5);
+    }
+    expect([...map.keys()]).toEqual(expected);
+  }
+});

@@ -3,6 +3,7 @@
  * plain data.
  */
 
+import { BLANK } from "../base/blank.ts";
 import type { AdmissionStatus } from "./load/admission.ts";
 import type { LoadEntry } from "./load/load.ts";
 import type { DepartureProgress } from "./membership/departure.ts";
@@ -90,6 +91,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     view: parts.membership.ring?.view,
     ringDigest: parts.membership.ring?.digest,
     peers: withRouted(parts.detector.peers(listsGuests ? undefined : []), parts.overlay.live()).map((peer) => ({
+      ...BLANK,
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
       protocol: parts.sender.versionWith(peer.node),

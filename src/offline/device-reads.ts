@@ -3,6 +3,7 @@
  */
 
 import type { GetResult } from "../api.ts";
+import { BLANK } from "../base/blank.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, equal } from "../core/replica/dvvset.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
@@ -39,7 +40,7 @@ export class DeviceReads {
     if (!device.serves(key, options)) {
       const got = await keptGet(host, key, options);
       device.over(key, got.set, got.reached ? since : undefined);
-      return { ...host.resultOf(key, got), reached: got.reached };
+      return { ...BLANK, ...host.resultOf(key, got), reached: got.reached };
     }
     const isWorthWaiting = () => needsValue && !device.knows(key);
     for (;;) {

@@ -6,6 +6,7 @@
  */
 
 import type { GetOptions, PutOptions } from "../api.ts";
+import { BLANK } from "../base/blank.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
@@ -430,7 +431,7 @@ export class Device {
     if (!this.contact.isLight || write.siblingsMax === 0) return;
     const [row, since] = [this.outbox.find(key, write.operation), write.since ?? this.stamps.generation];
     sending.then(
-      ({ clock }) => this.receipts.add(key, { ...write, since }, clock, row),
+      ({ clock }) => this.receipts.add(key, { ...BLANK, ...write, since }, clock, row),
       () => undefined,
     );
   }

@@ -4,7 +4,8 @@
  * digests. The reader then derives the write's id from the content, so that all readers derive the same one.
  */
 
-import { toHex, utf8Encode } from "../base/bytes.ts";
+import { BLANK } from "../base/blank.ts";
+import { hexBetween, utf8Encode } from "../base/bytes.ts";
 import { md5Of } from "../base/md5.ts";
 import { hasSeen, withoutStale } from "./actor-ages.ts";
 import { pairsOf, positiveOf } from "./canonical-json.ts";
@@ -33,7 +34,8 @@ const isObject = (given: unknown): given is Record<string, unknown> =>
 export function digestOf(text: string): string {
   const sorted = (_: string, part: unknown) =>
     isObject(part) ? Object.fromEntries(byName(Object.entries(part))) : part;
-  return toHex(md5Of(utf8Encode(JSON.stringify(JSON.parse(text), sorted)))).slice(0, 16);
+  const value: unknown = JSON.parse(text);
+  return hexBetween(md5Of(utf8Encode(JSON.stringify(value, typeof value === "object" ? sorted : undefined))), 0, 8);
 }
 
 /** `Object.fromEntries` defines properties, so a field named `__proto__` stays an ordinary field. */
@@ -48,7 +50,7 @@ export function recordToJson(record: FieldRecord): object {
   const writeToJson = ({ step: [actor, step], at, text }: FieldWrite, i: number) =>
     [places.get(actor), step, at, i === 0 ? digestOf(text) : text] as const;
   const fields = byName(record.fields).map(([name, writes]) => [name, writes.map(writeToJson)]);
-  return { ...shownFields(record), [HISTORY_FIELD]: [FORMAT, seen, fields] };
+  return { ...BLANK, ...shownFields(record), [HISTORY_FIELD]: [FORMAT, seen, fields] };
 }
 
 /** Reads a record from parsed JSON. Returns undefined if the JSON is not an object, or its history is invalid. */

@@ -1,6 +1,7 @@
 /** Versions as readers see them, with their expiry and author. `core/replica/deadline.ts` has the stored format. */
 
 import type { ReadSibling } from "../api.ts";
+import { BLANK } from "../base/blank.ts";
 import { operationPrefix, personIn } from "../core/access/person.ts";
 import type { Millis } from "../core/protocol/identifiers.ts";
 import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "../core/replica/deadline.ts";
@@ -25,7 +26,8 @@ export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): {
 function withAuthor(sibling: Sibling): ReadSibling {
   for (const { actor } of sibling.dots) {
     const author = personIn(actor);
-    if (author !== undefined && sibling.operation.startsWith(operationPrefix(author))) return { ...sibling, author };
+    if (author !== undefined && sibling.operation.startsWith(operationPrefix(author)))
+      return { ...BLANK, ...sibling, author };
   }
   return sibling;
 }

@@ -16,6 +16,7 @@
  * The queue has a further place for each possible guest. Up to CONSULTING_MAX puts consult besides those in flight.
  */
 
+import { BLANK } from "../../base/blank.ts";
 import { utf8Length } from "../../base/bytes.ts";
 import { lackingHolders } from "../follow/follow-sources.ts";
 import { bucketOf } from "../membership/buckets.ts";
@@ -137,7 +138,15 @@ export class GuestRequests {
     const deadline = now + Math.min(asked.ttlMs, config.requestTimeoutMs);
     const epoch = this.#env.epochOf(from);
     const terms = { from, person, epoch, asked, deadline, budget, startBy: (now + deadline) / 2 };
-    const request: Request = { ...terms, stage: "queued", found: [], siblings: [], newestAt: 0, arrivedAt: now };
+    const request: Request = {
+      ...BLANK,
+      ...terms,
+      stage: "queued",
+      found: [],
+      siblings: [],
+      newestAt: 0,
+      arrivedAt: now,
+    };
     if (!this.#isAllowed(request)) return;
     const queue = this.#queues.get(person) ?? [];
     const ownBytes = queue.reduce((sum, each) => sum + bytesOf(each), 0);

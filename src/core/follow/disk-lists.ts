@@ -9,6 +9,7 @@
  * Limits: LISTS_MAX pages of lists are read at once, and at most one page for each lease waits.
  */
 
+import { BLANK } from "../../base/blank.ts";
 import { type Generation, floorOf } from "../forgetting/horizon.ts";
 import { presentMembers } from "../membership/membership.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -107,7 +108,7 @@ export class DiskLists {
         this.#checking.delete(content);
       },
     });
-    const entry = { ...wanted, until: undefined, content };
+    const entry = { ...BLANK, ...wanted, until: undefined, content };
     this.#index.add(entry);
     this.#windows.set(ticket, content);
     return content;
@@ -190,7 +191,7 @@ export class DiskLists {
 
   #start(job: PageJob, content: DiskWindow): void {
     const order = content.begin(job);
-    if (order !== undefined) this.reader.start({ ...order, job, content });
+    if (order !== undefined) this.reader.start({ ...BLANK, ...order, job, content });
   }
 
   #onRead({ job, content, window }: Order, page: PageRead): void {

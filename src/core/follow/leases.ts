@@ -1,5 +1,6 @@
 /** Tracks which nodes receive updates for which keys. A peer's lease expires unless it is renewed. */
 
+import { BLANK } from "../../base/blank.ts";
 import type { LinkTimes } from "../load/silence.ts";
 import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { FollowedWindow } from "../protocol/message.ts";
@@ -69,6 +70,7 @@ export class Leases {
     if (before !== undefined) this.#end(name, before);
     else if (this.#leases.size >= this.#sizeMax) return undefined;
     const lease = {
+      ...BLANK,
       ...windowOf(asked),
       node,
       begunAt: before?.begunAt ?? now,

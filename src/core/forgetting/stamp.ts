@@ -4,6 +4,7 @@
  * record overtake it, or arrive long after it has changed.
  */
 
+import { BLANK } from "../../base/blank.ts";
 import type { Message } from "../protocol/message.ts";
 import type { Generation } from "./horizon.ts";
 
@@ -98,4 +99,4 @@ export const takesStamp = (kind: Message["kind"]): boolean => ROLES[kind] !== un
 
 export const stampOf = (message: Message): Stamp | undefined => (message as { readonly stamp?: Stamp }).stamp;
 
-export const stamped = <M extends Message>(message: M, stamp: Stamp): M => ({ ...message, stamp });
+export const stamped = <M extends Message>(message: M, stamp: Stamp): M => ({ ...BLANK, ...message, stamp });
