@@ -15,6 +15,8 @@ const OPEN = { guests: 50, lists: 1_000, rows: 8 };
 const IMPORTED_PER_LIST = 2_100;
 /** Longer than the period in which servers renew their leases. */
 const WATCH_MS = 12_000;
+/** Guests move to their own servers within this time. A connection after that means that one was lost. */
+const SPREAD_MS = 40_000;
 const PRIVATE_ROWS = 500;
 const JOINS_AT_ONCE = 16;
 
@@ -38,6 +40,7 @@ export async function stall(job: Job, serverCount: number): Promise<void> {
   });
   const upToDate = () => untilAll(open, ({ list, rows }) => shows(list, rows), "lists lack rows or are not live");
   await upToDate();
+  if (serverCount > 1) await setTimeout(SPREAD_MS).then(upToDate);
   let next = 0;
   for (const rows of job.imports) {
     const { connections } = traffic;

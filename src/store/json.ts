@@ -17,11 +17,16 @@ import { InvalidArgumentError, rejectOptions, describeValue } from "../driver/in
  */
 export function json<Value>(): Codec<Value> {
   rejectOptions("json", arguments[0]);
-  return { encode: (value) => encode(value), decode: decode as (bytes: Uint8Array) => Value };
+  return { encode: encodeAny, decode: decode as (bytes: Uint8Array) => Value };
 }
 
 /** Whether a codec reads the JSON text of `json`. */
 export const readsJson = (codec: Partial<Codec<unknown>> | null): boolean => codec?.decode === decode;
+
+/** Whether a codec writes like `json`. */
+export const isJsonCodec = (codec: Pick<Codec<never>, "encode">): boolean => codec.encode === encodeAny;
+
+const encodeAny = (value: unknown): Uint8Array => encode(value);
 
 /** The default codec of a bucket. */
 export function exactJson<Value>(): Codec<Value> {
@@ -79,8 +84,12 @@ export function isJson(part: unknown): boolean {
 export function jsonCopy(value: unknown, depthMax = 16): unknown {
   if (!isJson(value) || depthMax === 0) return undefined;
   if (typeof value !== "object" || value === null) return value;
+  if ("toJSON" in value) return undefined;
   const copy = (Array.isArray(value) ? [...(value as unknown[])] : { ...value }) as Record<string, unknown>;
-  for (const name of Object.keys(copy))
-    if (copy[name] !== undefined && (copy[name] = jsonCopy(copy[name], depthMax - 1)) === undefined) return undefined;
+  for (const name of Object.keys(copy)) {
+    const part = copy[name];
+    if (part === undefined || typeof part === "string" || Number.isFinite(part)) continue;
+    if ((copy[name] = jsonCopy(part, depthMax - 1)) === undefined) return undefined;
+  }
   return copy;
 }

@@ -9,6 +9,7 @@ import { type Seen, hasShown, isBelow, lineOf, lineageOf } from "../../reconcile
 import type { FieldRecord } from "../../reconcile/field-record.ts";
 import { isWriter } from "./record-upgrade.ts";
 import { IMPLIED, type View, viewOf } from "./record-values.ts";
+import { type Pin, ViewPins } from "./view-pins.ts";
 
 const RECORDS_MAX = 20_000;
 
@@ -17,9 +18,19 @@ interface Last {
   readonly seen: Seen;
   /** Whether a field was computed without knowing the record; see `guessRank`. */
   readonly isGuess: boolean;
-  /** The writes in flight that this read did not include, because it was called before them. */
-  readonly missed?: readonly Started[];
+  /** The writes in flight that this read did not include. */
+  missed?: Started[];
 }
+
+interface Pinned {
+  last: Last | undefined;
+  /** The views from before the writes that have failed since the call. `last` may show those writes. */
+  readonly beforeFailed: View[];
+}
+
+export type ViewPin = Pin<Pinned>;
+
+const newPinned = (): Pinned => ({ last: undefined, beforeFailed: [] });
 
 const lastOf = ({ seen, fields }: FieldRecord, view: View): Last => ({
   view,
@@ -39,7 +50,7 @@ interface Started {
 /** One write of a record. Its change may run several times, and the page shows its first result in the meantime. */
 export interface ViewCall {
   /**
-   * How the record was shown before the change first ran. Undefined also if the record shares no history with that
+   * How the record was shown before this write. Undefined also if the record shares no history with that
    * view, because it was deleted and created again.
    */
   viewBefore(record: FieldRecord): View | undefined;
@@ -57,10 +68,12 @@ export class LastViews {
   readonly #byAddress = new LatestMap<string, Last | undefined>(RECORDS_MAX);
   /** The calls in flight whose change has run, oldest first. */
   readonly #calls = new Map<string, Started[]>();
+  readonly #pins = new ViewPins<Pinned>();
 
   add(address: string, record: FieldRecord, view: View): void {
     const name = address.normalize();
     const missed = this.#calls.get(name)?.filter(({ run }) => run !== undefined && !includesRun(record, run)) ?? [];
+    for (const pinned of this.#pins.entriesOf(name, newPinned)) pinned.last ??= this.#byAddress.get(name);
     this.#byAddress.set(name, { ...lastOf(record, view), ...(missed.length > 0 && { missed }) });
   }
 
@@ -72,8 +85,21 @@ export class LastViews {
     return this.#calls.has(address.normalize());
   }
 
-  call(address: string): ViewCall {
+  /** For the puts of a bulk call, which may be prepared later. */
+  pinAll(): ViewPin {
+    return this.#pins.add();
+  }
+
+  #replace(name: string, from: Last | undefined, to: Last | undefined): void {
+    if (this.#byAddress.get(name) === from) this.#byAddress.set(name, to);
+    for (const pinned of this.#pins.entriesOf(name)) if (from !== undefined && pinned.last === from) pinned.last = to;
+  }
+
+  /** With a pin, the write starts from the view at its call. "now" pins this record's. */
+  call(address: string, pin?: ViewPin | "now"): ViewCall {
     const name = address.normalize();
+    const ownPin = pin === "now" ? this.#pins.add(name) : undefined;
+    let base: Last | undefined;
     let own: Started | undefined;
     let earlier: View[] = [];
     let written: Last | undefined;
@@ -85,9 +111,12 @@ export class LastViews {
       viewBefore: (record) => {
         from = record;
         if (own === undefined) {
-          earlier = callsOf().flatMap(({ before }) => before?.view ?? []);
+          const pinned = (pin === "now" ? ownPin : pin)?.entries.get(name);
+          ownPin?.release();
+          earlier = [...(pinned?.beforeFailed ?? []), ...callsOf().flatMap(({ before }) => before?.view ?? [])];
           for (const call of callsOf()) call.isFollowed = true;
-          const last = this.#byAddress.get(name);
+          base = pinned?.last;
+          const last = base ?? this.#byAddress.get(name);
           this.#calls.set(name, [...callsOf(), (own = { before: last && withMissedWrites(last), ifFailed: last })]);
         }
         const lineages = new Set([...record.seen.keys()].map(lineageOf));
@@ -100,18 +129,28 @@ export class LastViews {
       },
       wrote: (record, view) => {
         if (own !== undefined) own.run = [from!, record];
+        const [previous, latest] = [written, this.#byAddress.get(name)];
         // A later run must not undo what the page has shown or written since the first.
-        if (written === undefined || this.#byAddress.get(name) === written)
-          this.#byAddress.set(name, (written = lastOf(record, view)));
+        if (previous !== undefined && latest !== previous) return;
+        written = lastOf(record, view);
+        const replaced = previous ?? base ?? latest;
+        // The views that were shown while this write waited lack it.
+        if (previous === undefined && own !== undefined)
+          for (const other of new Set([latest, ...this.#pins.entriesOf(name).map(({ last }) => last)]))
+            if (other !== undefined && other !== replaced) (other.missed ??= []).push(own);
+        this.#replace(name, replaced, written);
       },
       end: (hasFailed) => {
         const calls = callsOf();
+        ownPin?.release();
         if (own === undefined) return;
         if (hasFailed) own.run = undefined;
         // The fields of a write that has failed must count as changed when they are put again.
         const next = calls[calls.indexOf(own) + 1];
         if (hasFailed && next !== undefined) next.ifFailed = own.ifFailed;
-        else if (hasFailed && this.#byAddress.get(name) === written) this.#byAddress.set(name, own.ifFailed);
+        else if (hasFailed) this.#replace(name, written, own.ifFailed);
+        for (const pinned of hasFailed ? this.#pins.entriesOf(name, newPinned) : [])
+          pinned.beforeFailed.push(own.before?.view ?? viewOf(from!));
         // A view's `missed` can outlive this call, and must not keep the chain of all earlier views in memory.
         own.ifFailed = undefined;
         if (calls.length > 1)

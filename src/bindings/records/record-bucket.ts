@@ -9,7 +9,7 @@ import { Unrepeatable } from "../../offline/draft.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
-import { PUT_CHANGES, type PutChanges, entriesOf } from "../../store/buckets/bulk-calls.ts";
+import { PUT_CHANGES, type PutChanges, mapEntries } from "../../store/buckets/bulk-calls.ts";
 import { repeatedChange } from "../../store/buckets/repeated-change.ts";
 import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REPLACES_SHOWN, CODEC_RUNS } from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
@@ -17,7 +17,7 @@ import { json, jsonCopy } from "../../store/json.ts";
 import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
 import { actors } from "../page-actors.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
-import { LastViews, type ViewCall } from "./last-views.ts";
+import { LastViews, type ViewCall, type ViewPin } from "./last-views.ts";
 import { RecordSchema } from "./record-schema.ts";
 import {
   IMPLIED,
@@ -50,11 +50,17 @@ type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unkn
 
 interface BulkPut {
   readonly key: string;
-  readonly change?: Change;
-  readonly call?: ViewCall;
+  change?: Change | undefined;
+  call?: ViewCall | undefined;
   /** The value of a put that has yet to be prepared. */
-  readonly copy?: unknown;
+  copy?: unknown;
   prepare?(): void;
+  onWritten(): void;
+}
+
+function onWritten(this: BulkPut): void {
+  this.call?.end(false);
+  this.change = this.call = this.copy = undefined;
 }
 
 const viewsOfStores = new WeakMap<object, LastViews>();
@@ -156,7 +162,7 @@ export function recordBucket(
   const writer = open({ ...plain, ...codecOf((value) => recordToJson(historyOf(value)!)) });
 
   /** A put as a function for `update`. Its `call` must be ended. */
-  const putOf = (key: string, value: unknown, context?: unknown) => {
+  const putOf = (key: string, value: unknown, context?: unknown, pin?: ViewPin) => {
     if (context !== undefined)
       throw new InvalidArgumentError(
         `A put of a record takes no \`context\`. ${NOTHING} Omit it, or call \`update(key, edited(shown, value))\`.`,
@@ -171,7 +177,7 @@ export function recordBucket(
         return false;
       }
     };
-    const call = views.call(address);
+    const call = views.call(address, pin ?? "now");
     let lastView: View | undefined;
     const apply = (stored: Fields | undefined): Fields => {
       const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
@@ -194,7 +200,7 @@ export function recordBucket(
       );
       // The caller knows its own value, but still not the writes of others that were merged with it.
       const own = new Set([...(view.own ?? []), ...names].filter((name) => texts.has(name)));
-      call.wrote(next, { ...viewOfTexts(texts, view.seen), own });
+      call.wrote(next, { own, ...viewOfTexts(texts, view.seen) });
       return showRecord(next);
     };
     const traits = {
@@ -202,7 +208,7 @@ export function recordBucket(
       [CHANGE_IS_BLIND]: true,
       [CHANGE_REPLACES_SHOWN]: views.has(address),
     };
-    return { key, change: Object.assign(apply, traits), call };
+    return { key, change: Object.assign(apply, traits), call, onWritten };
   };
 
   /** What storing the shown value unchanged would write. It differs from the record where a default applies. */
@@ -266,12 +272,8 @@ export function recordBucket(
       [CHANGE_REPLACES_SHOWN]: change[FIELD_EDIT] !== undefined,
       [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
     };
-    return { key, change: Object.assign(apply, traits), call };
+    return { key, change: Object.assign(apply, traits), call, onWritten };
   };
-
-  function prepare(this: BulkPut): void {
-    Object.assign(this, putOf(this.key, this.copy));
-  }
 
   const writeAll = (writes: readonly BulkPut[], options: unknown) =>
     ending(writes, (writer as typeof writer & PutChanges<Fields>)[PUT_CHANGES](writes, options));
@@ -301,12 +303,20 @@ export function recordBucket(
       return (await ending([{ call }], writer.update(key, change, options))).result;
     },
     async putMany(entries, options) {
-      const puts = entriesOf(entries).map(({ key, value, context }): BulkPut => {
-        // Copying is much cheaper than validating, which a server can then spread over several tasks.
-        const copy = context === undefined ? jsonCopy(value) : undefined;
-        return copy === undefined ? putOf(key, value, context) : { key, copy, prepare };
-      });
-      return writeAll(puts, options);
+      const pin = views.pinAll();
+      function prepare(this: BulkPut): void {
+        Object.assign(this, putOf(this.key, this.copy, undefined, pin));
+      }
+      try {
+        const puts = mapEntries(entries, (key, value, context): BulkPut => {
+          // Copying is much cheaper than validating, which a server can then spread over several tasks.
+          const copy = context === undefined ? jsonCopy(value) : undefined;
+          return copy === undefined ? putOf(key, value, context, pin) : { key, copy, prepare, onWritten };
+        });
+        return await writeAll(puts, options);
+      } finally {
+        pin.release();
+      }
     },
   };
 }

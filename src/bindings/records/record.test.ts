@@ -276,3 +276,16 @@ test("with partitions, restarts and the outbox, a field holds exactly the writes
   await fc.assert(property, { numRuns: 15 });
   expect(met).toEqual(new Set(["outbox", "conflict"]));
 });
+
+test.for(["put", "putMany"])("%s keeps a change that the store is shown while the call reads", async (call) => {
+  const { cluster, cards, card } = await open({ offline: "fail" });
+  await cards(0).put("tent", TENT);
+  await cards(1).update("tent", set({ title: "Big tent" }));
+  await cluster.pass(1_000);
+  const moved = { ...TENT, column: "done" };
+  await Promise.all([card(0), call === "put" ? cards(0).put("tent", moved) : cards(0).putMany([["tent", moved]])]);
+  expect(await card()).toEqual({ title: "Big tent", column: "done" });
+  // By now the store has seen both changes, so it can undo them.
+  await cards(0).put("tent", TENT);
+  expect([await card(), conflictsOf(await card())]).toEqual([TENT, {}]);
+});

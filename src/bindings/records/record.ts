@@ -22,10 +22,10 @@ export type Conflicts<Value> = { readonly [Name in keyof Value]?: readonly Value
  * `InvalidArgumentError` unless the value is a plain object that survives a JSON round trip.
  *
  * - `update` writes the fields that its function added, changed or removed.
- * - `put` writes the fields that differ from what this store last read, showed or wrote. It writes all of them if the
- *   store has not seen the record among its last 20,000 or so. It takes no `context` and keeps the expiry, which
- *   `putMany` does not. With a schema, it rejects if the record is newer, or is invalid and has a field that this store
- *   has not read.
+ * - `put` writes the fields that differ from what this store last read, showed or wrote before the call. It writes all
+ *   of them if the store has not seen the record among its last 20,000 or so. It takes no `context` and keeps the
+ *   expiry, which `putMany` does not. With a schema, it rejects if the record is newer, or is invalid and has a field
+ *   that this store has not read.
  * - An edit of a field wins over its concurrent removal. Set the field to `null` to see that as a conflict.
  * - A schema also checks the merged record, so a rule that spans two fields can fail after a merge; `put` repairs such
  *   a record. A default is saved with the next write, and is never shown in place of a concurrent edit.

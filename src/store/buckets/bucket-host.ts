@@ -19,6 +19,7 @@ import type { Guest } from "../access/guest.ts";
 import { assertAdmitted } from "../access/store-access.ts";
 import { LiveSource } from "../../values/live.ts";
 import type { StoreHost } from "../parts.ts";
+import { DeferredSteps } from "./deferred-steps.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
 import type { GuestBuckets } from "./guest-buckets.ts";
@@ -28,6 +29,7 @@ import { MEMBER_IDS } from "../../values/operation-ids.ts";
 import { OperationUses } from "./operation-uses.ts";
 import type { RequestHost } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
+import { taskGate } from "./task-gate.ts";
 import type { MergeRules } from "./versions.ts";
 
 const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
@@ -57,6 +59,9 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   afterWrites(forms: KeyForms, endsAt: Deadline | undefined): Promise<void>;
   /** See `Clock.nextTask`. */
   nextTask(): Promise<void> | undefined;
+  readonly deferred: DeferredSteps;
+  /** See `task-gate.ts`. */
+  bulkGate(): Promise<void> | undefined;
   /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
   inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Whether the store has a device disk, which it cannot use until it has met its cluster. */
@@ -131,7 +136,9 @@ export function bucketHost(
     device.outbox.count.end();
     refusedWrites.end();
   });
-  const seen = new SeenVersions(() => device.stamps.floor);
+  const nextTask = () => parts().clock.nextTask?.();
+  const deferred = new DeferredSteps(nextTask);
+  const seen = new SeenVersions(() => device.stamps.floor, deferred.finishBefore);
   const followed: FollowedPrefixes = new FollowedPrefixes({
     ...requests,
     device,
@@ -144,7 +151,7 @@ export function bucketHost(
     readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
     readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
   });
-  const queues = keyQueues(requests);
+  const queues = keyQueues(requests, deferred.finishBefore);
   const callsEnded: BucketHost["callsEnded"] = ({ all }, endsAt) => {
     const outcomes = all.flatMap((key) => sender.calls.ended(key) ?? []);
     return outcomes.length === 0 ? undefined : within(requests, endsAt, Promise.all(outcomes), EARLIER_CALL);
@@ -153,7 +160,9 @@ export function bucketHost(
   return {
     ...requests,
     refusedWrites,
-    nextTask: () => parts().clock.nextTask?.(),
+    nextTask,
+    deferred,
+    bulkGate: taskGate(nextTask),
     cluster: () => parts().cluster,
     assertOpen,
     isJoining: () =>

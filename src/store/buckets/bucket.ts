@@ -4,6 +4,7 @@
  */
 
 import type { Bucket, BucketGetResult, BucketOptions } from "../../api.ts";
+import { BLANK } from "../../base/blank.ts";
 import { AccessError, QuorumError } from "../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../core/protocol/config.ts";
@@ -15,6 +16,7 @@ import { within } from "../../driver/time-limit.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { CODEC_RUNS, DELETE_FINDS, type Runs } from "../change-traits.ts";
 import type { DeleteFinds } from "../../offline/request-host.ts";
+import { isJsonCodec } from "../json.ts";
 import type { Validator } from "../schema.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
@@ -98,15 +100,20 @@ export function makeBucket<Value>(
 
   /** The default timeout starts when a call reaches the front of its key's queue, so a long queue causes no errors. */
   const timed = <Asked extends ReadOptions>(asked: Asked): Asked => ({
+    ...BLANK,
     ...asked,
     endsAt: endOf(host, asked, offline === "keep" ? REQUEST_MS : defaultConfig.requestTimeoutMs),
   });
 
   /** Options for a read that may fail without failing the call. Leaves half of the time for the remaining steps. */
-  const halved = (asked: ReadOptions): ReadOptions => ({ ...asked, endsAt: timed(asked).endsAt!.part((ms) => ms / 2) });
+  const halved = (asked: ReadOptions): ReadOptions => ({
+    ...BLANK,
+    ...asked,
+    endsAt: timed(asked).endsAt!.part((ms) => ms / 2),
+  });
 
   const look = async (address: Key, asked: Read, needsValue = true): Promise<Looked> => {
-    const all = { ...quorums, ...asked };
+    const all = { ...BLANK, ...quorums, ...asked };
     const got =
       offline === "keep"
         ? await host.kept.get(address, all, needsValue)
@@ -122,7 +129,7 @@ export function makeBucket<Value>(
     if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
     onFound?.(got.siblings);
     try {
-      return { ...got, ...versions.read(address, got.siblings) };
+      return { ...BLANK, ...got, ...versions.read(address, got.siblings) };
     } catch (error) {
       if (!asked.reportsError) throw error;
       return { ...got, values: [], value: undefined, error: asError(error) };
@@ -153,7 +160,7 @@ export function makeBucket<Value>(
     newRuns: () =>
       (codec as { readonly [CODEC_RUNS]?: (store: object) => Runs })[CODEC_RUNS]?.(host) ?? ((run) => run()),
     isLastWriteWins: (address, asked) =>
-      host.device.contact.lastWinsPolicy(address, { ...quorums, ...asked }) !== undefined,
+      host.device.contact.lastWinsPolicy(address, { ...BLANK, ...quorums, ...asked }) !== undefined,
   };
 
   const get = async (forms: KeyForms, given: ReadOptions, onFound?: OnFound) => {
@@ -182,14 +189,16 @@ export function makeBucket<Value>(
       lists,
       formsOf: (key) => formsOf(name, key, keys),
       encode,
+      encodesJson: given?.codec === undefined || isJsonCodec(given.codec),
       whenReady,
       check(all, bytes, asked) {
         const { fresh } = writable(all);
-        host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() });
+        host.prepare(fresh, bytes && sealed(fresh, bytes), { ...BLANK, ...quorums, ...asked }, { at: host.wall() });
       },
-      begin(all, what, asked) {
+      begin(all, what, asked, called) {
         const forms = writable(all);
-        const call = typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked);
+        const call =
+          typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked, called);
         return new BucketWrite(steps, forms, call, asked);
       },
       usesDevice: offline === "keep",

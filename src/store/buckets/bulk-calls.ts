@@ -5,6 +5,7 @@
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
+import { BLANK } from "../../base/blank.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../core/replica/dvvset.ts";
@@ -18,18 +19,19 @@ import { isLiveAt } from "../../values/expiry.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import type { BucketLists } from "./bucket-lists.ts";
 import type { BucketWrite } from "./bucket-writes.ts";
+import { BulkWrite, type ChangePut, type Encoding } from "./bulk-write.ts";
 import { PACED_MAX, UNPACED_MAX } from "../../offline/guest-support.ts";
 import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "../../offline/kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
-import type { Timed, Turn } from "../../offline/request-host.ts";
+import type { CallTime, PutValue } from "./put.ts";
+import type { Timed } from "../../offline/request-host.ts";
 
 const REQUESTS_MAX = 32;
 /** Small writes share frames and transactions, so more of them run at once. */
 const WRITES_MAX = 128;
 /** Large values run fewer at a time, because the page's other writes queue behind them. */
 const WRITTEN_BYTES_MAX = 1_048_576;
-const KEYS_PER_TASK = 32;
-const PREPARED_PER_TASK = 256;
+const PREPARED_PER_TASK = 64;
 const WRITES_MIN = 2;
 const NOTHING = "Nothing was sent.";
 /** The codes of errors that are raised before a write is stored anywhere, and that have no `mayTakeEffect`. */
@@ -39,28 +41,6 @@ const ITERABLE = kind("an array or another iterable", (given) => Symbol.iterator
 
 type Asked = RequestOptions & Timed;
 
-interface Write<Value> {
-  readonly key: string;
-  readonly forms: KeyForms;
-  readonly bytes: Uint8Array | null;
-  readonly context?: Context | undefined;
-  /** In place of `bytes`. */
-  readonly put?: ChangePut<Value> | undefined;
-}
-
-interface ChangePut<Value> {
-  readonly key: string;
-  /** Computes the value from the key's record. */
-  readonly change?: Change<Value>;
-  /** Sets `change`, or throws to reject the whole call. */
-  prepare?(): void;
-}
-
-interface Begun<Value> extends Write<Value> {
-  write: BucketWrite<Value> | undefined;
-  readonly turn: Turn;
-}
-
 /** A bucket's internal call for `record()`, whose `putMany` computes its values from a read. */
 export const PUT_CHANGES = Symbol.for("tabring.put-changes");
 
@@ -69,18 +49,23 @@ export interface PutChanges<Value> {
 }
 
 /** The single-key operations that `bucket.ts` provides. */
-export interface BulkSteps<Value> {
+export interface BulkSteps<Value> extends Encoding<Value> {
   readonly host: BucketHost;
   readonly name: string;
   readonly lists: BucketLists<Value>;
-  readonly formsOf: (key: unknown) => KeyForms;
-  readonly encode: (address: Key, value: Value) => Uint8Array;
+  /** Whether `encode` makes the same bytes of a value and of its `jsonCopy`. */
+  readonly encodesJson: boolean;
   /** Starts a call once a sealed bucket has its cipher. */
   readonly whenReady: <Result>(asked: Asked, call: () => Promise<Result>) => Promise<Result>;
   /** Throws if the write would be rejected without being sent. */
   readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => void;
   /** Saves the draft of a put, a delete or an update. */
-  readonly begin: (forms: KeyForms, what: Uint8Array | null | Change<Value>, asked: Asked) => BucketWrite<Value>;
+  readonly begin: (
+    forms: KeyForms,
+    what: PutValue | Change<Value>,
+    asked: Asked,
+    called?: CallTime,
+  ) => BucketWrite<Value>;
   readonly usesDevice: boolean;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
@@ -90,11 +75,16 @@ function itemsOf<Item>(call: string, given: Iterable<Item>): Item[] {
   return [...parseArgument<Iterable<Item>>(`The first argument of ${call}`, given, ITERABLE, NOTHING)];
 }
 
-/** The entries of `putMany`, with pairs converted to objects. */
-export function entriesOf<Value>(given: Iterable<BulkEntry<Value>>): Extract<BulkEntry<Value>, { key: string }>[] {
-  return itemsOf("putMany", given).map((entry) => {
+/** Maps the entries of `putMany`, which may be pairs or objects. */
+export function mapEntries<Value, Result>(
+  given: Iterable<BulkEntry<Value>>,
+  convert: (key: string, value: Value, context: Context | undefined, count: number) => Result,
+): Result[] {
+  return itemsOf("putMany", given).map((entry, _, { length }) => {
     parseArgument("An entry of putMany", entry, OBJECT, NOTHING);
-    return "key" in entry ? entry : { key: entry[0], value: entry[1] };
+    return "key" in entry
+      ? convert(entry.key, entry.value, entry.context, length)
+      : convert(entry[0], entry[1], undefined, length);
   });
 }
 
@@ -124,17 +114,16 @@ export function bulkCalls<Value>(
     const errors: unknown[] = [];
     const queue = [...items].reverse();
     const pacer = queue.length > UNPACED_MAX ? host.guest()?.pacer : undefined;
+    const isGated = queue.length >= REQUESTS_MAX && !host.device.isUsable;
     const retry = pacer && { retryMs: () => pacer.retryMs() };
     const isOver = () =>
       errors.length > 0 || signal?.aborted === true || host.closed.aborted || (asked.endsAt?.leftMs ?? 1) <= 0;
     let entered: Promise<(() => void) | undefined> = Promise.resolve(undefined);
-    let yielded: Promise<void> | undefined;
     const work = async (own: AbortSignal): Promise<void> => {
       while (queue.length > 0 && errors.length === 0) {
         const item = queue.pop()!;
-        // A lone server answers reads from its cache without a new task, and would serve nobody else meanwhile.
-        if (!host.device.isUsable && queue.length % KEYS_PER_TASK === KEYS_PER_TASK - 1) yielded = host.nextTask();
-        if (yielded !== undefined) await yielded;
+        const task = isGated ? host.bulkGate() : undefined;
+        if (task !== undefined) await task;
         const leave = pacer && (await (entered = entered.then(() => pacer.enter(bytesOf?.(item), isOver))));
         try {
           if (errors.length === 0) await attempt(item, own);
@@ -149,7 +138,7 @@ export function bulkCalls<Value>(
         signal?.throwIfAborted();
         if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
         try {
-          return await request(item, { ...asked, ...retry, signal: own });
+          return await request(item, { ...BLANK, ...asked, ...retry, signal: own });
         } catch (error) {
           if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
           await pause(host, retryPauseMs({ ...retry }, endsAt), own);
@@ -164,6 +153,9 @@ export function bulkCalls<Value>(
     signal?.removeEventListener("abort", abort);
     return errors;
   };
+
+  /** A server has no drafts to save at once, and must keep serving while it prepares a large call. */
+  const needsSlices = (count: number) => count > PREPARED_PER_TASK && !host.device.isUsable && !host.isJoining();
 
   const inSlices = async <Item>(items: readonly Item[], work: (item: Item) => unknown): Promise<void> => {
     for (const [at, item] of items.entries()) {
@@ -186,56 +178,70 @@ export function bulkCalls<Value>(
   };
 
   /** The drafts of the writes take the place of the `provisional` ones in one step. */
-  const writeAll = (writes: readonly Write<Value>[], asked: Asked, provisional: readonly (Draft | undefined)[] = []) =>
+  const writeAll = (
+    writes: readonly BulkWrite<Value>[],
+    asked: Asked,
+    provisional: readonly (Draft | undefined)[] = [],
+  ) =>
     steps.whenReady(asked, async (): Promise<BucketPutResult[]> => {
       // The last write of a key wins. Writing the others too would leave siblings in a bucket that overwrites nothing.
-      const distinct = new Map<Key, Write<Value>>();
-      for (const write of writes) distinct.set(write.forms.fresh, write);
-      const check = (write: Write<Value>): void => {
-        const { forms, bytes, context, put } = write;
+      const distinct = new Map<Key, BulkWrite<Value>>();
+      const begun: BulkWrite<Value>[] = [];
+      const isSliced = needsSlices(writes.length);
+      const called = isSliced ? { wall: host.wall(), now: host.now() } : undefined;
+      let replacing: ReturnType<typeof withdraw> | undefined;
+      const check = (each: BulkWrite<Value>): void => {
+        const { forms, bytes, context, put } = each;
         put?.prepare?.();
-        if (distinct.get(forms.fresh) === write) steps.check(forms, bytes, { ...asked, context });
+        if (distinct.get(forms.fresh) === each) steps.check(forms, bytes, { ...BLANK, ...asked, context });
       };
-      const begin = ({ forms, bytes, context, put }: Write<Value>) =>
-        steps.begin(forms, put?.change ?? bytes, context === undefined ? asked : { ...asked, context });
-      // A server has no drafts to save at once, and must keep serving while it prepares a large call.
-      const isSliced = writes.length > PREPARED_PER_TASK && !host.device.isUsable && !host.isJoining();
-      if (!isSliced) writes.forEach(check);
-      const begun: Begun<Value>[] = [];
-      const replacing = withdraw(provisional);
-      try {
-        // Every key takes its place in its queue now, so that a later call cannot overtake this one.
+      const begin = (each: BulkWrite<Value>): void => {
+        const { forms, hasValue, context, put } = each;
+        const own = context === undefined ? asked : { ...BLANK, ...asked, context };
+        each.write ??= steps.begin(forms, put?.change ?? (hasValue ? each : null), own, called);
+      };
+      function* start(): Generator<void> {
+        for (const each of writes) yield void distinct.set(each.forms.fresh, each);
+        if (!isSliced) writes.forEach(check);
+        replacing = withdraw(provisional);
         for (const each of distinct.values()) {
-          const { key, forms, bytes, context, put } = each;
           // A put replaces what the store has seen by now, while a change looks at nothing before its turn.
-          const write = isSliced && put ? undefined : begin(each);
-          begun.push({ key, forms, bytes, context, put, write, turn: host.reserveTurn(forms.fresh) });
+          if (!isSliced || each.put === undefined) begin(each);
+          // Every key takes its place in its queue now, so that a later call cannot overtake this one.
+          each.turn = host.reserveTurn(each.forms.fresh);
+          yield void begun.push(each);
         }
-        if (isSliced) {
-          await inSlices(writes, check);
-          await inSlices(begun, (each) => (each.write ??= begin(each)));
-        }
+      }
+      try {
+        // A put also depends on what live lists have at its call, which can change at any time.
+        const mayWait = isSliced && (writes[0]!.put !== undefined || !host.followed.overlaps(steps.name));
+        if (mayWait) await host.deferred.run(steps.name, start());
+        else Array.from(start());
+        if (isSliced) await inSlices(writes, check);
         const changes = begun.filter(({ put }) => put !== undefined);
+        if (isSliced) await inSlices(changes, begin);
         const errors = await inParallel(changes, asked, ({ write, turn }, own) =>
-          turn.run(own.endsAt, () => write!.readAhead(own)),
+          turn!.run(own.endsAt, () => write!.readAhead(own)),
         );
         if (errors.length > 0) throw errors[0];
-        const results = await sendAll(begun, asked);
-        return writes.map(({ forms }) => results.get(forms.fresh)!);
+        await sendAll(begun, asked);
+        return writes.map(({ forms, result }) => result ?? distinct.get(forms.fresh)!.result!);
       } finally {
         const ending = withdraw(begun.map(({ write }) => write?.draft));
-        for (const { turn } of begun) turn.release();
+        for (const { turn } of begun) turn?.release();
         await (replacing ? Promise.all([replacing, ending]) : ending);
       }
     });
 
-  const sendAll = async (begun: readonly Begun<Value>[], asked: Asked): Promise<Map<Key, BucketPutResult>> => {
-    const results = new Map<Key, BucketPutResult>();
+  const sendAll = async (begun: readonly BulkWrite<Value>[], asked: Asked): Promise<void> => {
     const uncertain = new Set<Key>();
-    const send = async ({ forms, write, turn }: Begun<Value>, own: Asked): Promise<void> => {
+    const send = async (each: BulkWrite<Value>, own: Asked): Promise<void> => {
+      const { forms, put, write, turn } = each;
       try {
-        results.set(forms.fresh, await write!.run(own, turn));
-        turn.release();
+        each.result = await write!.run(own, turn);
+        put?.onWritten?.();
+        turn!.release();
+        each.write = each.turn = undefined;
       } catch (error) {
         const { code, mayTakeEffect = !UNWRITTEN.test(code!) } = Object(error) as Record<string, string | undefined>;
         if (mayTakeEffect) uncertain.add(forms.fresh);
@@ -246,22 +252,21 @@ export function bulkCalls<Value>(
     const fitting = Math.max(WRITES_MIN, Math.floor(WRITTEN_BYTES_MAX / averageBytes) || 0);
     const countMax = Math.min(host.guest() ? PACED_MAX : WRITES_MAX, fitting);
     const errors = await inParallel(begun, asked, send, countMax, ({ bytes }) => bytes?.length ?? 0);
-    if (errors.length === 0) return results;
+    if (errors.length === 0) return;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };
     // A store that has closed cannot withdraw its drafts, so the next visit sends them.
-    for (const { key, forms, write } of begun) {
+    for (const { key, forms, write, result } of begun) {
       const isUncertain = uncertain.has(forms.fresh) || (write?.draft?.state === "paused" && write.draft.isTaken);
-      keys[results.has(forms.fresh) ? "written" : isUncertain ? "uncertain" : "unwritten"].push(key);
+      keys[result !== undefined ? "written" : isUncertain ? "uncertain" : "unwritten"].push(String(key));
     }
     throw new BulkWriteError(keys, errors[0]);
   };
 
-  const deletionOf = ([address, clock]: readonly [Key, Clock]): Write<Value> => ({
-    key: keyWithin(steps.name, address),
-    forms: { all: [address], fresh: address },
-    bytes: null,
-    context: encodeContext({ key: address, clock, first: host.self() }),
-  });
+  const deletionOf = ([address, clock]: readonly [Key, Clock]): BulkWrite<Value> => {
+    const write = new BulkWrite(keyWithin(steps.name, address), steps, { all: [address], fresh: address });
+    write.context = encodeContext({ key: address, clock, first: host.self() });
+    return write;
+  };
 
   return {
     async getMany(given, options) {
@@ -280,27 +285,26 @@ export function bulkCalls<Value>(
     },
     async putMany(given, options) {
       const asked = optionsOf("putMany", options, putKinds);
-      const writes = entriesOf(given).map(({ key, value, context }): Write<Value> => {
-        const forms = formsOf(key);
-        const own = context instanceof Uint8Array ? new Uint8Array(context) : context;
-        return { key: String(key), forms, bytes: steps.encode(forms.fresh, value), context: own };
+      const writes = mapEntries(given, (key, value, context, count) => {
+        const write = new BulkWrite(key, steps);
+        write.context = context instanceof Uint8Array ? new Uint8Array(context) : context;
+        write.setValue(value, steps.encodesJson && needsSlices(count));
+        return write;
       });
       return writeAll(writes, asked);
     },
     async [PUT_CHANGES](puts, options) {
       const asked = optionsOf("putMany", options, putKinds);
-      return writeAll(
-        puts.map((put) => ({ key: String(put.key), forms: formsOf(put.key), bytes: null, put })),
-        asked,
-      );
+      const writes = puts.map((put) => {
+        const write = new BulkWrite(put.key, steps);
+        write.put = put;
+        return write;
+      });
+      return writeAll(writes, asked);
     },
     async deleteMany(given, options) {
       const asked = optionsOf("deleteMany", options, deleteKinds);
-      const writes = itemsOf("deleteMany", given).map((key) => ({
-        key: String(key),
-        forms: formsOf(key),
-        bytes: null,
-      }));
+      const writes = itemsOf("deleteMany", given).map((key) => new BulkWrite(key, steps));
       return writeAll(writes, asked);
     },
     async clear(options) {
@@ -312,7 +316,7 @@ export function bulkCalls<Value>(
       try {
         // The list can take long, so the deletes of the keys that the device knows are saved first.
         for (const { forms, context } of knownUnder(formsOf(prefix)).map(deletionOf))
-          provisional.set(forms.fresh, steps.begin(forms, null, { ...asked, context }).draft);
+          provisional.set(forms.fresh, steps.begin(forms, null, { ...BLANK, ...asked, context }).draft);
         const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
         const complete = listing.complete!;
         if (!complete && incomplete !== "tell")

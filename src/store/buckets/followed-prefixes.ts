@@ -1,6 +1,7 @@
 /** Shares the windows of keys that a store follows (`followed-keys.ts`) among its lists and live values. */
 
 import { type AccessError, FollowLimitError } from "../../base/errors.ts";
+import { composed } from "../../base/spellings.ts";
 import { type WantedKeys, nameOf } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { reportAside } from "../../values/live.ts";
@@ -153,6 +154,13 @@ export class FollowedPrefixes {
     } finally {
       count(-1);
     }
+  }
+
+  /** Whether any window may contain keys of the bucket. */
+  overlaps(bucket: string): boolean {
+    const own = composed(`${bucket}/`);
+    const prefixes = [...this.#all.values()].map(({ prefix }) => composed(prefix));
+    return prefixes.some((prefix) => prefix.startsWith(own) || own.startsWith(prefix));
   }
 
   isEdited(keys: readonly Key[]): boolean {

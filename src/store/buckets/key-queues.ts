@@ -65,19 +65,24 @@ export interface KeyQueues {
   lastTurn(key: Key): object | undefined;
 }
 
-export function keyQueues(clock: Timing): KeyQueues {
+/** `beforeUse` may still add places to the key's queue. */
+export function keyQueues(clock: Timing, beforeUse: (key: Key) => void): KeyQueues {
   const last: Last = new Map();
+  const lastFor = (key: Key): Last => {
+    beforeUse(key);
+    return last;
+  };
   return {
     inTurn(key, endsAt, work) {
-      const before = endOf(last, key);
+      const before = endOf(lastFor(key), key);
       const result = before ? within(clock, endsAt, before, EARLIER_CALL).then(work) : work();
       const end = (): void => void (last.get(key) === turn && last.delete(key));
       const turn: Promise<unknown> = before ? Promise.allSettled([before, result]).then(end) : result.then(end, end);
       last.set(key, turn);
       return result;
     },
-    reserveTurn: (key) => new Reservation(clock, last, key),
-    hasTurns: (key) => last.has(key),
-    lastTurn: (key) => last.get(key),
+    reserveTurn: (key) => new Reservation(clock, lastFor(key), key),
+    hasTurns: (key) => lastFor(key).has(key),
+    lastTurn: (key) => lastFor(key).get(key),
   };
 }

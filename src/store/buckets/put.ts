@@ -1,5 +1,6 @@
 /** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
 
+import { BLANK } from "../../base/blank.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, descends, joinClocks } from "../../core/replica/dvvset.ts";
 import { parseOperation } from "../../driver/request.ts";
@@ -21,6 +22,7 @@ type Order = "before" | "after" | "unknown";
 
 /** What the page knew of one form of the key when it made the call. */
 interface Known {
+  readonly address: Key;
   /** The versions that the write replaces. */
   clock: Clock;
   /** The write also replaces the versions that existed at the call, although the page had not seen them. */
@@ -34,39 +36,41 @@ interface Known {
   orders?: Map<string, Order>;
 }
 
+/** Null for a delete. A bulk call passes an object that encodes its value on demand. */
+export type PutValue = Uint8Array | null | { readonly bytes: Uint8Array | null };
+
+export type CallTime = Readonly<Record<"wall" | "now", Millis>>;
+
 export class Put<Value> implements WriteCall {
   readonly #steps: BucketSteps<Value>;
-  readonly #plain: Uint8Array | null;
+  readonly #value: PutValue;
   readonly #given: WriteOptions;
   #options: Plan["options"] | undefined;
   /** The time of the call by the wall clock, and by the monotonic clock. */
   readonly #calledAt: Millis;
   readonly #startedAt: Millis;
-  readonly #known: ReadonlyMap<Key, Known>;
+  readonly #known: readonly Known[];
 
-  /** `plain` is null for a delete. */
-  constructor(steps: BucketSteps<Value>, forms: KeyForms, plain: Uint8Array | null, given: WriteOptions) {
+  constructor(steps: BucketSteps<Value>, forms: KeyForms, value: PutValue, given: WriteOptions, called?: CallTime) {
     const { host } = steps;
     this.#steps = steps;
-    this.#plain = plain;
+    this.#value = value;
     this.#given = given;
-    this.#calledAt = host.wall();
-    this.#startedAt = host.now();
-    this.#known = new Map(forms.all.map((form) => [form, this.#knownOf(form, host.hasTurns(forms.fresh))]));
+    this.#calledAt = called?.wall ?? host.wall();
+    this.#startedAt = called?.now ?? host.now();
+    this.#known = forms.all.map((form) => this.#knownOf(form, host.hasTurns(forms.fresh)));
   }
 
   termsOf(address: Key): Terms {
     const { isCallersId, context } = this.#asked;
     const replacesEarlier = context === undefined && this.#replacesSeen;
     const [steps, reads] = [this.#steps, context === undefined ? this.#readsOf(address) : "never"] as const;
-    const known = this.#known.get(address)!;
+    const known = this.#knownAt(address);
     return {
-      ...{
-        kind: "put",
-        isCallersId,
-        replacesEarlier,
-        isFinal: reads === "never" && !known.isBehind,
-      },
+      kind: "put",
+      isCallersId,
+      replacesEarlier,
+      isFinal: reads === "never" && !known.isBehind,
       get reads() {
         if (known.orders && [...known.orders.values()].includes("unknown")) return "always";
         return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
@@ -75,7 +79,7 @@ export class Put<Value> implements WriteCall {
   }
 
   plan(address: Key, found: Found): Plan {
-    const [{ host, versions, sealed }, asked, known] = [this.#steps, this.#asked, this.#known.get(address)!];
+    const [{ host, versions, sealed }, asked, known] = [this.#steps, this.#asked, this.#knownAt(address)];
     const isAtCall = known.value === undefined;
     const value = (known.value ??= this.#plain && sealed(address, this.#plain));
     if (asked.context !== undefined) return { value, options: asked };
@@ -106,7 +110,7 @@ export class Put<Value> implements WriteCall {
       this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
     const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
-    return { value, options: { ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
+    return { value, options: { ...BLANK, ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
   }
 
   /** Made at first use, which keeps the random operation id out of the first step of a server's large `putMany`. */
@@ -115,14 +119,23 @@ export class Put<Value> implements WriteCall {
     const [{ host }, given] = [this.#steps, this.#given];
     const operation = given.operation ?? host.newOperation();
     return (this.#options = {
+      ...BLANK,
       ...given,
       operation: host.guest() ? host.ids().own(parseOperation(operation)) : operation,
       isCallersId: given.operation !== undefined,
     });
   }
 
+  get #plain(): Uint8Array | null {
+    return this.#value !== null && "bytes" in this.#value ? this.#value.bytes : this.#value;
+  }
+
+  #knownAt(address: Key): Known {
+    return this.#known.find((known) => known.address === address)!;
+  }
+
   get #deletesAll(): boolean {
-    return this.#plain === null && this.#steps.deletesAll;
+    return this.#value === null && this.#steps.deletesAll;
   }
 
   get #replacesSeen(): boolean {
@@ -145,7 +158,7 @@ export class Put<Value> implements WriteCall {
     const wasShownMissing = followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null);
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
-    return { clock, replacesUnseen: wantsAll && !isShown, isLive, wasShownMissing, isBehind };
+    return { address, clock, replacesUnseen: wantsAll && !isShown, isLive, wasShownMissing, isBehind };
   }
 
   /** The clock of a record that was found after the call, without the versions that may have been written since. */
@@ -164,7 +177,7 @@ export class Put<Value> implements WriteCall {
 
   #orderOf(address: Key, version: Sibling, { report }: Found): Order {
     const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
-    const { isLive, wasShownMissing, orders } = this.#known.get(address)!;
+    const { isLive, wasShownMissing, orders } = this.#knownAt(address);
     const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
     // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
     const hadRead = wasShownMissing && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
@@ -189,7 +202,7 @@ export class Put<Value> implements WriteCall {
 
   #readsOf(address: Key): Terms["reads"] {
     const [{ host, versions, isLastWriteWins }, asked] = [this.#steps, this.#asked];
-    const [{ replacesUnseen, isBehind }, seen] = [this.#known.get(address)!, host.seen.of(address)];
+    const [{ replacesUnseen, isBehind }, seen] = [this.#knownAt(address), host.seen.of(address)];
     if (asked.finds !== undefined || (this.#replacesSeen && seen?.unplaced.length)) return "always";
     // An earlier put has read the key since.
     const isRead = isBehind && seen?.written.length && !this.#deletesAll;

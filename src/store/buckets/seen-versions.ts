@@ -5,6 +5,7 @@
  * Limits: KEYS_MAX keys. An evicted key is read again before its next write.
  */
 
+import { BLANK } from "../../base/blank.ts";
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { SIBLINGS_MAX } from "../../base/limits.ts";
 import type { Generation } from "../../core/forgetting/horizon.ts";
@@ -33,13 +34,16 @@ interface Seen {
 export class SeenVersions {
   readonly #keys = new BoundedMap<Key, Seen>(KEYS_MAX);
   readonly #floor: () => Generation;
+  readonly #beforeChange: (key: Key) => void;
 
-  constructor(floor: () => Generation) {
+  constructor(floor: () => Generation, beforeChange: (key: Key) => void) {
+    this.#beforeChange = beforeChange;
     this.#floor = floor;
   }
 
   /** The key's next write then finds out what it has to replace. */
   forget(key: Key): void {
+    this.#beforeChange(key);
     this.#keys.delete(key);
   }
 
@@ -49,6 +53,7 @@ export class SeenVersions {
 
   /** Merges instead of replacing, because a read that began before the last write may finish after it. */
   add(key: Key, clock: Clock): void {
+    this.#beforeChange(key);
     const before = this.#keys.get(key) ?? { clock: [], written: [], unplaced: [] };
     this.#keys.delete(key);
     this.#keys.set(key, {
@@ -61,11 +66,18 @@ export class SeenVersions {
   wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given?: Given): void {
     this.add(key, written);
     const seen = this.#keys.get(key)!;
-    this.#keys.set(key, { ...seen, written, given, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });
+    this.#keys.set(key, {
+      ...BLANK,
+      ...seen,
+      written,
+      given,
+      unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
+    });
   }
 
   /** Marks the `unplaced` writes among these siblings as seen. Returns a clock that covers them, and no others. */
   place(key: Key, siblings: readonly Sibling[]): Clock {
+    this.#beforeChange(key);
     const seen = this.#keys.get(key);
     if (seen === undefined) return [];
     const dotsOf = (own: boolean) =>
