@@ -88,13 +88,17 @@ export async function privateLists(job: Job): Promise<void> {
     }),
   );
   const text = randomUUID();
+  await server.call("watchStalls");
+  const watched = setTimeout(WATCH_MS);
   await server.call("changeNotes", persons, text);
   const isLive = (list: LiveList<string>) => shows(list, PRIVATE_ROWS) && list.current[0]!.value === text;
   await untilAll(lists, isLive, "private lists did not get a change");
+  await watched;
   report(`${PRIVATE_ROWS} private rows each`, `${job.guests.toLocaleString("en")} guests`, {
     "live lists": lists.filter(isLive).length.toLocaleString("en"),
     "seconds to open all": seconds,
     "CPU ms per join": cpuMs / job.guests,
+    "longest stall after that, CPU ms": (await server.call("longestStall")).cpuMs,
     "memory, MB": (await server.call("usage")).megabytes,
   });
 }

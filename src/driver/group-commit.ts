@@ -104,7 +104,7 @@ export class GroupCommit implements Storage {
     this.#commits = new Groups(clock, (group) => this.#commit(group));
     this.#reads = new Groups(clock, (group) => this.#read(group));
     this.#storage = storage;
-    this.#journal = new LeafJournal(storage);
+    this.#journal = new LeafJournal(storage, undefined, clock);
   }
 
   open(slicesPerSecond?: () => number): Promise<void> {

@@ -224,6 +224,22 @@ describe("LeafJournal", () => {
     expect(await fixture.read()).toEqual(sumsOf(rows));
   });
 
+  test("a large checkpoint lets other tasks run, and keeps the entries that they write", async () => {
+    const storage = new MemoryStorage();
+    await storage.open();
+    const rows: LeafChange[][] = [];
+    const write = (length: number) => {
+      rows.push(Array.from({ length }, (_, leaf) => ({ leaf, change: "add", digest: 1 })));
+      return storage.commit([journal.row(rows.at(-1)!)], "relaxed");
+    };
+    const journal: LeafJournal = new LeafJournal(storage, 1, { nextTask: () => write(1) });
+    await write(3 * 4_096);
+    journal.checkpointIfDue();
+    await journal.idle();
+    expect(rows.length).toBeGreaterThan(3);
+    expect((await journal.load()).map(({ leaf, digest }) => [leaf, digest])).toEqual(sumsOf(rows));
+  });
+
   test("a stretch whose sums are all 0 is removed", async () => {
     const fixture = await new Fixture(2).open();
     await fixture.write([{ leaf: 3, change: "add", digest: 10 }]);

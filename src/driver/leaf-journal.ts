@@ -15,13 +15,14 @@
 import { addDigests, type Digest, type Leaf } from "../core/repair/merkle-forest.ts";
 import { TabringError } from "../base/errors.ts";
 import { type LeafChange, decodeLeafRow, encodeLeafRow } from "../wire/leaf-row.ts";
-import type { Storage, StorageWrite } from "./ports.ts";
+import type { Clock, Storage, StorageWrite } from "./ports.ts";
 
 const CHECKPOINT_AFTER = 1_024;
 /** Startup reads these changes in addition to the sums. A ring of 256 partitions has twice this many sums. */
 const CHANGES_MAX = 65_536;
 /** The leaves of eight partitions. */
 const STRETCH = 4_096;
+const CHANGES_PER_TASK = 4_096;
 const ROWS_PER_SCAN = 512;
 const BYTES_PER_SCAN = 4_194_304;
 const NUMBER_DIGITS = 14;
@@ -29,12 +30,18 @@ const NUMBER_DIGITS = 14;
 export class LeafJournal {
   readonly #storage: Pick<Storage, "scan" | "commit">;
   readonly #checkpointAfter: number;
+  readonly #clock: Pick<Clock, "nextTask"> | undefined;
   #next = 1;
   #rows = 0;
   #changes = 0;
   #checkpointing: Promise<void> | undefined;
 
-  constructor(storage: Pick<Storage, "scan" | "commit">, checkpointAfter = CHECKPOINT_AFTER) {
+  constructor(
+    storage: Pick<Storage, "scan" | "commit">,
+    checkpointAfter = CHECKPOINT_AFTER,
+    clock?: Pick<Clock, "nextTask">,
+  ) {
+    this.#clock = clock;
     this.#storage = storage;
     this.#checkpointAfter = checkpointAfter;
   }
@@ -86,21 +93,37 @@ export class LeafJournal {
     const end = keyOf("row", this.#next);
     const { rows: found, stretches } = await this.#read();
     const rows = found.filter(({ key }) => key < end);
-    const changed = rows.map(({ bytes }) => decoded(bytes));
-    const touched = new Set<number>();
-    for (const changes of changed) for (const { leaf } of changes) touched.add(Math.floor(leaf / STRETCH));
-    const sums: Sums = new Map();
-    for (const { key, bytes } of stretches) if (touched.has(numberOf(key))) apply(sums, decoded(bytes));
-    for (const changes of changed) apply(sums, changes);
-    const writes: StorageWrite[] = [...sums].map(([stretch, digests]) => {
-      const changes: LeafChange[] = [];
-      eachSum(stretch, digests, (leaf, digest) => changes.push({ leaf, change: "set", digest }));
-      return {
+    const stored = new Map(stretches.map(({ key, bytes }) => [numberOf(key), bytes]));
+    // A large store has over 100,000 sums, which would hold the thread for too long.
+    let work = 0;
+    const pauseAfter = async (count: number): Promise<void> => {
+      if ((work += count) < CHANGES_PER_TASK) return;
+      work = 0;
+      await this.#clock?.nextTask?.();
+    };
+    const changed = new Map<number, LeafChange[]>();
+    for (const { bytes } of rows) {
+      const changes = decoded(bytes);
+      for (const change of changes) {
+        const stretch = Math.floor(change.leaf / STRETCH);
+        (changed.get(stretch) ?? changed.set(stretch, []).get(stretch)!).push(change);
+      }
+      await pauseAfter(changes.length);
+    }
+    const writes: StorageWrite[] = [];
+    for (const [stretch, changes] of changed) {
+      const sums: Sums = new Map();
+      if (stored.has(stretch)) apply(sums, decoded(stored.get(stretch)!));
+      apply(sums, changes);
+      const all: LeafChange[] = [];
+      eachSum(stretch, sums.get(stretch)!, (leaf, digest) => all.push({ leaf, change: "set", digest }));
+      writes.push({
         store: "leaves",
         key: keyOf("stretch", stretch),
-        value: changes.length === 0 ? null : encodeLeafRow(changes),
-      };
-    });
+        value: all.length === 0 ? null : encodeLeafRow(all),
+      });
+      await pauseAfter(all.length);
+    }
     for (const { key } of rows) writes.push({ store: "leaves", key, value: null });
     await this.#storage.commit(writes, "relaxed");
   }
