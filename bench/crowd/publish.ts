@@ -23,8 +23,15 @@ function tableOf(title: string, rows: [string, Figures["cells"]][]): string {
 }
 
 export function textOf(results: Results): string {
-  const tables = Object.entries(results).map(([title, { rows }]) => tableOf(title, Object.entries(rows)));
-  return [...tables, ...new Set(Object.values(results).map(({ conditions }) => conditions))].join("\n\n");
+  const all = Object.entries(results);
+  return [...new Set(all.map(([, { conditions }]) => conditions))]
+    .flatMap((conditions) => [
+      conditions,
+      ...all.flatMap(([title, each]) =>
+        each.conditions === conditions ? tableOf(title, Object.entries(each.rows)) : [],
+      ),
+    ])
+    .join("\n\n");
 }
 
 /** Figures that were not measured again keep their published values. */

@@ -25,6 +25,8 @@ export interface Timed {
   readonly endsAt?: Deadline | undefined;
   /** How long to wait after an overload, for a call whose many retries would crowd out the page's other requests. */
   readonly retryMs?: (() => Millis) | undefined;
+  /** The request belongs to a long bulk call that leaves room for other tasks; see `buckets/task-gate.ts`. */
+  readonly isGated?: boolean | undefined;
   /** Called if a request is repeated because no node has answered it. */
   readonly onSilence?: (() => void) | undefined;
 }

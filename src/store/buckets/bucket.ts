@@ -118,6 +118,8 @@ export function makeBucket<Value>(
       offline === "keep"
         ? await host.kept.get(address, all, needsValue)
         : { ...(await host.get(address, all)), reached: true };
+    // Reads that have waited behind a commit all end at once.
+    if (asked.isGated === true) await host.bulkGate();
     // This throws before a value that cannot be unsealed becomes part of any context.
     if (seal && !asked.reportsError) versions.unsealed(address, got.siblings);
     return got;

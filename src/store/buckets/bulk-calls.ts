@@ -138,7 +138,7 @@ export function bulkCalls<Value>(
         signal?.throwIfAborted();
         if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
         try {
-          return await request(item, { ...BLANK, ...asked, ...retry, signal: own });
+          return await request(item, { ...BLANK, ...asked, ...retry, isGated, signal: own });
         } catch (error) {
           if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
           await pause(host, retryPauseMs({ ...retry }, endsAt), own);

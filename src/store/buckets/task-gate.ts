@@ -3,15 +3,15 @@
  * application's routes, and would otherwise start as many requests at once as its last commit has completed.
  */
 
-const REQUESTS_PER_TASK = 8;
+const STEPS_PER_TASK = 16;
 
-/** Returns a function that each request awaits before it starts. Requests pass in order. */
+/** Returns a function that each request awaits before it starts, and after its read. Requests pass in order. */
 export function taskGate(nextTask: () => Promise<void> | undefined): () => Promise<void> | undefined {
   let opened: Promise<void> | undefined;
   let count = 0;
   return () => {
     // A task is requested only once the previous one runs, because Node runs all pending immediates in one turn.
-    if (++count % REQUESTS_PER_TASK === 0) opened = opened?.then(nextTask) ?? nextTask();
+    if (++count % STEPS_PER_TASK === 0) opened = opened?.then(nextTask) ?? nextTask();
     return opened;
   };
 }
