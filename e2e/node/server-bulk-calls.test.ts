@@ -46,7 +46,7 @@ test.for([false, true])("an import is validated over several tasks, before any w
 });
 
 test.for([false, true])("a large import has the values of its call, and keeps its order (records: %s)", async (is) => {
-  const notes = (await serverStore()).bucket<{ tags: string[] }>("notes", is ? record() : {});
+  const notes = (await serverStore()).bucket<{ tags: string[] }>("notes", is ? record() : ({ codec: null } as object));
   const value = { tags: ["imported"] };
   const calls: unknown[] = [notes.put("397", { tags: ["earlier"] }), notes.putMany(keys.map((key) => [key, value]))];
   value.tags[0] = "later";

@@ -191,7 +191,7 @@ export function makeBucket<Value>(
       lists,
       formsOf: (key) => formsOf(name, key, keys),
       encode,
-      encodesJson: given?.codec === undefined || isJsonCodec(given.codec),
+      encodesJson: !given?.codec || isJsonCodec(given.codec),
       whenReady,
       check(all, bytes, asked) {
         const { fresh } = writable(all);
