@@ -5,6 +5,7 @@
 
 import type { Answer } from "../core/protocol/answer.ts";
 import { NotReadyError } from "../base/errors.ts";
+import { InFlightMap } from "../base/in-flight-map.ts";
 import type { RequestId } from "../core/protocol/identifiers.ts";
 import { asError } from "./request-errors.ts";
 
@@ -16,7 +17,7 @@ interface Caller {
 }
 
 export class WaitingCallers {
-  readonly #callers = new Map<RequestId, Caller>();
+  readonly #callers = new InFlightMap<RequestId, Caller>();
   #lastRequest = 0;
 
   nextRequest(): RequestId {

@@ -18,6 +18,7 @@
 
 import { BLANK } from "../../base/blank.ts";
 import { utf8Length } from "../../base/bytes.ts";
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import { lackingHolders } from "../follow/follow-sources.ts";
 import { bucketOf } from "../membership/buckets.ts";
 import { soleServerQuorum } from "../membership/sole-server.ts";
@@ -104,7 +105,7 @@ export class GuestRequests {
   readonly #node: GuestRequestActions;
   /** Persons take turns, in the order of this map. */
   readonly #queues = new Map<Person, Request[]>();
-  readonly #running = new Map<RequestId, Request>();
+  readonly #running = new InFlightMap<RequestId, Request>();
   readonly #replies: CoordinateReply[] = [];
   /** The puts among `#running` that wait for a measurement, as they are to be served. */
   readonly #measuring = new Map<RequestId, CoordinatePut>();

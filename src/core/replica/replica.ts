@@ -12,6 +12,7 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import { hintAddress, recordAddress } from "../ring/address.ts";
 import { durabilityOf } from "../protocol/config.ts";
 import { type Clock, type DvvSet, EMPTY, counterOf, equal, isDeleted, shortened, sync } from "./dvvset.ts";
@@ -128,8 +129,8 @@ export class Replica {
   readonly #history: HistoryLedger | undefined;
   readonly #keys: KeyCache<Work>;
   readonly #lent: LentActors;
-  readonly #loads = new Map<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
-  readonly #stores = new Map<Ticket, StoreInFlight>();
+  readonly #loads = new InFlightMap<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
+  readonly #stores = new InFlightMap<Ticket, StoreInFlight>();
   /** Identifies the current period of unbroken memory (`mint.ts`). Regenerated at each start and failed store. */
   #start: string;
 

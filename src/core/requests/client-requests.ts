@@ -9,6 +9,7 @@
  * Limits: `requestsMax` requests, or fewer if they could not be answered in time (`backlog.ts`).
  */
 
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import { horizonOf } from "../forgetting/horizon.ts";
@@ -80,7 +81,7 @@ export class ClientRequests {
   readonly #statistics: Statistics;
   readonly #node: ClientRequestsActions;
   readonly #isLight: boolean;
-  readonly #callers = new Map<RequestId, Caller>();
+  readonly #callers = new InFlightMap<RequestId, Caller>();
   readonly #lanes: Readonly<Record<"get" | "put", Lane>>;
   readonly #dots: OperationDots;
   readonly #clock = new WriteClock();

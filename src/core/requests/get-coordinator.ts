@@ -10,6 +10,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mayBeForked, mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
@@ -104,8 +105,8 @@ export class GetCoordinator {
   readonly #server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">;
   readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
-  readonly #gets = new Map<RequestId, Get>();
-  readonly #bySent = new Map<RequestId, Get>();
+  readonly #gets = new InFlightMap<RequestId, Get>();
+  readonly #bySent = new InFlightMap<RequestId, Get>();
 
   /** `served` is called before each read of this node's own replica. */
   constructor(

@@ -12,6 +12,7 @@
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { crc32 } from "../../base/crc32.ts";
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../replica/dvvset.ts";
 import { horizonOf } from "../forgetting/horizon.ts";
@@ -92,9 +93,9 @@ export class PutCoordinator {
   readonly #replica: Pick<Replica, "mint" | "keepHint" | "flushSoon">;
   readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
   readonly #served: (key: Key) => void;
-  readonly #puts = new Map<RequestId, Put>();
+  readonly #puts = new InFlightMap<RequestId, Put>();
   /** The put that each request to a replica belongs to. */
-  readonly #bySent = new Map<RequestId, Put>();
+  readonly #bySent = new InFlightMap<RequestId, Put>();
   readonly #busy: BusyNodes;
   readonly #held = new HeldValues();
 
