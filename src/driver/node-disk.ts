@@ -25,6 +25,7 @@ export const META_KEY = "node";
 export const ACCESS_KEY = "access";
 
 const TABLE_PAGE_BYTES = 8 * 1_048_576;
+const LONG_LISTING = 128;
 
 const inspecting = onDemand("the inspector", () => import("./disk-records.ts"));
 
@@ -45,6 +46,8 @@ export class NodeDisk {
   readonly #keys: KeyListing;
   readonly #handlers: NodeDiskHandlers;
   readonly #slab: Slab | undefined;
+  readonly #nextTask: () => Promise<void> | undefined;
+  #lastListing = Promise.resolve();
   #storesInFlight = 0;
   /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
   refusal: string | undefined;
@@ -58,6 +61,7 @@ export class NodeDisk {
   constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
     this.#storage = new GroupCommit(storage, clock);
     this.#keys = new KeyListing(storage, () => this.#storage.committed());
+    this.#nextTask = () => clock.nextTask?.();
     this.#files = storage;
     this.#handlers = handlers;
     this.#slab = storage.takesViews === true ? new Slab() : undefined;
@@ -160,6 +164,8 @@ export class NodeDisk {
   async listKeys({ ticket, range }: EffectOf<"list-keys">): Promise<void> {
     try {
       const keys = (await this.#keys.list(range)) as readonly Key[];
+      // The node reads and sends the listed records at once, so long listings that end together take turns.
+      if (keys.length >= LONG_LISTING) await (this.#lastListing = this.#lastListing.then(this.#nextTask));
       this.#handlers.ended({ kind: "keys-listed", ticket, keys });
     } catch (error) {
       this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
