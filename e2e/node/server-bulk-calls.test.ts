@@ -3,8 +3,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
+import { actors } from "../../src/bindings/page-actors.ts";
 import { record } from "../../src/crdt.ts";
 import { json } from "../../src/store/json.ts";
 import { startServer } from "../../signaling/store-server.ts";
@@ -30,7 +31,7 @@ test("concurrent bulk calls start only a few requests in each turn of the event 
   onTestFinished(() => clearImmediate(turn));
   for (const read of await Promise.all([notes.getMany(keys), notes.getMany(keys)]))
     expect(read.map(({ value }) => value)).toEqual(keys);
-  expect(Math.max(most, decoded)).toBeLessThanOrEqual(16);
+  expect(Math.max(most, decoded)).toBeLessThanOrEqual(4);
 });
 
 test.for([false, true])("an import is validated over several tasks, before any write (records: %s)", async (is) => {
@@ -92,4 +93,33 @@ test("an import does not replace a version that an earlier get returns after the
   await store.put("notes/399", Buffer.from('"unseen"'), { context });
   await Promise.all([notes.get("399"), notes.putMany(keys.map((key) => [key, "imported"]))]);
   expect(new Set((await notes.get("399")).values)).toEqual(new Set(["unseen", "imported"]));
+});
+
+test.for([
+  { name: "WrongKindError", stored: "[]", text: "small" },
+  { name: "ValueTooLargeError", stored: undefined, text: "x".repeat(1_048_560) },
+])("an import of records writes nothing if its last row ends in a $name", async ({ name, stored, text }) => {
+  const store = await serverStore();
+  const notes = store.bucket("notes", record<{ text: string }>());
+  if (stored !== undefined) await store.put("notes/last", Buffer.from(stored));
+  const entries = [...keys.map((key) => [key, { text: key }] as const), ["last", { text }] as const];
+  await expect(notes.putMany(entries)).rejects.toMatchObject({ name });
+  expect((await notes.getMany(keys)).flatMap(({ values }) => values)).toEqual([]);
+});
+
+test("an import computes new records as it writes them, and only a few at a time", async () => {
+  const store = await serverStore();
+  const notes = store.bucket("notes", record<{ text: string }>());
+  const list = store.bucket("notes").live();
+  const computed = vi.spyOn(actors, "next");
+  onTestFinished(() => computed.mockRestore());
+  let computedAtFirstRow: number | undefined;
+  onTestFinished(
+    list.subscribe((rows) => void (rows.length > 0 && (computedAtFirstRow ??= computed.mock.calls.length))),
+  );
+  await expect.poll(() => list.state).toBe("live");
+  await notes.putMany(keys.map((key) => [key, { text: key }] as const));
+  expect(computed).toHaveBeenCalledTimes(keys.length);
+  expect(computedAtFirstRow).toBeLessThan(keys.length / 2);
+  expect((await notes.getMany(keys)).map(({ value }) => value?.text)).toEqual(keys);
 });

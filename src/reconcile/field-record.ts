@@ -45,8 +45,9 @@ export function changed(
   const fields = new Map(record.fields);
   let step: Step | undefined;
   for (const { name, text, at, replaces } of changes) {
-    const writes = (fields.get(name) ?? []).filter((write) => !replaces(write));
-    if (text !== undefined) writes.push({ step: (step ??= nextStep()), at, text });
+    const kept = (fields.get(name) ?? []).filter((write) => !replaces(write));
+    // `push` would reserve room for 16 more writes in every field.
+    const writes = text === undefined ? kept : kept.concat({ step: (step ??= nextStep()), at, text });
     if (writes.length > 0) fields.set(name, writes.sort(shownFirst));
     else fields.delete(name);
   }

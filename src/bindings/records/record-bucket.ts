@@ -54,6 +54,7 @@ interface BulkPut {
   call?: ViewCall | undefined;
   /** The value of a put that has yet to be prepared. */
   copy?: unknown;
+  validate?(): number;
   prepare?(): void;
   onWritten(): void;
 }
@@ -304,6 +305,10 @@ export function recordBucket(
     },
     async putMany(entries, options) {
       const pin = views.pinAll();
+      function validate(this: BulkPut): number {
+        const texts = textsOf("The record", toStore(addressOf(this.key), this.copy));
+        return [...texts].reduce((sum, [name, text]) => sum + name.length + text.length, 0);
+      }
       function prepare(this: BulkPut): void {
         Object.assign(this, putOf(this.key, this.copy, undefined, pin));
       }
@@ -311,7 +316,7 @@ export function recordBucket(
         const puts = mapEntries(entries, (key, value, context): BulkPut => {
           // Copying is much cheaper than validating, which a server can then spread over several tasks.
           const copy = context === undefined ? jsonCopy(value) : undefined;
-          return copy === undefined ? putOf(key, value, context, pin) : { key, copy, prepare, onWritten };
+          return copy === undefined ? putOf(key, value, context, pin) : { key, copy, validate, prepare, onWritten };
         });
         return await writeAll(puts, options);
       } finally {

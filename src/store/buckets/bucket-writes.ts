@@ -7,6 +7,7 @@
 import type { BucketPutResult } from "../../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Looked } from "../../offline/device-reads.ts";
 import type { Draft, Planner } from "../../offline/draft.ts";
 import { closedError } from "../../offline/waiting-calls.ts";
 import { readableAt } from "../../values/expiry.ts";
@@ -76,12 +77,12 @@ export class BucketWrite<Value> {
   }
 
   /** Computes the write on the key's record, without sending it. Throws if the call is going to fail. */
-  async readAhead(asked: WriteOptions): Promise<void> {
+  async readAhead(asked: WriteOptions, looked?: Looked): Promise<void> {
     const [steps, { host }] = [this.#steps, this.#steps];
     const address = await addressOf(steps, this.#forms, asked);
     const draft = this.#moveTo(address);
     const isFollowed = draft !== undefined && host.followed.recordOf(address)?.isLive === true;
-    const got = isFollowed ? undefined : await steps.look(address, steps.halved(asked));
+    const got = isFollowed ? undefined : (looked ?? (await steps.look(address, steps.halved(asked))));
     if (draft === undefined) {
       const { value, options } = this.#call.plan(address, got!)!;
       return void host.prepare(address, value, options, { at: host.wall() });

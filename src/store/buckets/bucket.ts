@@ -203,6 +203,7 @@ export function makeBucket<Value>(
           typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked, called);
         return new BucketWrite(steps, forms, call, asked);
       },
+      lookAhead: (address, asked) => look(address, halved(asked)),
       usesDevice: offline === "keep",
       get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
     }),

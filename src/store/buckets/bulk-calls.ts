@@ -11,6 +11,7 @@ import type { Key } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../core/replica/dvvset.ts";
 import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { within } from "../../driver/time-limit.ts";
+import type { Looked } from "../../offline/device-reads.ts";
 import type { Draft } from "../../offline/draft.ts";
 import { encodeContext } from "../../wire/context.ts";
 import { REQUEST, type RequestOptions } from "../call-options.ts";
@@ -32,6 +33,8 @@ const WRITES_MAX = 128;
 /** Large values run fewer at a time, because the page's other writes queue behind them. */
 const WRITTEN_BYTES_MAX = 1_048_576;
 const PREPARED_PER_TASK = 64;
+/** JSON of this length stays far below the limit of a value, with any history that a new record can have. */
+const SAFE_LENGTH_MAX = 8_192;
 const WRITES_MIN = 2;
 const NOTHING = "Nothing was sent.";
 /** The codes of errors that are raised before a write is stored anywhere, and that have no `mayTakeEffect`. */
@@ -66,6 +69,7 @@ export interface BulkSteps<Value> extends Encoding<Value> {
     asked: Asked,
     called?: CallTime,
   ) => BucketWrite<Value>;
+  readonly lookAhead: (address: Key, asked: Asked) => Promise<Looked>;
   readonly usesDevice: boolean;
   /** Returns an unreadable value's error in the result. */
   readonly get: (forms: KeyForms, asked: Asked) => ReturnType<Bucket<Value>["get"]>;
@@ -192,13 +196,22 @@ export function bulkCalls<Value>(
       let replacing: ReturnType<typeof withdraw> | undefined;
       const check = (each: BulkWrite<Value>): void => {
         const { forms, bytes, context, put } = each;
-        put?.prepare?.();
+        // A guest's role may limit values to any size.
+        if (isSliced && put?.validate) each.isSafeIfNew = put.validate() <= SAFE_LENGTH_MAX && !host.guest();
+        else put?.prepare?.();
         if (distinct.get(forms.fresh) === each) steps.check(forms, bytes, { ...BLANK, ...asked, context });
       };
-      const begin = (each: BulkWrite<Value>): void => {
+      const begin = (each: BulkWrite<Value>): BucketWrite<Value> => {
         const { forms, hasValue, context, put } = each;
+        if (put?.change === undefined) put?.prepare?.();
         const own = context === undefined ? asked : { ...BLANK, ...asked, context };
-        each.write ??= steps.begin(forms, put?.change ?? (hasValue ? each : null), own, called);
+        return (each.write ??= steps.begin(forms, put?.change ?? (hasValue ? each : null), own, called));
+      };
+      const readAhead = async (each: BulkWrite<Value>, own: Asked): Promise<void> => {
+        const { isSafeIfNew, forms } = each;
+        const got = isSafeIfNew && forms.all.length === 1 ? await steps.lookAhead(forms.fresh, own) : undefined;
+        // A computed record takes several kilobytes until it is written, so one that cannot fail waits for its turn.
+        if (got?.siblings.length !== 0) await begin(each).readAhead(own, got);
       };
       function* start(): Generator<void> {
         for (const each of writes) yield void distinct.set(each.forms.fresh, each);
@@ -219,12 +232,11 @@ export function bulkCalls<Value>(
         else Array.from(start());
         if (isSliced) await inSlices(writes, check);
         const changes = begun.filter(({ put }) => put !== undefined);
-        if (isSliced) await inSlices(changes, begin);
-        const errors = await inParallel(changes, asked, ({ write, turn }, own) =>
-          turn!.run(own.endsAt, () => write!.readAhead(own)),
+        const errors = await inParallel(changes, asked, (each, own) =>
+          each.turn!.run(own.endsAt, () => readAhead(each, own)),
         );
         if (errors.length > 0) throw errors[0];
-        await sendAll(begun, asked);
+        await sendAll(begun, asked, begin);
         return writes.map(({ forms, result }) => result ?? distinct.get(forms.fresh)!.result!);
       } finally {
         const ending = withdraw(begun.map(({ write }) => write?.draft));
@@ -233,12 +245,16 @@ export function bulkCalls<Value>(
       }
     });
 
-  const sendAll = async (begun: readonly BulkWrite<Value>[], asked: Asked): Promise<void> => {
+  const sendAll = async (
+    begun: readonly BulkWrite<Value>[],
+    asked: Asked,
+    begin: (each: BulkWrite<Value>) => BucketWrite<Value>,
+  ): Promise<void> => {
     const uncertain = new Set<Key>();
     const send = async (each: BulkWrite<Value>, own: Asked): Promise<void> => {
-      const { forms, put, write, turn } = each;
+      const { forms, put, turn } = each;
       try {
-        each.result = await write!.run(own, turn);
+        each.result = await begin(each).run(own, turn);
         put?.onWritten?.();
         turn!.release();
         each.write = each.turn = undefined;
@@ -250,7 +266,9 @@ export function bulkCalls<Value>(
     };
     const averageBytes = begun.reduce((sum, { bytes }) => sum + (bytes?.length ?? 0), 0) / begun.length;
     const fitting = Math.max(WRITES_MIN, Math.floor(WRITTEN_BYTES_MAX / averageBytes) || 0);
-    const countMax = Math.min(host.guest() ? PACED_MAX : WRITES_MAX, fitting);
+    // A server handles all writes of a slow commit in one step, and has no round trips of a client to make up for.
+    const isServer = !host.device.isUsable && !host.device.contact.isLight;
+    const countMax = Math.min(host.guest() ? PACED_MAX : isServer ? REQUESTS_MAX : WRITES_MAX, fitting);
     const errors = await inParallel(begun, asked, send, countMax, ({ bytes }) => bytes?.length ?? 0);
     if (errors.length === 0) return;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };

@@ -12,7 +12,9 @@ export interface ChangePut<Value> {
   readonly key: string;
   /** Computes the value from the key's record. */
   readonly change?: Change<Value> | undefined;
-  /** Sets `change`, or throws to reject the whole call. */
+  /** Throws if the value is invalid, and otherwise returns its length as JSON. Unlike `prepare`, it keeps nothing. */
+  validate?(): number;
+  /** Sets `change`, or throws if the value is invalid. */
   prepare?(): void;
   onWritten?(): void;
 }
@@ -27,6 +29,8 @@ export class BulkWrite<Value> {
   context: Context | undefined;
   /** In place of a value. */
   put: ChangePut<Value> | undefined;
+  /** Whether `put` is valid, and cannot exceed a limit if its key has no record. */
+  isSafeIfNew = false;
   /** These two are dropped once the key is written, so that a long call frees its memory as it goes. */
   write: BucketWrite<Value> | undefined;
   turn: Turn | undefined;

@@ -3,7 +3,7 @@
  * application's routes, and would otherwise start as many requests at once as its last commit has completed.
  */
 
-const STEPS_PER_TASK = 16;
+const STEPS_PER_TASK = 4;
 
 /** Returns a function that each request awaits before it starts, and after its read. Requests pass in order. */
 export function taskGate(nextTask: () => Promise<void> | undefined): () => Promise<void> | undefined {
