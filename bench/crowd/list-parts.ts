@@ -1,6 +1,8 @@
 /** The parts with many open lists: an import beside them, and a long private list for each guest. */
 
 import { randomUUID } from "node:crypto";
+import { existsSync, readdirSync } from "node:fs";
+import { constants, setPriority } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import type { LiveList } from "../../src/api.ts";
 import { forEach } from "../closed-loop.ts";
@@ -19,15 +21,23 @@ const WATCH_MS = 12_000;
 const SPREAD_MS = 40_000;
 const PRIVATE_ROWS = 500;
 const JOINS_AT_ONCE = 16;
+const THREADS = "/proc/self/task";
 
 const shows = (list: LiveList<unknown>, rows: number): boolean => list.state === "live" && list.current.length === rows;
+
+/** Real guests do not use the server's cores. On Linux, each thread has its own priority. */
+function yieldToServers(): void {
+  const threads = existsSync(THREADS) ? readdirSync(THREADS).map(Number) : [process.pid];
+  for (const thread of threads) setPriority(thread, constants.priority.PRIORITY_LOW);
+}
 
 export async function stall(job: Job, serverCount: number): Promise<void> {
   const servers = await startServers(job.folder, serverCount);
   const [first] = servers;
   const groupsOf = range(0, OPEN.guests).map((user) => range(user, OPEN.lists, OPEN.guests));
   const grants = await first.call("signUp", groupsOf, true);
-  await first.call("addExpenses", range(0, OPEN.lists), OPEN.rows);
+  await first.call("makeExpenses", range(0, OPEN.lists), OPEN.rows);
+  await first.call("importExpenses");
   const traffic = { messages: 0, connections: 0 };
   const open: { list: LiveList<unknown>; rows: number }[] = [];
   await forEach(range(0, OPEN.guests), JOINS_AT_ONCE, async (user) => {
@@ -41,18 +51,20 @@ export async function stall(job: Job, serverCount: number): Promise<void> {
   const upToDate = () => untilAll(open, ({ list, rows }) => shows(list, rows), "lists lack rows or are not live");
   await upToDate();
   if (serverCount > 1) await setTimeout(SPREAD_MS).then(upToDate);
+  yieldToServers();
   let next = 0;
   for (const rows of job.imports) {
+    const groups = range(0, rows, IMPORTED_PER_LIST).map(() => next++ % OPEN.lists);
+    const count = Math.ceil(rows / groups.length);
+    for (const group of groups) open[group]!.rows += count;
+    await first.call("makeExpenses", groups, count);
     const { connections } = traffic;
     let seconds = 0;
     const stalls: { wallMs: number; cpuMs: number }[] = [];
     await phase(job, `import ${rows} on ${serverCount}`, first, async () => {
       for (const server of servers) await server.call("watchStalls");
       const [watched, startedAt] = [setTimeout(WATCH_MS), performance.now()];
-      const groups = range(0, rows, IMPORTED_PER_LIST).map(() => next++ % OPEN.lists);
-      const count = Math.ceil(rows / groups.length);
-      for (const group of groups) open[group]!.rows += count;
-      await first.call("addExpenses", groups, count);
+      await first.call("importExpenses");
       await upToDate();
       seconds = (performance.now() - startedAt) / 1_000;
       await watched.then(upToDate);

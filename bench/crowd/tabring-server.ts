@@ -1,6 +1,5 @@
 /** A keeping server like the starter's. The arguments are its port, its data folder and, as JSON, an invite. */
 
-import { setTimeout } from "node:timers/promises";
 import { check, startServer } from "../../signaling/store-server.ts";
 import type { Grant, Invite } from "../../src/api.ts";
 import { record } from "../../src/crdt.ts";
@@ -27,6 +26,8 @@ const server = await startServer({
 const { store } = server;
 await store.ready();
 
+let made: (readonly [string, Expense])[] = [];
+
 const calls = {
   invite: () => server.invite,
   activeServers: () => store.nodes().filter(({ state }) => state === "active").length,
@@ -45,13 +46,13 @@ const calls = {
     });
     return grants;
   },
-  async addExpenses(groups: number[], rows: number) {
-    const bucket = store.bucket("expenses", EXPENSES);
+  /** Making the rows is the application's work, so it is a call of its own. */
+  makeExpenses(groups: number[], rows: number) {
     const values = groups.flatMap((group) => range(0, rows).map(() => newExpense(groupName(group))));
-    const entries = values.map((value) => [value.id, value] as const);
-    // Making the rows is the application's work, so it gets a task of its own.
-    await setTimeout(10);
-    await bucket.putMany(entries);
+    made = values.map((value) => [value.id, value] as const);
+  },
+  async importExpenses() {
+    await store.bucket("expenses", EXPENSES).putMany(made.splice(0));
   },
   /** Skips the persons who have their notes from an earlier run. */
   addNotes: (persons: string[], rows: number) =>

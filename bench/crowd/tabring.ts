@@ -29,7 +29,8 @@ export async function tabring({ folder, guests, rows }: Setup, hasQuota = true):
   const [server] = await startServers(folder, 1);
   const groups = range(0, guests).map((user) => [groupOf(user)]);
   const grants = await server.call("signUp", groups, hasQuota);
-  await server.call("addExpenses", range(0, guests / GROUP_SIZE), rows);
+  await server.call("makeExpenses", range(0, guests / GROUP_SIZE), rows);
+  await server.call("importExpenses");
   return {
     title: hasQuota ? "Tabring" : "Tabring without a quota",
     server,
