@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
+import { InFlightMap } from "../../base/in-flight-map.ts";
 import { Numbering, fingerprintOf } from "./fingerprint.ts";
 
 test("equal data has equal fingerprints, in any order of properties", () => {
@@ -17,6 +18,12 @@ test("similar but different data has different fingerprints", () => {
     ...[new Map(), new Set(), new Uint8Array(), new Uint8Array([0]), new Set([0]), new Map([[0, 0]])],
   ];
   expect(new Set(data.map(fingerprintOf)).size).toBe(data.length);
+});
+
+test("requests in flight count like the entries of a map", () => {
+  const requests = new InFlightMap<number, object>();
+  requests.set(1, { key: "a" });
+  expect(fingerprintOf(requests)).toBe(fingerprintOf(new Map([[1, { key: "a" }]])));
 });
 
 test("the order of maps and sets counts, because code may iterate over them", () => {

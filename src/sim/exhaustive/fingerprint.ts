@@ -7,6 +7,8 @@
  * sorted by name, and undefined ones are skipped.
  */
 
+import { InFlightMap } from "../../base/in-flight-map.ts";
+
 function rotateLeft(x: number, k: number): number {
   return (x << k) | (x >>> (32 - k));
 }
@@ -113,7 +115,7 @@ export class Fingerprint {
       this.word(MARK.list);
       this.word(value.length);
       for (const item of value) this.value(item);
-    } else if (value instanceof Map) {
+    } else if (value instanceof Map || value instanceof InFlightMap) {
       this.word(MARK.map);
       this.word(value.size);
       for (const [key, item] of value) this.value(key).value(item);
