@@ -35,9 +35,9 @@
  *       versions
  *       tables: reserved votes, checkpoints in entries, and digests of the rows
  *
- * Versions 1 to 5 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, and 0.4.0 up to 5. Any
- * change to what nodes send each other, including the JSON inside table and access messages, belongs to version 6, with
- * a line above. `sim/older-builds` has a recorded build of each frozen version.
+ * Versions 1 to 6 are frozen: release 0.1.0 reads up to version 2, 0.2.0 up to 3, 0.3.0 up to 4, 0.4.0 up to 5, and
+ * 0.5.0 up to 6. Any change to what nodes send each other, including the JSON inside table and access messages, needs a
+ * version 7, with a line above. `sim/older-builds` has a recorded build of each frozen version.
  */
 
 import type { NodeId } from "./identifiers.ts";

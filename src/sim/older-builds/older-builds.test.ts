@@ -2,7 +2,7 @@
  * Runs recorded older builds together with current nodes. They exchange bytes: each side uses its own codec, and any
  * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
- * version 3, and versions 3 to 5 are the releases 0.2.0 to 0.4.0. Their tables are covered by
+ * version 3, and versions 3 to 6 are the releases 0.2.0 to 0.5.0. Their tables are covered by
  * `src/store/recorded-store.test.ts`, `recorded-release.test.ts` and `mixed-builds.test.ts`.
  */
 
@@ -32,6 +32,7 @@ import * as second from "./version-2.js";
 import * as third from "./version-3.js";
 import * as fourth from "./version-4.js";
 import * as fifth from "./version-5.js";
+import * as sixth from "./version-6.js";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";
@@ -45,7 +46,7 @@ const withGuests: Partial<Config> = { ...quick, protocolMax: 4 };
 
 /** The recorded build that runs a node with this configuration; undefined for the current build. */
 function recordedFor({ protocolMax }: Partial<Config>): typeof second | undefined {
-  return [recorded, second, third, fourth, fifth][(protocolMax ?? Infinity) - 1];
+  return [recorded, second, third, fourth, fifth, sixth][(protocolMax ?? Infinity) - 1];
 }
 
 /**
@@ -76,7 +77,7 @@ class World {
     this.simulator = new Simulator(3, {
       makeNode: (options, light) => {
         const build = recordedFor(options.config);
-        const whole = [third, fourth, fifth].find((each) => each === build);
+        const whole = [third, fourth, fifth, sixth].find((each) => each === build);
         if (whole !== undefined) {
           const Node = light ? whole.DynamoClient : whole.DynamoNode;
           return new Node({ ...options, config: { ...whole.defaultConfig, ...quick, zone: options.config.zone } });
@@ -297,6 +298,7 @@ describe.each([
   { version: 3, config: withTables, codec: third },
   { version: 4, config: withGuests, codec: fourth },
   { version: 5, config: { ...quick, protocolMax: 5 }, codec: fifth },
+  { version: 6, config: { ...quick, protocolMax: 6 }, codec: sixth },
 ])("the recorded build of version $version among current nodes", ({ version, config, codec }) => {
   test("joins, serves requests, and leaves with all of its data handed over", () => {
     const world = new World();
@@ -479,6 +481,7 @@ test("a failure report names nodes whose disk rejected the write, and older buil
 describe.each([
   { version: 4, build: fourth },
   { version: 5, build: fifth },
+  { version: 6, build: sixth },
 ])("version $version is frozen", ({ version, build }) => {
   const kinds = (Object.keys(messageOfKind) as Message["kind"][]).filter((kind) => reads(version, kind));
 
@@ -492,8 +495,9 @@ describe.each([
         const result = inner.kind === "coordinate-reply" ? inner.result : undefined;
         fc.pre(reads(version, inner.kind));
         fc.pre(version > 4 || !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
-        // A put that spares siblings loses its condition, which `wire/codec.test.ts` tests.
-        fc.pre(inner.kind !== "coordinate-put" || inner.write.siblingsMax !== 1 || !inner.write.spared?.length);
+        // Before version 6, a put that spares siblings loses its condition, which `wire/codec.test.ts` tests.
+        const spares = inner.kind === "coordinate-put" && inner.write.siblingsMax === 1 && inner.write.spared?.length;
+        fc.pre(version > 5 || !spares);
         const bytes = build.encodeMessage(message, 7, version);
         expect(toHex(encodeMessage(message, 7, version))).toBe(toHex(bytes));
         expect(toHex(encodeMessage(decodeMessage(bytes).message, 7, version))).toBe(toHex(bytes));
@@ -529,16 +533,19 @@ describe("the handshake", () => {
   });
   const theirs = { self: "b".repeat(32) as NodeId, role: "responder", nonce: filled(2) } as const;
 
-  test.each([1, 2, 3, 4, 5])("with the build of version %i succeeds and reports that build's protocol range", (max) => {
-    const build = recordedFor({ protocolMax: max })!;
-    const mine = new Handshake(options({}));
-    const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
-    const proofOfMine = mine.receive(old.hello);
-    const proofOfOld = old.receive(mine.hello);
-    if (proofOfMine.kind !== "proving" || proofOfOld.kind !== "proving") throw new Error("no proofs");
-    expect(mine.receive(proofOfOld.proof!)).toMatchObject({ kind: "done", protocol: { min: 1, max } });
-    expect(old.receive(proofOfMine.proof!)).toMatchObject({ kind: "done" });
-  });
+  test.each([1, 2, 3, 4, 5, 6])(
+    "with the build of version %i succeeds and reports that build's protocol range",
+    (max) => {
+      const build = recordedFor({ protocolMax: max })!;
+      const mine = new Handshake(options({}));
+      const old = new build.Handshake(options({ ...theirs, protocol: { min: 1, max } }));
+      const proofOfMine = mine.receive(old.hello);
+      const proofOfOld = old.receive(mine.hello);
+      if (proofOfMine.kind !== "proving" || proofOfOld.kind !== "proving") throw new Error("no proofs");
+      expect(mine.receive(proofOfOld.proof!)).toMatchObject({ kind: "done", protocol: { min: 1, max } });
+      expect(old.receive(proofOfMine.proof!)).toMatchObject({ kind: "done" });
+    },
+  );
 
   test("with a build that lacks version 1 fails on both sides, and both errors name both ranges", () => {
     const later = new Handshake(options({ protocol: { min: 2, max: 3 } }));

@@ -4,7 +4,7 @@ import { actors } from "../../bindings/page-actors.ts";
 import { PROTOCOL } from "../../core/protocol/protocol-versions.ts";
 import * as crdt from "../../crdt.ts";
 import { files } from "../../files.ts";
-import * as recorded from "../../sim/older-builds/version-5.js";
+import * as recorded from "../../sim/older-builds/version-6.js";
 import { TabringStore } from "../../store.ts";
 import { Credentials } from "../../store/access/credentials.ts";
 import { Guest } from "../../store/access/guest.ts";
@@ -23,6 +23,6 @@ export const CURRENT = {
 export type Build = typeof CURRENT;
 
 export const PREVIOUS = recorded as unknown as Build;
-export const PREVIOUS_RELEASE = "0.4.0";
+export const PREVIOUS_RELEASE = "0.5.0";
 
 export const buildOf = (store: object): Build => (store instanceof PREVIOUS.TabringStore ? PREVIOUS : CURRENT);
