@@ -178,7 +178,7 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
-  readonly #personal = new PersonalData(this.#host, this.#buckets.device, (why) =>
+  readonly #personal = new PersonalData(this.#host, this.#buckets.device, this.#buckets.conflicts.marks, (why) =>
     this.closeBecause(why, "signed-out"),
   );
   readonly [INTERNALS]: StoreInternals = [this.#host, this.#buckets.device, this.#tables.opened];
@@ -551,6 +551,7 @@ export class TabringStore implements Store {
     parseArgument("The event to listen to", name, EVENT, nothing);
     parseArgument(`The listener for "${name}"`, listener, FUNCTION, nothing);
     const { signal } = parseOptions("on", options, STOPPABLE, nothing);
+    if (name === "conflict") return this.#buckets.conflicts.listen(listener as (event: unknown) => void, signal);
     return this.#listeners.add(name, listener, signal);
   }
 
@@ -629,10 +630,11 @@ export class TabringStore implements Store {
       keeperCode: parts.keeperCode,
       checks: parts.checks,
       guestCode: parts.guest?.driverCode,
-      isTraced: () => this.#listeners.has("trace"),
+      isTraced: () => this.#listeners.has("trace") || this.#buckets.conflicts.hasListeners,
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);
+        if (note.what === "merged" && note.changed && note.siblings > 1) this.#buckets.conflicts.onSiblings(note.key);
         if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
         if (note.what === "quota-reached") parts.onQuotaReached?.(this, this.#host, note.person);
         const warning = warningOf(note);

@@ -3,9 +3,27 @@
 import type { Note } from "../core/protocol/effect.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import type { Message } from "../core/protocol/message.ts";
+import type { Context } from "./requests.ts";
 import type { MessageFault } from "./faults.ts";
 import type { NodeInfo } from "./membership.ts";
 import type { StoreStatus } from "./status.ts";
+
+/** The payload of the event `conflict`. */
+export interface ConflictEvent {
+  /** The full key: `bucket/name`. */
+  readonly key: string;
+  readonly bucket: string;
+  /** The key within its bucket. */
+  readonly name: string;
+  /** The value that reads return. Undefined if a delete has won. */
+  readonly value: unknown;
+  /** All distinct values that are hidden now, including those of earlier events. Never empty. */
+  readonly hidden: readonly unknown[];
+  /** Whether one of the hidden values was written on this device or, for a guest, by this person. */
+  readonly own: boolean;
+  /** Pass this to `update`, `put` or `delete` to end the conflict. Values that were hidden since then remain. */
+  readonly context: Context;
+}
 
 /** The events of a store and their payloads. Subscribe with {@link Store.on}. */
 export interface StoreEvents {
@@ -13,6 +31,19 @@ export interface StoreEvents {
   status: StoreStatus;
   /** Fires when the members or their states may have changed. The payload is the result of `nodes()`. */
   membership: readonly NodeInfo[];
+  /**
+   * Fires when a concurrent write has hidden a value: in each page that gets, lists, updates or follows the key, and in
+   * the open tabs of a device whose write creates or meets the conflict. A listener is called once for each hidden
+   * version. A listener that is added later hears of the conflicts that the page has met and that still exist.
+   *
+   * It does not fire for equal values, for a delete that has lost, for the value of a `create` that has lost to a put
+   * or update, under last-write-wins, or in buckets that merge. A bucket with a codec, schema or seal must have been
+   * opened in this page.
+   *
+   * For a record, it fires when a field has concurrent values. `hidden` then has a copy of the record for each hidden
+   * field value, and `resolving` ends the conflict. `own` may miss an edit from another tab or an earlier visit.
+   */
+  conflict: ConflictEvent;
   /** Fires when a get returns more than one sibling. */
   siblings: { readonly key: string; readonly siblings: number };
   /**

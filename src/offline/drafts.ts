@@ -69,8 +69,14 @@ export class Drafts {
   readonly #device: Device;
   readonly #chains = new Map<Key, Chain>();
 
-  constructor(host: DraftsHost, device: Device) {
-    this.stale = new StaleRows(host, device.outbox);
+  /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
+  constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
+    this.stale = new (class extends StaleRows {
+      override toConflict(row: Row, stored: DvvSet): Row {
+        onConflict(row.key, stored);
+        return super.toConflict(row, stored);
+      }
+    })(host, device.outbox);
     this.#host = host;
     this.#device = device;
   }

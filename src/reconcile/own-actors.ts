@@ -92,9 +92,9 @@ export class OwnActors {
     this.#latest.clear();
   }
 
-  /** Whether this page has made the step. */
-  owns([actor]: Step): boolean {
-    return this.#latest.has(actor);
+  /** Whether this page has made the step, or else this one of its stores. */
+  owns([actor]: Step, store?: object): boolean {
+    return (store ? this.#byStore.get(store) : this.#latest)?.has(actor) === true;
   }
 
   /** Returns a function that runs one change, any number of times. Each run discards the result of the one before. */

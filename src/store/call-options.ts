@@ -249,6 +249,7 @@ const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {
   status: true,
   membership: true,
   siblings: true,
+  conflict: true,
   warning: true,
   refused: true,
   trace: true,

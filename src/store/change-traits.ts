@@ -37,6 +37,25 @@ export const DELETE_FINDS = Symbol.for("tabring.delete-finds");
 /** The property in which a codec offers a `Runs` for each call, given an object that identifies the store. */
 export const CODEC_RUNS = Symbol.for("tabring.codec-runs");
 
+/** The property in which a codec offers `FieldConflicts`. */
+export const CODEC_CONFLICTS = Symbol.for("tabring.codec-conflicts");
+
+/** The part of a `ConflictEvent` that depends on the type of the values. `ids` names the hidden writes. */
+export interface Conflict {
+  readonly value: unknown;
+  readonly hidden: readonly unknown[];
+  readonly ids: readonly string[];
+  readonly own: boolean;
+}
+
+/** For a type that merges siblings, but keeps concurrent writes of one field within the value. */
+export interface FieldConflicts {
+  /** A quick test of a decoded value. */
+  has(value: unknown): boolean;
+  /** `isOwn` says for each sibling whether this device has written it. `store` is as for CODEC_RUNS. */
+  of(address: string, siblings: readonly Uint8Array[], isOwn: readonly boolean[], store: object): Conflict;
+}
+
 /** Runs one call's change, in such a way that each run supersedes the earlier ones. */
 export interface Runs {
   /** `loan` is the lent dot under which the result will be written. Without an `era`, new actors have no birth. */

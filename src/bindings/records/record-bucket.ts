@@ -11,13 +11,21 @@ import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts"
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { PUT_CHANGES, type PutChanges, mapEntries } from "../../store/buckets/bulk-calls.ts";
 import { repeatedChange } from "../../store/buckets/repeated-change.ts";
-import { CHANGE_AS_GUESS, CHANGE_IS_BLIND, CHANGE_REPLACES_SHOWN, CODEC_RUNS } from "../../store/change-traits.ts";
+import {
+  CHANGE_AS_GUESS,
+  CHANGE_IS_BLIND,
+  CHANGE_REPLACES_SHOWN,
+  CODEC_CONFLICTS,
+  CODEC_RUNS,
+  type FieldConflicts,
+} from "../../store/change-traits.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json, jsonCopy } from "../../store/json.ts";
 import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
 import { actors } from "../page-actors.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews, type ViewCall, type ViewPin } from "./last-views.ts";
+import { fieldConflicts } from "./record-conflicts.ts";
 import { RecordSchema } from "./record-schema.ts";
 import {
   IMPLIED,
@@ -96,9 +104,9 @@ function plainJson(value: unknown): unknown {
   return value;
 }
 
-function codecOf(toJson: (value: Fields) => unknown, showMerged = showSiblings) {
+function codecOf(toJson: (value: Fields) => unknown, conflicts?: FieldConflicts, showMerged = showSiblings) {
   const codec: Codec<Fields> = {
-    ...{ [CODEC_RUNS]: actors.newRuns },
+    ...{ [CODEC_RUNS]: actors.newRuns, [CODEC_CONFLICTS]: conflicts },
     encode: (value) => json().encode(toJson(value)),
     decode(bytes) {
       const record = recordFromJson(decodeJson(bytes, Infinity));
@@ -155,12 +163,13 @@ export function recordBucket(
     const marked = shapes.marked(record);
     return marked === record ? value : recordToJson(marked);
   };
+  const conflicts = fieldConflicts(shapes, toShow);
   const reader = open(
-    { ...plain, ...codecOf(createdJson, (siblings) => remember(lastRead, shapes.merged(siblings))) },
+    { ...plain, ...codecOf(createdJson, conflicts, (siblings) => remember(lastRead, shapes.merged(siblings))) },
     { write: toStore, read: (address, value) => remember(address, historyOf(value)!) },
   );
   // A write reads through its own bucket, because the caller has not seen what that read finds.
-  const writer = open({ ...plain, ...codecOf((value) => recordToJson(historyOf(value)!)) });
+  const writer = open({ ...plain, ...codecOf((value) => recordToJson(historyOf(value)!), conflicts) });
 
   /** A put as a function for `update`. Its `call` must be ended. */
   const putOf = (key: string, value: unknown, context?: unknown, pin?: ViewPin) => {

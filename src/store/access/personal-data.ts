@@ -14,6 +14,7 @@ import { FLAG, FUNCTION, type Kinds, parseOptions } from "../../driver/arguments
 import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
 import { RECEIPT } from "../../offline/receipts.ts";
 import { namesOfFiles } from "../../offline/device-files.ts";
+import type { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW, type SavedRow } from "../../offline/outbox-row.ts";
 import { pause } from "../../offline/kept-requests.ts";
@@ -38,6 +39,7 @@ const OPTIONS: Kinds<SignOutOptions> = {
 export class PersonalData {
   readonly #host: StoreHost;
   readonly #device: Device;
+  readonly #marks: DeviceMarks;
   readonly #closeStore: (why: string) => Promise<void>;
   /** The names of the entries that this tab has written, and not deleted since. */
   readonly #written = new Set<string>();
@@ -52,7 +54,8 @@ export class PersonalData {
   /** Set if the login has named nobody or another user. It resolves when the store has closed. */
   #closedByLogin: Promise<void> | undefined;
 
-  constructor(host: StoreHost, device: Device, closeStore: (why: string) => Promise<void>) {
+  constructor(host: StoreHost, device: Device, marks: DeviceMarks, closeStore: (why: string) => Promise<void>) {
+    this.#marks = marks;
     this.#host = host;
     this.#device = device;
     this.#closeStore = closeStore;
@@ -245,7 +248,7 @@ export class PersonalData {
       this.#leaving === undefined
         ? entries
         : entries.filter(([name, value]) => value === undefined || (name.startsWith(ROW) && !this.#leaving!.discards));
-    return {
+    return this.#marks.attach({
       open: (listener) => void (this.#listener = listener),
       read: async (...prefixes) => {
         const entries = await disk.read(...prefixes);
@@ -262,6 +265,6 @@ export class PersonalData {
       },
       announce: (entries) => disk.announce(kept(entries)),
       close: () => undefined,
-    };
+    });
   }
 }

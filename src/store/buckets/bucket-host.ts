@@ -19,6 +19,8 @@ import type { Guest } from "../access/guest.ts";
 import { assertAdmitted } from "../access/store-access.ts";
 import { LiveSource } from "../../values/live.ts";
 import type { StoreHost } from "../parts.ts";
+import { bucketOptions } from "../call-options.ts";
+import { Conflicts } from "./conflicts.ts";
 import { DeferredSteps } from "./deferred-steps.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
@@ -30,13 +32,14 @@ import { OperationUses } from "./operation-uses.ts";
 import type { RequestHost } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { taskGate } from "./task-gate.ts";
-import type { MergeRules } from "./versions.ts";
+import { type MergeRules, VersionReader } from "./versions.ts";
 
 const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
 /** Keys here are full store keys: `bucket/key`. */
 export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   readonly seen: SeenVersions;
+  readonly conflicts: Conflicts;
   readonly device: Device;
   /** The reads of buckets with `offline: "keep"`. */
   readonly kept: DeviceReads;
@@ -101,7 +104,11 @@ export function bucketHost(
     get: (...request) => (guest() ?? calls).get(...request),
     read: (...request) => (guest() ?? calls).read(...request),
     put: (...request) => (guest() ?? calls).put(...request),
-    send: (...request) => (guest() ?? calls).send(...request),
+    send(key, write, options) {
+      const sending = (guest() ?? calls).send(key, write, options);
+      conflicts.onSend(key, write, sending);
+      return sending;
+    },
     guest,
     ids: () => guest()?.ids ?? MEMBER_IDS,
     self: () => parts().node,
@@ -118,7 +125,9 @@ export function bucketHost(
   const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
   const below = (bound: number) => random().below(bound);
   const writing = { ...requests, undeliverable, inTurnOfTabs, below, followed: (key: Key) => followed.recordOf(key) };
-  const drafts = new Drafts(writing, device);
+  const drafts = new Drafts(writing, device, (key, stored) => conflicts.suspect(key, stored));
+  const plainReader = (name: string) => new VersionReader(host, name, bucketOptions(undefined));
+  const conflicts: Conflicts = new Conflicts({ ...requests, storedOf, plainReader }, device, drafts);
   const sender = new Sender(writing, device, drafts);
   const newOperation = () => requests.ids().own(toHex(parts().random(16)));
   const files = new FileDelivery(
@@ -157,8 +166,9 @@ export function bucketHost(
     return outcomes.length === 0 ? undefined : within(requests, endsAt, Promise.all(outcomes), EARLIER_CALL);
   };
   const waitingReads = new Set<Key>();
-  return {
+  const host: BucketHost = {
     ...requests,
+    conflicts,
     refusedWrites,
     nextTask,
     deferred,
@@ -188,6 +198,7 @@ export function bucketHost(
       sender.lanes.onStatus();
       files.onStatus();
       reviewCache();
+      void conflicts.readDue();
       followed.review();
     },
     followed,
@@ -218,4 +229,5 @@ export function bucketHost(
       return Object.hasOwn(merges, merge) ? merges[merge] : undefined;
     },
   };
+  return host;
 }

@@ -314,13 +314,16 @@ export class BucketLists<Value> {
     }
   }
 
-  #unreadable({ address, clock }: Shown, error: unknown): UnreadableEntry {
+  #unreadable({ address, versions, clock }: Shown, error: unknown): UnreadableEntry {
+    this.#host.conflicts.check(this.#versions, address, versions, clock);
     // The caller learns of this value, so its next put must replace it. A sealed bucket's put checks the seal first.
     if (this.#options.unreadable === "report" && clock.length > 0) this.#host.seen.add(address, clock);
     return { key: keyWithin(this.#name, address), error: error as Error };
   }
 
-  #markSeen({ address, clock }: Shown, except: Shown["versions"] = []): void {
+  #markSeen(shown: Shown, except: Shown["versions"] = [], value?: Value): void {
+    const { address, versions } = shown;
+    const clock = this.#host.conflicts.check(this.#versions, address, versions, shown.clock, value);
     if (this.#options.overwrites !== "seen" || clock.length === 0) return;
     const unseen = except.flatMap(({ value, dots }) => (value && dots ? { dots } : []));
     this.#host.seen.add(address, clockWithout(clock, unseen));
@@ -333,7 +336,7 @@ export class BucketLists<Value> {
     const isHidden = value === undefined && values.length > 0;
     if (isHidden) this.#behindDelete.set(shown, values);
     // A list cannot show the values behind a delete, so the next put must not replace them.
-    this.#markSeen(shown, isHidden && this.#versions.showsNewest ? versions : []);
+    this.#markSeen(shown, isHidden && this.#versions.showsNewest ? versions : [], value);
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
     const entry: Entry<Value> = {

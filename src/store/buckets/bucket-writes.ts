@@ -45,6 +45,7 @@ export class BucketWrite<Value> {
     this.#steps = steps;
     this.#call = call;
     this.#given = given;
+    steps.host.conflicts.onWrite(steps.versions);
     this.#moveTo((all.length > 1 ? all.find((form) => steps.host.device.knows(form)) : undefined) ?? fresh);
   }
 

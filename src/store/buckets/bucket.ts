@@ -56,7 +56,9 @@ export function makeBucket<Value>(
     ...quorums
   } = others;
   const seal = sealOf(host.cluster(), options);
-  const versions = new VersionReader(host, name, options, seal);
+  const isPlain = !(given?.codec ?? seal ?? validator ?? options.reconcile ?? given?.policy ?? given?.conflicts);
+  const versions = new VersionReader(host, name, options, seal, isPlain);
+  host.conflicts.onOpen(versions);
   const lists = new BucketLists(host, name, options, versions);
   /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (address: Key, value: Value): Uint8Array =>
@@ -128,13 +130,17 @@ export function makeBucket<Value>(
   const read = async (address: Key, asked: Read, onFound?: OnFound): Promise<BucketGetResult<Value>> => {
     // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
     const { expiresAt: _all, ...got } = await look(address, asked);
-    if (overwrites === "seen") host.seen.add(address, clockOf(address, got.context));
     onFound?.(got.siblings);
+    let shown: ReturnType<typeof versions.read> | undefined;
     try {
-      return { ...BLANK, ...got, ...versions.read(address, got.siblings) };
+      shown = versions.read(address, got.siblings);
+      return { ...BLANK, ...got, ...shown };
     } catch (error) {
       if (!asked.reportsError) throw error;
       return { ...got, values: [], value: undefined, error: asError(error) };
+    } finally {
+      const seen = host.conflicts.check(versions, address, got.siblings, clockOf(address, got.context), shown?.value);
+      if (overwrites === "seen") host.seen.add(address, seen);
     }
   };
 

@@ -83,6 +83,7 @@ export class Put<Value> implements WriteCall {
     const isAtCall = known.value === undefined;
     const value = (known.value ??= this.#plain && sealed(address, this.#plain));
     if (asked.context !== undefined) return { value, options: asked };
+    host.conflicts.check(versions, address, found.siblings, found.clock);
     // This throws before a value that cannot be unsealed is replaced, or gets a sibling under another key.
     if (versions.seal) versions.unsealed(address, found.siblings);
     if (asked.finds !== undefined) {

@@ -85,10 +85,12 @@ export class Update<Value> implements WriteCall {
 
   plan(address: Key, found: Found, loan?: Dot): Plan | undefined {
     const { host, versions } = this.#steps;
+    host.conflicts.check(versions, address, found.siblings, found.clock);
     const made = this.#namedOf(address)?.attemptIn(found);
     this.#earlier = made && { address, bytes: made.value };
     if (made !== undefined) return undefined;
-    const { bytes, operation, isGuess } = this.#attemptOn(address, found, loan);
+    const { value: result, bytes, operation, isGuess } = this.#attemptOn(address, found, loan);
+    host.conflicts.onPlanned(versions, address, result);
     const shown = versions.shown(found.siblings);
     // A late run must not make a value permanent that has expired since the call.
     if (shown.length > 0 || !this.isOver) this.#deadline = expiryOf(shown).expiresAt;

@@ -1,12 +1,14 @@
 /** Resolves the versions of a key into the single value that a bucket returns. */
 
 import type { Codec, Merge, Siblings } from "../../api.ts";
-import { bytesEqual } from "../../base/bytes.ts";
+import { bytesEqual, toHex } from "../../base/bytes.ts";
 import { UnknownMergeError } from "../../base/errors.ts";
+import { md5Of } from "../../base/md5.ts";
+import { CODEC_CONFLICTS, type Conflict, type FieldConflicts } from "../change-traits.ts";
 import { CODEC, type ChosenOptions } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../core/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../driver/arguments.ts";
-import { type Version, compareAge, isCommon, newestOf } from "../../values/version-order.ts";
+import { type Version, compareAge, halfId, isCommon, newestOf } from "../../values/version-order.ts";
 import { expiryOf } from "../../values/expiry.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
 import { decoding } from "./decoding.ts";
@@ -48,6 +50,11 @@ function distinctValues<One extends Version>(versions: readonly One[]): One[] {
   return live.filter((one) => !isCommon(one) || !initial.some((other) => repeats(one, other)));
 }
 
+/** Whether this is the value of a `create` of a new key, whose id `creation.ts` derives from the key and the value. */
+function isInitial(address: string, version: Version): boolean {
+  return isCommon(version) && version.operation.includes(halfId(address, toHex(md5Of(version.value!))).slice(0, 8));
+}
+
 /** The property is not enumerable, and not a second argument, which an existing merge function might misread. */
 function withAuthors<Value>(values: Value[], authors: Siblings<Value>["authors"]): Siblings<Value> {
   return Object.defineProperty(values, "authors", { value: authors });
@@ -61,14 +68,19 @@ export interface MergeRules {
 
 export class VersionReader<Value> {
   readonly #rules: MergeRules;
-  readonly #name: string;
+  readonly name: string;
   readonly #options: ChosenOptions<Value>;
   readonly seal: BucketSeal | undefined;
+  /** Whether a bucket without options would read the same values. */
+  readonly isPlain: boolean;
+  readonly fieldConflicts: FieldConflicts | undefined;
 
-  constructor(rules: MergeRules, name: string, options: ChosenOptions<Value>, seal: BucketSeal | undefined) {
+  constructor(rules: MergeRules, name: string, options: ChosenOptions<Value>, seal?: BucketSeal, isPlain = false) {
     this.seal = seal;
     this.#rules = rules;
-    this.#name = name;
+    this.name = name;
+    this.isPlain = isPlain;
+    this.fieldConflicts = (options.codec as { readonly [CODEC_CONFLICTS]?: FieldConflicts })[CODEC_CONFLICTS];
     this.#options = options;
   }
 
@@ -110,6 +122,35 @@ export class VersionReader<Value> {
     return { values, value, ...expiryOf(shown), ...(author !== undefined && { author }) };
   }
 
+  /** The distinct values that the shown one hides, newest first. Throws if the shown value cannot be read. */
+  conflictIn(
+    address: string,
+    versions: readonly Version[],
+    isOwn: (version: Version) => boolean,
+  ): Conflict & { readonly unreadable?: readonly Version[] } {
+    const live = versions.filter(({ value }) => value !== null).sort((a, b) => compareAge(b, a));
+    if (this.fieldConflicts)
+      return this.fieldConflicts.of(address, this.unsealed(address, live), live.map(isOwn), this.#rules);
+    const shown = this.shown(versions);
+    const distinct = this.unsealed(address, shown);
+    const [hidden, losers, unreadable]: [Value[], Version[], Version[]] = [[], [], []];
+    for (const version of live)
+      try {
+        // An initial value is meant to give way to a real write.
+        if (!isCommon(newestOf(versions)) && isInitial(address, version)) continue;
+        const bytes = this.unsealed(address, [version])[0]!;
+        const twin = distinct.findIndex((other) => bytesEqual(other, bytes));
+        if (twin === 0 && shown.length > 0) continue;
+        if (twin < 0) hidden.push(this.#decode(address, bytes.slice()));
+        distinct.push(bytes);
+        losers.push(version);
+      } catch {
+        unreadable.push(version);
+      }
+    const [value] = this.#decoded(address, shown);
+    return { value, hidden, ids: losers.map(({ operation }) => operation), own: losers.some(isOwn), unreadable };
+  }
+
   /** Returns copies of the values, because codecs may keep or modify the bytes. May throw a `SealError`. */
   unsealed(address: string, versions: readonly Version[]): Uint8Array[] {
     const live = versions.filter(({ value }) => value !== null);
@@ -145,7 +186,7 @@ export class VersionReader<Value> {
     if (policy === "last-write-wins") return policy;
     const authorsOf = (live: readonly Version[]) => live.map(({ author }) => author);
     if (reconcile !== undefined) return (live) => reconcile(withAuthors(this.#decoded(address, live), authorsOf(live)));
-    const set = policy ?? this.#rules.policyOf(this.#name) ?? "siblings";
+    const set = policy ?? this.#rules.policyOf(this.name) ?? "siblings";
     if (set === "last-write-wins") return set;
     const name = mergeNameOf(set);
     const merge = name === undefined ? undefined : this.#rules.mergeNamed(name);
