@@ -1,5 +1,5 @@
 /**
- * Runs the current `openStore` for pages on the databases that two guests of release 0.4.0 left in a browser
+ * Runs the current `openStore` for pages on the databases that guests of releases 0.4.0 and 0.5.0 left in a browser
  * (`tool/record/recorded-browser.mjs`), with the current server on the folder that was recorded with them.
  */
 
@@ -7,7 +7,7 @@ import "fake-indexeddb/auto";
 import { readFileSync } from "node:fs";
 import { IDBFactory } from "fake-indexeddb";
 import { openDB } from "idb";
-import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { counter, record } from "../../src/crdt.ts";
 import { files } from "../../src/files.ts";
 import { type Store, openStore } from "../../src/index.ts";
@@ -15,13 +15,12 @@ import { parseValue } from "../../src/testing/recorded-values.ts";
 import { PageSocket } from "../support/page-socket.ts";
 import { recordedFolder } from "../support/recorded-folder.ts";
 
-const RECORDING = new URL("../../src/sim/older-builds/version-5-server-browser.tsv", import.meta.url);
-
-beforeEach(async () => {
+async function loadBrowser(file: string): Promise<void> {
+  const recording = new URL(`../../src/sim/older-builds/${file}`, import.meta.url);
   const page = { window: new EventTarget(), document: new EventTarget(), navigator: {}, indexedDB: new IDBFactory() };
   for (const [name, value] of Object.entries({ ...page, WebSocket: PageSocket })) vi.stubGlobal(name, value);
   // The databases are created without the current code, whose schemas may be newer. Each has one object store.
-  for (const line of readFileSync(RECORDING, "utf8").trim().split("\n")) {
+  for (const line of readFileSync(recording, "utf8").trim().split("\n")) {
     const [name = "", version, store = "", key = "", value = ""] = line.split("\t");
     const database = await openDB(name, Number(version), { upgrade: (fresh) => void fresh.createObjectStore(store) });
     await database.put(store, parseValue(value), parseValue(key) as string);
@@ -29,11 +28,29 @@ beforeEach(async () => {
   }
   // Test files share a process, and the next one must not take it for a page.
   onTestFinished(() => void vi.unstubAllGlobals());
-});
+}
 
 const drained = (page: Store) => expect.poll(() => page.unspread.current, { timeout: 60_000 }).toBe(0);
 
-describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) => {
+/** The contents of the buckets of the guest with this name. */
+async function shownAt(store: Store, name: string) {
+  const lists = await store.bucket<string[]>(`${name}-lists`).list();
+  const counts = await store.bucket(`${name}-counts`, counter()).list();
+  return {
+    lists: Object.fromEntries(lists.map(({ key, value }) => [key, value.join(" ")])),
+    conflicts: lists.filter(({ conflict }) => conflict).map(({ key }) => key),
+    counts: Object.fromEntries(counts.map(({ key, value }) => [key, value.total])),
+    card: (await store.bucket(`${name}-cards`, record()).get("tent")).value,
+    file: await (await files(store, `${name}-files`).get("receipt"))?.text(),
+  };
+}
+
+describe.each([
+  ["0.4.0", "login", 5],
+  ["0.4.0", "link", 5],
+  ["0.5.0", "login", 6],
+  ["0.5.0", "link", 6],
+] as const)("a guest of %s with a %s", (_, name, version) => {
   const REFUSED = ["discarded", "retried"].map((key) => ({
     key: `${name}-locked/${key}`,
     value: `to be ${key}`,
@@ -41,7 +58,8 @@ describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) =
   }));
 
   async function recorded() {
-    const { cluster, guests, start } = await recordedFolder(5);
+    await loadBrowser(`version-${version}-server-browser.tsv`);
+    const { cluster, guests, start } = await recordedFolder(version);
     /** Without seeds the page is offline, so its login fails too, and the store must use the remembered grant. */
     const open = async (seeds: readonly string[] = []): Promise<Store> => {
       const login = () => (seeds.length > 0 ? guests.login : Promise.reject(new TypeError("Failed to fetch")));
@@ -52,21 +70,9 @@ describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) =
     return { start, open };
   }
 
-  async function shownAt(store: Store) {
-    const lists = await store.bucket<string[]>(`${name}-lists`).list();
-    const counts = await store.bucket(`${name}-counts`, counter()).list();
-    return {
-      lists: Object.fromEntries(lists.map(({ key, value }) => [key, value.join(" ")])),
-      conflicts: lists.filter(({ conflict }) => conflict).map(({ key }) => key),
-      counts: Object.fromEntries(counts.map(({ key, value }) => [key, value.total])),
-      card: (await store.bucket(`${name}-cards`, record()).get("tent")).value,
-      file: await (await files(store, `${name}-files`).get("receipt"))?.text(),
-    };
-  }
-
   test("starts offline with its cache, its waiting writes and its refused writes", async () => {
     const page = await (await recorded()).open();
-    expect(await shownAt(page)).toEqual({
+    expect(await shownAt(page, name)).toEqual({
       lists: {
         added: "tea",
         cached: "bread",
@@ -89,12 +95,12 @@ describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) =
   test("delivers each waiting write once, and no guess hides the real value", async () => {
     const { start, open } = await recorded();
     const { store, invite } = await start();
-    expect((await shownAt(store)).counts).toEqual({ unconfirmed: 11, unsent: 10 });
+    expect((await shownAt(store, name)).counts).toEqual({ unconfirmed: 11, unsent: 10 });
     const page = await open(invite.seeds);
     await page.ready();
     await drained(page);
     for (const reader of [store, page])
-      expect(await shownAt(reader)).toEqual({
+      expect(await shownAt(reader, name)).toEqual({
         lists: {
           added: "tea",
           cached: "bread",
@@ -135,4 +141,30 @@ describe.each(["login", "link"] as const)("a guest of 0.4.0 with a %s", (name) =
     expect((await reloaded.bucket(`${name}-lists`).get("added")).value).toEqual(["tea"]);
     expect([reloaded.unspread.current, reloaded.refusedWrites.current]).toEqual([0, []]);
   });
+});
+
+test("the receipts of a guest of 0.5.0 bring back the acknowledged writes that a restored server lacks", async () => {
+  await loadBrowser("version-6-server-receipts.tsv");
+  const { cluster, guests, start } = await recordedFolder(6);
+  const { store, invite } = await start();
+  expect(await shownAt(store, "later")).toEqual({
+    lists: { deleted: "bread", edited: "bread" },
+    conflicts: [],
+    counts: { visits: 10 },
+    card: { title: "Tent", column: "todo" },
+    file: undefined,
+  });
+  const page = await openStore({ cluster, seeds: invite.seeds, grant: guests.later });
+  onTestFinished(() => page.close());
+  const written = {
+    lists: { added: "tea", edited: "bread tea" },
+    conflicts: [],
+    counts: { visits: 11 },
+    card: { title: "Tent", column: "done" },
+    file: "paid",
+  };
+  await expect.poll(() => shownAt(store, "later"), { timeout: 60_000 }).toEqual(written);
+  await drained(page);
+  for (const reader of [store, page]) expect(await shownAt(reader, "later")).toEqual(written);
+  expect(page.refusedWrites.current).toEqual([]);
 });

@@ -1,8 +1,11 @@
-/** Runs the current server on data folders written by protocol versions 3 to 5 (`tool/record/record-server.mjs`). */
+/** Runs the current server on data folders written by protocol versions 3 to 6 (`tool/record/record-server.mjs`). */
 
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { expect, onTestFinished, test } from "vitest";
+import { type KeyChange, reaction } from "../../signaling/reactions/reaction.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
 import { openStore } from "../../src/node/index.ts";
 import {
@@ -13,7 +16,7 @@ import {
 } from "../../src/testing/recorded-contents.ts";
 import { recordedFolder } from "../support/recorded-folder.ts";
 
-test.each([3, 4, 5])("a folder of version %i keeps its identity and data across a restart", async (version) => {
+test.each([3, 4, 5, 6])("a folder of version %i keeps its identity and data across a restart", async (version) => {
   const { start, cursor } = await recordedFolder(version);
   const first = await start();
   await expectRecordedBuckets(first.store);
@@ -28,7 +31,7 @@ test.each([3, 4, 5])("a folder of version %i keeps its identity and data across 
   if (version >= 4) expect(await recordedPartitions(store)).toBe(2);
 });
 
-test.each([4, 5])("the role and the revocations in a folder of version %i apply to its grants", async (version) => {
+test.each([4, 5, 6])("the role and the revocations in a folder of version %i apply to its grants", async (version) => {
   const { start, grants } = await recordedFolder(version);
   const { store, invite } = await start();
   const { cluster, seeds } = invite;
@@ -47,7 +50,7 @@ test.each([4, 5])("the role and the revocations in a folder of version %i apply 
   await expect(guest.table("stock").get({ isbn: "emma" })).rejects.toMatchObject(denied);
 });
 
-test.each([4, 5])("the table history in a folder of version %i restores a dropped table", async (version) => {
+test.each([4, 5, 6])("the table history in a folder of version %i restores a dropped table", async (version) => {
   const { start, moments } = await recordedFolder(version);
   const { store } = await start();
   const states = [];
@@ -59,8 +62,8 @@ test.each([4, 5])("the table history in a folder of version %i restores a droppe
   expect(states).toEqual([{ ada: 2 }, { ada: 1, bob: 1 }, { bob: 1 }]);
 });
 
-test("the scopes, the ended session and the quota in a folder of version 5 apply to their user", async () => {
-  const { start, user } = await recordedFolder(5);
+test.each([5, 6])("a user keeps its scopes, ended session and quota from a folder of version %i", async (version) => {
+  const { start, user } = await recordedFolder(version);
   const { store, invite } = await start();
   const { cluster, seeds } = invite;
   await expect(openStore({ cluster, seeds, grant: user.endedGrant })).rejects.toMatchObject({ reason: "expired" });
@@ -79,8 +82,8 @@ test("the scopes, the ended session and the quota in a folder of version 5 apply
   expect(await expenses.put("flat/power", large)).toMatchObject({ reached: true });
 });
 
-test("a folder of version 5 keeps its period of forgetting, and a further purge drops only tombstones", async () => {
-  const { store } = await (await recordedFolder(5)).start();
+test.each([5, 6])("a folder of version %i still forgets, and a purge drops only tombstones", async (version) => {
+  const { store } = await (await recordedFolder(version)).start();
   expect(store.status.forgetting.afterMs).toBe(7 * 86_400_000);
   expect((await store.get("purged/forgotten")).siblings).toEqual([]);
   expect((await store.get("notes/gone")).siblings).toHaveLength(1);
@@ -90,8 +93,8 @@ test("a folder of version 5 keeps its period of forgetting, and a further purge 
   expect(await store.setAside()).toEqual([]);
 });
 
-test("a consumer of the stream in a folder of version 5 continues from its position without a gap", async () => {
-  const { start, stream } = await recordedFolder(5);
+test.each([5, 6])("a stream's consumer continues without a gap in a folder of version %i", async (version) => {
+  const { start, stream } = await recordedFolder(version);
   const config = dynamodbConfig((await start()).store);
   const streams = new DynamoDBStreams(config);
   await new DynamoDB(config).putItem({ TableName: "orders", Item: { id: { S: "second" }, state: { S: "new" } } });
@@ -103,4 +106,48 @@ test("a consumer of the stream in a folder of version 5 continues from its posit
       { eventName: "REMOVE", dynamodb: { OldImage: { state: { S: "paid" } } } },
       { eventName: "INSERT", dynamodb: { NewImage: { state: { S: "new" } } } },
     ]);
+});
+
+test("a `.tabring` of version 6 keeps its database and its secret in `.git`", async () => {
+  const { start, dataFolder } = await recordedFolder(6);
+  await expectRecordedBuckets((await start()).store);
+  const dataIn = async (folder: string) => (await readdir(folder)).filter((name) => /\.(db|identity)$/.test(name));
+  expect((await dataIn(join(dataFolder, ".git"))).sort()).toEqual(["tabring.db", "tabring.identity"]);
+  expect(await dataIn(dataFolder)).toEqual([]);
+});
+
+test("the erased user of a folder of version 6 has no data, and is not admitted again after a purge", async () => {
+  const { start, erasedGrant } = await recordedFolder(6);
+  const { store, invite } = await start();
+  const { cluster, seeds } = invite;
+  expect(await store.bucket("drafts").list()).toMatchObject([{ key: "shared", value: "begun and continued" }]);
+  expect(await store.scopes("dan")).toEqual([]);
+  await store.purge();
+  await expect(openStore({ cluster, seeds, grant: erasedGrant })).rejects.toMatchObject({ reason: "expired" });
+  await expect(store.grant({ role: "author", user: "dan", expiresMs: 60_000 })).rejects.toThrow(/has been erased/);
+  await expect(store.addScopes("dan", ["flat"])).rejects.toThrow(/has been erased/);
+});
+
+test.each([
+  ["at the first start", false],
+  // The server then looks at every key again, and only the receipts tell it what has been handled.
+  ["after a start without it", true],
+])("a reaction gets just the pending changes of a folder of version 6, with their ids, %s", async (_, pauses) => {
+  const { start, pendingIds } = await recordedFolder(6);
+  if (pauses) await (await start()).close();
+  const changes: Partial<KeyChange<unknown>>[] = [];
+  const mail = reaction({
+    bucket: "parcels",
+    run: ({ key, value, isFirst, id }) => changes.push({ key, value, isFirst, id }),
+  });
+  const { store } = await start({ reactions: { mail } });
+  await expect.poll(() => changes.length, { timeout: 60_000 }).toBeGreaterThanOrEqual(3);
+  await store.bucket("parcels").put("handled", "delivered");
+  await expect.poll(() => changes.map(({ value }) => value), { timeout: 60_000 }).toContain("delivered");
+  expect(changes.toSorted((a, b) => a.key!.localeCompare(b.key!))).toMatchObject([
+    { key: "added", value: "sent", isFirst: true, id: pendingIds.added },
+    { key: "deleted", value: undefined, isFirst: false, id: pendingIds.deleted },
+    { key: "edited", value: "sent", isFirst: false, id: pendingIds.edited },
+    { key: "handled", value: "delivered", isFirst: false },
+  ]);
 });

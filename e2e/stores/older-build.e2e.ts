@@ -1,5 +1,5 @@
 /**
- * Tests pages of the recorded builds of 0.2.0 ("old"), 0.3.0 and 0.4.0 together with pages of the current build, on one
+ * Tests pages of the recorded builds of 0.2.0 ("old") to 0.5.0 together with pages of the current build, on one
  * origin and with the current server. A tab is upgraded as it would be for a user: it loads the new page, which opens
  * the database that the old page left.
  */
@@ -19,6 +19,7 @@ const BUILDS = {
   old: "../../src/sim/older-builds/version-3.js",
   "0.3.0": "../../src/sim/older-builds/version-4.js",
   "0.4.0": "../../src/sim/older-builds/version-5.js",
+  "0.5.0": "../../src/sim/older-builds/version-6.js",
   new: "../../src/index.ts",
 };
 type Build = keyof typeof BUILDS;
@@ -121,6 +122,7 @@ test("an old and a new tab share buckets and tables with today's server, and the
 for (const [release, protocol] of [
   ["0.3.0", 4],
   ["0.4.0", 5],
+  ["0.5.0", 6],
 ] as const)
   test(`a tab of ${release} shares its data with a new tab, and is upgraded as the same node`, async ({ context }) => {
     const [released, current] = [await open(context, invited(release)), await open(context, invited("new"))];

@@ -1,21 +1,24 @@
 /** Starts the current server on a copy of a data folder that `tool/record/record-server.mjs` has recorded. */
 
-import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
+import { cp, mkdtemp, readFile, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished } from "vitest";
+import type { ServerOptions } from "../../signaling/server-options.ts";
 import { startServer } from "../../signaling/store-server.ts";
 import { resumeWallClockAfter } from "../../src/testing/recorded-contents.ts";
 
-/** Version 3 has only the strings, and version 4 lacks the fields from `stream` on. */
+/** Version 3 has only the strings, version 4 ends before `stream`, and version 5 before the guest `later`. */
 interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string> {
   readonly grants: Record<"valid" | "revokedLink" | "revokedUser" | "closedLink", string>;
   readonly moments: readonly number[];
   readonly closedAt?: number;
   readonly stream: Record<"StreamArn" | "ShardId" | "SequenceNumber" | "NextShardIterator", string>;
   readonly user: { readonly grant: string; readonly endedGrant: string; readonly storedBytes: number };
-  readonly guests: Record<"login" | "link", string>;
+  readonly guests: Record<"login" | "link" | "later", string>;
+  readonly erasedGrant: string;
+  readonly pendingIds: Record<"added" | "edited" | "deleted", string>;
 }
 
 /** Copies the recorded folder. `start` runs a server on the copy, and checks its identity. */
@@ -23,17 +26,20 @@ export async function recordedFolder(version: number) {
   const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-server`, import.meta.url));
   const facts = JSON.parse(await readFile(`${recorded}.json`, "utf8")) as Facts;
   if (facts.closedAt !== undefined) resumeWallClockAfter(facts.closedAt);
-  const dataFolder = await mkdtemp(join(tmpdir(), "tabring-recorded-"));
-  onTestFinished(() => rm(dataFolder, { recursive: true }));
-  await cp(recorded, dataFolder, { recursive: true });
+  const parent = await mkdtemp(join(tmpdir(), "tabring-recorded-"));
+  onTestFinished(() => rm(parent, { recursive: true }));
+  const dataFolder = join(parent, version >= 6 ? ".tabring" : "data");
+  // The recording has `dot-git` for `.git`, which git cannot store.
+  for (const name of await readdir(recorded))
+    await cp(join(recorded, name), join(dataFolder, name.replace(/^dot-/, ".")), { recursive: true });
 
-  const start = async () => {
-    const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder });
+  const start = async (options: ServerOptions = {}) => {
+    const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder, ...options });
     onTestFinished(() => server.close());
     await server.store.ready();
     expect(server.invite).toMatchObject({ cluster: facts.cluster, secret: facts.secret });
     expect(server.store.status).toMatchObject({ node: facts.node, members: 1 });
     return server;
   };
-  return { ...facts, start };
+  return { ...facts, dataFolder, start };
 }

@@ -1,6 +1,6 @@
 /**
- * The current build on a database of schema 5, including its journal, as written by versions 3 to 5, and on the cache
- * and outbox of versions 4 and 5 (`tool/record/record-database.mjs`).
+ * The current build on a database of schema 5, including its journal, as written by versions 3 to 6, and on the cache
+ * and outbox of versions 4 to 6 (`tool/record/record-database.mjs`).
  */
 
 import "fake-indexeddb/auto";
@@ -91,30 +91,33 @@ async function rowsInJournal(): Promise<number> {
   return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
 }
 
-test.each([3, 4, 5])("a database of version %i keeps its buckets and tables across a checkpoint", async (version) => {
-  const cursor = await createDatabases(version);
-  expect(await rowsInJournal()).toBeGreaterThan(5);
-  // Simulate pages that close at successively later points while the key index is being built.
-  for (const pages of [0, 1]) {
-    const storage = new IndexedDbStorage({ databaseName });
-    await storage.open();
-    if (pages > 0) await storage.listKeys({ from: "", before: "~", reverse: false, countMax: 1 });
-    storage.abandon();
-  }
-  const first = await openOnDatabase({ ...JOURNAL_LIMITS, foldAfterMs: 0 });
-  await expectAllBuckets(first);
-  await expectRecordedTables(first, cursor);
-  if (version >= 4) await expectRecordedTableKinds(first);
-  await expect.poll(rowsInJournal, { timeout: 60_000 }).toBe(0);
-  await first.close();
+test.each([3, 4, 5, 6])(
+  "a database of version %i keeps its buckets and tables across a checkpoint",
+  async (version) => {
+    const cursor = await createDatabases(version);
+    expect(await rowsInJournal()).toBeGreaterThan(5);
+    // Simulate pages that close at successively later points while the key index is being built.
+    for (const pages of [0, 1]) {
+      const storage = new IndexedDbStorage({ databaseName });
+      await storage.open();
+      if (pages > 0) await storage.listKeys({ from: "", before: "~", reverse: false, countMax: 1 });
+      storage.abandon();
+    }
+    const first = await openOnDatabase({ ...JOURNAL_LIMITS, foldAfterMs: 0 });
+    await expectAllBuckets(first);
+    await expectRecordedTables(first, cursor);
+    if (version >= 4) await expectRecordedTableKinds(first);
+    await expect.poll(rowsInJournal, { timeout: 60_000 }).toBe(0);
+    await first.close();
 
-  const second = await openOnDatabase(JOURNAL_LIMITS);
-  await expectAllBuckets(second);
-  expect((await second.table("stock").get({ isbn: "emma" })).item).toMatchObject({ left: 1 });
-  if (version >= 4) expect(await recordedPartitions(second)).toBe(2);
-});
+    const second = await openOnDatabase(JOURNAL_LIMITS);
+    await expectAllBuckets(second);
+    expect((await second.table("stock").get({ isbn: "emma" })).item).toMatchObject({ left: 1 });
+    if (version >= 4) expect(await recordedPartitions(second)).toBe(2);
+  },
+);
 
-test.each([4, 5])("the cache and outbox of version %i are read offline, and the outbox drains", async (version) => {
+test.each([4, 5, 6])("the cache and outbox of version %i are read offline, and the outbox drains", async (version) => {
   await createDatabases(version);
   const hub = new MemoryHub();
   const parts = { storage: NO_DISK, light: true, device: new DeviceDatabase("recorded") };

@@ -1,10 +1,12 @@
 /**
  * Runs an older build's `openStore` for pages on an in-memory IndexedDB, and leaves two guests with writes in every
  * state of the outbox. One has a login and closes its page. The other has a shared link, and its page is still open
- * when the databases are read, as after a crash. `e2e/node/recorded-browser.test.ts` verifies the result.
+ * when the databases are read, as after a crash. A guest in a second browser has receipts of acknowledged writes.
+ * `e2e/node/recorded-browser.test.ts` verifies the result.
  */
 
 import "fake-indexeddb/auto";
+import { IDBFactory } from "fake-indexeddb";
 import { openDB } from "idb";
 import { PageSocket } from "../../e2e/support/page-socket.ts";
 import { formatValue } from "../../src/testing/recorded-values.ts";
@@ -17,8 +19,8 @@ class LossySocket extends PageSocket {
 }
 
 /**
- * `library` has the older build's exports of `tabring`, `tabring/crdt` and `tabring/files`. Returns the grants, and a
- * line for each stored value, with its database, that database's version, the object store, the key and the value.
+ * `library` has the older build's exports of `tabring`, `tabring/crdt` and `tabring/files`. Returns the grants, and the
+ * text of the databases.
  */
 export async function writeBrowser(server, library) {
   Object.assign(globalThis, { window: new EventTarget(), document: new EventTarget(), WebSocket: LossySocket });
@@ -29,6 +31,37 @@ export async function writeBrowser(server, library) {
     grants[name] = grant;
     if (name === "login") await page.close();
   }
+  return { grants, text: await readDatabases() };
+}
+
+/** Writes what the guest of `writeReceipts` will change, and returns its grant. */
+export async function prepareReceipts(store, { add, counter, record }) {
+  await store.setRole("later", { write: ["lists", "counts", "cards", "files"].map((bucket) => `later-${bucket}/`) });
+  for (const key of ["deleted", "edited"]) await store.bucket("later-lists").put(key, ["bread"]);
+  await store.bucket("later-counts", counter()).update("visits", add(10));
+  await store.bucket("later-cards", record()).put("tent", { title: "Tent", column: "todo" });
+  return (await store.grant({ role: "later", expiresMs: 86_400_000 })).grant;
+}
+
+/** Makes acknowledged writes in a new browser, and returns the text of its databases. Call `writeBrowser` first. */
+export async function writeReceipts({ cluster, seeds }, grant, { openStore, add, counter, record, files }) {
+  globalThis.indexedDB = new IDBFactory();
+  const page = await openStore({ cluster, seeds, grant });
+  await page.ready();
+  const lists = page.bucket("later-lists");
+  await lists.put("added", ["tea"]);
+  await lists.update("edited", (items = []) => [...items, "tea"]);
+  await lists.delete("deleted");
+  await page.bucket("later-counts", counter()).update("visits", add(1));
+  await page.bucket("later-cards", record()).update("tent", (card) => ({ ...card, column: "done" }));
+  await files(page, "later-files").put("receipt", new Blob(["paid"]));
+  for await (const count of page.unspread) if (count === 0) break;
+  await page.close();
+  return readDatabases();
+}
+
+/** A line for each stored value: its database, that database's version, the object store, the key and the value. */
+async function readDatabases() {
   const lines = [];
   for (const { name, version } of await globalThis.indexedDB.databases()) {
     const database = await openDB(name);
@@ -38,7 +71,7 @@ export async function writeBrowser(server, library) {
         lines.push(`${[name, version, store, formatValue(key), formatValue(value)].join("\t")}\n`);
       }
   }
-  return { grants, text: lines.join("") };
+  return lines.join("");
 }
 
 /** The guest's role and buckets are named after it. */

@@ -83,7 +83,7 @@ export async function writeTableKinds(store, dynamodbConfig) {
   const table = store.table("accounts");
   const ids = Array.from({ length: 12 }, (_, id) => id);
   await store.batch(ids.map((id) => ({ table, put: { id, cents: 99, note: "x".repeat(300) } })));
-  while (store.status.tables.partitions.length < 2) await pause(100);
+  await until(() => store.status.tables.partitions.length >= 2);
   const credits = ids.map((id) => ({ table, update: { id }, change: { add: { cents: 1 }, remove: ["note"] } }));
   await store.transact(credits);
 }
@@ -167,4 +167,48 @@ export async function writeUser({ store, invite: { cluster, seeds } }, openStore
   await guest.bucket("expenses").put("flat/rent", "x".repeat(6_000));
   await guest.close();
   return { grant, endedGrant, storedBytes: (await store.usage({ user: "bob" })).bytes };
+}
+
+/** Erases a user who had a scope, a private key and a part in a shared key. Returns the user's grant. */
+export async function writeErasedUser({ store, invite: { cluster, seeds } }, openStore) {
+  await store.setRole("author", { write: ["drafts/{self}", "drafts/shared"] });
+  await store.addScopes("dan", ["flat"]);
+  const { grant } = await store.grant({ role: "author", user: "dan", expiresMs: 86_400_000 });
+  await store.bucket("drafts").put("shared", "begun");
+  const guest = await openStore({ cluster, seeds, grant });
+  await guest.ready();
+  await guest.bucket("drafts").put(guest.status.person, "private");
+  await guest.bucket("drafts").update("shared", (text) => `${text} and continued`);
+  await guest.close();
+  const { complete, deleted } = await store.eraseUser({ user: "dan" });
+  if (!complete || deleted.length !== 1) throw new Error(`The erasure has deleted ${JSON.stringify(deleted)}.`);
+  return grant;
+}
+
+/**
+ * Returns a server's `reactions`, and a function that leaves them with a handled key, and with a pending put, edit and
+ * delete. That function returns the ids of the pending changes. `reaction` is that of the older build.
+ */
+export function recordedReactions(reaction) {
+  const ids = {};
+  let handled = 0;
+  const run = ({ key, value, id }) => {
+    if (value === "packed") return handled++;
+    ids[key] = id;
+    throw new Error("This failure is intended, and keeps the change pending.");
+  };
+  async function writeChanges(store) {
+    const parcels = store.bucket("parcels");
+    for (const key of ["handled", "edited", "deleted"]) await parcels.put(key, "packed");
+    await until(() => handled === 3);
+    for (const key of ["added", "edited"]) await parcels.put(key, "sent");
+    await parcels.delete("deleted");
+    await until(() => Object.keys(ids).length === 3);
+    return ids;
+  }
+  return { reactions: { mail: reaction({ bucket: "parcels", run }) }, writeChanges };
+}
+
+async function until(holds) {
+  while (!holds()) await pause(100);
 }
