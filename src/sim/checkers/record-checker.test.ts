@@ -1,7 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
+import { verifiedContext } from "../../core/access/claims.ts";
+import { guestId, operationPrefix } from "../../core/access/person.ts";
+import type { ClientWrite } from "../../core/protocol/message.ts";
+import { type Clock, type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
+import { withWitnesses } from "../../core/replica/witnesses.ts";
 import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import { RecordChecker } from "./record-checker.ts";
 import { History } from "../clients/client-history.ts";
@@ -92,6 +96,62 @@ describe("the record checker", () => {
     expect(violation({ clock: [dot(A, 1), dot(B, 1)], siblings: twice })).toBe("no-fabrication");
     const zombie = [sibling("one", dot(A, 1)), sibling("three", dot(A, 2))];
     expect(violation(one, { clock: [dot(A, 2)], siblings: zombie })).toBe("no-fabrication");
+  });
+});
+
+describe("a witness in a clock", () => {
+  const [ann, ben] = ["9f7f8e00112233445566", "ff221dd4db667bb22271"];
+  const own = dot(`${guestId(ann, "0001")}${"0".repeat(16)}` as Actor, 1);
+  const witness = withWitnesses([], [dot(A, 1)], ann);
+
+  /** Ann has read "one", and writes `value` through a member that lacks "one". */
+  function guestStory(value: Uint8Array | null = null) {
+    const told = story();
+    const { history, one, violation } = told;
+    expect(violation(one)).toBeUndefined();
+    const operation = operationPrefix(ann).padEnd(32, "0") as OperationId;
+    const write = { operation, value, context: one.clock, actor: own.actor };
+    history.put(key, { ...write, context: [], claimed: one.clock, seen: history.of(key).seenIn(one) });
+    const recordWith = (entries: Clock): DvvSet => ({
+      clock: joinClocks(entries, [own]),
+      siblings: [{ dots: [own], operation, at: 0, value, checksum: value === null ? 0 : crc32(value) }],
+    });
+    return { ...told, write, recordWith };
+  }
+
+  test("is accepted after a guest's delete, and after the put that replaces the delete", () => {
+    const { history, sibling, violation, write, recordWith } = guestStory();
+    const verified = verifiedContext(write as ClientWrite, []);
+    expect(verified).toEqual(witness);
+    const deleted = recordWith(verified);
+    const later = sibling("later", dot(B, 1));
+    history.put(key, { ...later, context: deleted.clock, seen: history.of(key).seenIn(deleted) });
+    expect(violation(deleted, { clock: joinClocks(deleted.clock, later.dots), siblings: [later] })).toBeUndefined();
+  });
+
+  test.each([
+    ["stands for an actor that the delete had not seen", withWitnesses([], [dot(B, 1)], ann)],
+    ["has a higher counter than the delete had seen", withWitnesses([], [dot(A, 2)], ann)],
+    ["belongs to another person", withWitnesses([], [dot(A, 1)], ben)],
+  ])("is a fabrication if it %s", (_, entries) => {
+    const { violation, recordWith } = guestStory();
+    expect(violation(recordWith(entries))).toBe("no-fabrication");
+  });
+
+  test("is a fabrication if the guest's write was not a delete", () => {
+    const { violation, recordWith } = guestStory(utf8Encode("tea"));
+    expect(violation(recordWith([]))).toBeUndefined();
+    expect(violation(recordWith(witness))).toBe("no-fabrication");
+  });
+
+  test("is a fabrication in a record that the delete has not reached", () => {
+    const { violation, one } = guestStory();
+    expect(violation({ ...one, clock: joinClocks(one.clock, witness) })).toBe("no-fabrication");
+  });
+
+  test("does not excuse another entry that no node minted", () => {
+    const { violation, recordWith } = guestStory();
+    expect(violation(recordWith(joinClocks(witness, [dot(B, 1)])))).toBe("no-fabrication");
   });
 });
 

@@ -7,12 +7,14 @@
 
 import { bytesEqual } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
+import { operationPrefix, personIn } from "../../core/access/person.ts";
 import { COVERED_ADDRESS } from "../../core/backup/history-ledger.ts";
 import type { Effect, Note, RecordStore, Write } from "../../core/protocol/effect.ts";
 import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { type DvvSet, covers, equal } from "../../core/replica/dvvset.ts";
+import { type Dot, type DvvSet, covers, equal } from "../../core/replica/dvvset.ts";
+import { isWitness, withWitnesses } from "../../core/replica/witnesses.ts";
 import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/ring/address.ts";
-import { type History, type KeyHistory, describePut } from "../clients/client-history.ts";
+import { type History, type KeyHistory, type OperationBits, describePut } from "../clients/client-history.ts";
 import { ForkLedger } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";
@@ -138,13 +140,14 @@ export class RecordChecker {
 
   /**
    * Each dot that the clock covers must have been minted, and its put must either be in the record or have been seen by
-   * a put in the record.
+   * a put in the record. Markers of forks and witnesses cover no put, and must have a cause in the history instead.
    */
   #checkClock(history: KeyHistory, set: DvvSet, where: string): void {
     const seen = history.seenIn(set);
     for (const { actor, counter } of set.clock) {
       // Two members may date the attempts of an honest guest's put differently, which leaves a marker in the clock.
       if (counter === 1 && this.#forks.isDerived(history.key, actor)) continue;
+      if (isWitnessOfDelete(history, seen, { actor, counter })) continue;
       const dots = history.dots.get(actor);
       for (let i = 0; i < counter; i++) {
         const operation = dots?.[i];
@@ -178,6 +181,20 @@ export class RecordChecker {
       }
     }
   }
+}
+
+/**
+ * A guest's delete leaves a witness for each entry of its context that the gate cannot verify (`access/claims.ts`).
+ * A witness is therefore accepted only if the record reflects a delete by its person that claimed that very entry.
+ */
+function isWitnessOfDelete(history: KeyHistory, seen: OperationBits, entry: Dot): boolean {
+  if (!isWitness(entry)) return false;
+  const person = personIn(entry.actor)!;
+  const isSource = (dot: Dot) => dot.counter === entry.counter && covers(withWitnesses([], [dot], person), entry);
+  return history.operations.some(
+    ({ index, operation, value, claimed }) =>
+      value === null && seen.has(index) && operation.startsWith(operationPrefix(person)) && claimed.some(isSource),
+  );
 }
 
 export function keyAt(store: RecordStore, address: string): Key {

@@ -75,6 +75,8 @@ export interface Operation {
   readonly key: Key;
   readonly value: Uint8Array | null;
   readonly context: Clock;
+  /** The context that the client sent. A gate may lower that of a guest, so `context` is only what must be replaced. */
+  readonly claimed: Clock;
   /** Every put that this put's client had seen, directly or indirectly. */
   readonly past: OperationBits;
   /** The acknowledgement with the most copies promised; undefined until there is one. */
@@ -203,6 +205,7 @@ export class History {
       readonly operation: OperationId;
       readonly value: Uint8Array | null;
       readonly context: Clock;
+      readonly claimed?: Clock;
       readonly seen: OperationBits | undefined;
     },
   ): Operation {
@@ -215,6 +218,7 @@ export class History {
       key,
       value: put.value,
       context: put.context,
+      claimed: put.claimed ?? put.context,
       past: put.seen?.copy() ?? new OperationBits(),
       acknowledged: undefined,
       forgiven: false,

@@ -95,8 +95,9 @@ export class HonestCallers {
     const operation = this.operationAt(node);
     // The gate may lower a guest's context. Its put may then replace what it has seen, but is not required to.
     const context = tabs.attendeeAt(node) === undefined ? read.clock : [];
+    const seen = history.of(key).seenIn(read);
     return {
-      operation: history.put(key, { operation, value, context, seen: history.of(key).seenIn(read) }),
+      operation: history.put(key, { operation, value, context, claimed: read.clock, seen }),
       write: { value, context: read.clock, operation, at: simulator.wallAt(node), w: undefined },
     };
   }
