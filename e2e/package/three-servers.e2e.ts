@@ -66,7 +66,7 @@ else
       console.log(totals, `${users.successes.get("sign-ins")!.length} sign-ins; failed:`, users.failedSignIns);
       if (findings.length > 0) console.log(storyOf(log, findings[0]!).join("\n"));
       expect(findings.map(({ rule, message }) => `${rule}: ${message}`)).toEqual([]);
-      expect(totals["in the value"]).toBeGreaterThan(log.finals.length);
+      expect(totals.shown).toBeGreaterThan(log.finals.length);
       expect(log.refusals).toEqual([]);
       // A request may die with its server, but no server may deny an account or a session.
       expect(users.failedSignIns.filter((failure) => failure.includes("status 4"))).toEqual([]);

@@ -56,9 +56,9 @@ test.each(SEEDS)("no edit disappears in restores, seed %i", async (seed) => {
 
   const finals = await Promise.all(keys.map((key) => readFinal(at(0), key)));
   const refusals = [...pages.values()].flatMap((page) => page.refusals());
-  // Across a restore, no single server has ordered all updates, so conflicts are allowed.
-  const log = { onlyServer: undefined, disallowed: [], events, finals, refusals };
+  // Across a restore, no single server has ordered all updates, so the log has no network and allows conflicts.
+  const log = { disallowed: [], events, finals, refusals };
   const { totals, findings } = judge(log);
   expect(findings, findings[0] && storyOf(log, findings[0]).join("\n")).toEqual([]);
-  expect(totals["in the value"]).toBeGreaterThan(0);
+  expect(totals.shown).toBeGreaterThan(0);
 });

@@ -38,7 +38,7 @@ import { WORKLOAD_FLAGS, type WorkloadChoice, parseWorkloads } from "./workloads
 const SHRINK_SECONDS = 60;
 const LINE_CHARACTERS = 220;
 const MINUTES_MAX = 1_440;
-const EDIT_FATES = ["in the value", "replaced", "reported as conflicts", "discarded by the user", "silently missing"];
+const EDIT_FATES = ["shown", "replaced", "announced as conflicts", "refused", "discarded by the user", "missing"];
 const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 
 const USAGE =

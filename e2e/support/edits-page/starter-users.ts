@@ -82,7 +82,7 @@ export class StarterUsers {
     await this.#load(reader, `reader${inviteLink(parseInvite(invite)!, "about:blank").hash}`);
     const finals = await reader.evaluate((keys) => Promise.all(keys.map(window.edits.readFinal)), keys);
     const events = logs.flatMap((log) => JSON.parse(log) as Logged[]).sort((a, b) => a.at - b.at);
-    return { onlyServer: undefined, disallowed: [], events, finals, refusals: refusals.flat() };
+    return { disallowed: [], events, finals, refusals: refusals.flat() };
   }
 
   async close(): Promise<void> {

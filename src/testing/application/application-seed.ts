@@ -4,7 +4,7 @@
  * settle (`ending.ts`). The model is `history.ts` with the files in `checkers`.
  *
  * The pages also edit shared lists (`editors.ts`). In the workload "edits" they do nothing else, and servers pause and
- * restart as well.
+ * restart as well. Half of its seeds have only a signaling server.
  */
 
 import { setMaxListeners } from "node:events";
@@ -20,11 +20,22 @@ import { CURRENT, PREVIOUS } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
 import { Editors } from "./editors.ts";
-import { endSeed } from "./ending.ts";
-import { FAULTS, upgrade } from "./faults.ts";
+import { endSeed, meet } from "./ending.ts";
+import { DEVICE_FAULTS, FAULTS, upgrade } from "./faults.ts";
 import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
-import { GUESTS, PERSONS, describePlan, keyOf, samplePlan, skewMsOf, withForgetting, withOnlyMembers } from "./plan.ts";
+import {
+  GUESTS,
+  PERSONS,
+  describePlan,
+  editSetupOf,
+  keyOf,
+  samplePlan,
+  skewMsOf,
+  withDevices,
+  withForgetting,
+  withOnlyMembers,
+} from "./plan.ts";
 import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
 import { interruptServer } from "./server-faults.ts";
@@ -61,7 +72,13 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
     : forgets
       ? withForgetting(prng.fork(), usual, without)
       : usual;
-  const plan = workloads.includes("members") ? withOnlyMembers(varied) : varied;
+  const typed = workloads.includes("members") ? withOnlyMembers(varied) : varied;
+  const setup = workloads.includes("edits") ? editSetupOf(seed) : "as in application";
+  const deviceFaults = Object.keys(DEVICE_FAULTS).filter((name) => !without.includes(name));
+  // Without a server, "edits" and "edits,members" would otherwise run the same seeds.
+  if (setup === "tabs alone" && workloads.includes("members")) prng.fork();
+  const plan =
+    setup === "as in application" ? typed : withDevices(prng.fork(), typed, setup === "tabs and server", deviceFaults);
   // The pages of all seeds share this module, and a seed that runs twice generates the same actors again.
   for (const { actors } of [CURRENT, PREVIOUS]) actors.forget();
   const clock = new SeedClock();
@@ -97,16 +114,22 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
 async function run(world: World, editors: Editors, seed: number, without: readonly string[]): Promise<void> {
   const { plan, prng, clock, history } = world;
   const { onlyEdits = false } = plan;
-  const outages = (["pause", "restart"] as const).filter((how) => onlyEdits && !without.includes(`server-${how}`));
-  const browsers = await setUp(world);
-  if (plan.slowestKbit !== undefined) for (const browser of browsers) changeLine(world, browser);
-  const faults = plan.faults.flatMap((name) =>
-    Array.from({ length: FAULTS[name]!.weight }, () => FAULTS[name]!.strike),
+  const outages = (["pause", "restart"] as const).filter(
+    (how) => onlyEdits && plan.servers > 0 && !without.includes(`server-${how}`),
   );
+  const browsers = await (plan.servers > 0 ? setUp(world) : setUpTabs(world));
+  if (plan.hasDevices === true) await meet(world, browsers);
+  editors.watch(browsers);
+  if (plan.slowestKbit !== undefined) for (const browser of browsers) changeLine(world, browser);
+  const faults = plan.faults.flatMap((name) => {
+    const { weight, strike } = FAULTS[name] ?? DEVICE_FAULTS[name]!;
+    return Array.from({ length: weight }, () => strike);
+  });
   const step = (browser: Browser): unknown => {
     const app = prng.pick(browser.apps);
     if (browser.isOld && prng.chance(0.1)) return upgrade(world, browser);
     if (prng.chance(0.35)) return prng.pick(faults)?.(world, browser);
+    if (plan.hasDevices === true && browser.pages.length === 0 && prng.chance(0.7)) return browser.openMembers();
     if (browser.pages.length === 0) return browser.open();
     return app && !onlyEdits && prng.pick(ACTIONS)!(world, browser, app);
   };
@@ -121,7 +144,7 @@ async function run(world: World, editors: Editors, seed: number, without: readon
       await interruptServer(world, prng.pick(outages)!, () => editors.step(prng.pick(browsers)!, browsers, 1));
     const isLong = browser.plan.type === "member" && prng.chance(0.06);
     await clock.pass(isLong ? DORMANT_MS : prng.pick(PAUSES_MS)!);
-    if (isLong && world.servers[0]!.store.status.dormant > 0) history.reached("member is dormant");
+    if (isLong && (world.servers[0]?.store.status.dormant ?? 0) > 0) history.reached("member is dormant");
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();
   }
@@ -135,6 +158,19 @@ async function run(world: World, editors: Editors, seed: number, without: readon
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);
   if (seed % 3 === 0 && !without.includes("deployment")) await deployRelease(world, browsers);
   if (seed % 4 === 1 && !without.includes("clock-jump")) await jumpClock(world, browsers);
+}
+
+async function setUpTabs(world: World): Promise<Browser[]> {
+  const browsers = world.plan.browsers.map((each) => new Browser(world, each));
+  await world.wait(browsers[0]!.open());
+  await world.wait(browsers[0]!.apps[0]!.store.ready());
+  for (const browser of browsers) browser.openMembers();
+  await world.expect(
+    () => browsers.every(({ met }) => met.size > 0),
+    "served",
+    () => "a page does not connect",
+  );
+  return browsers;
 }
 
 async function setUp(world: World): Promise<Browser[]> {

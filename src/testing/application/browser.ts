@@ -15,7 +15,7 @@ import { Line, VirtualTransport } from "./network.ts";
 import { type BrowserPlan, PERSONS } from "./plan.ts";
 import { Database, Locks, type Process } from "./profile.ts";
 import { PageClock } from "./virtual-time.ts";
-import type { World } from "./world.ts";
+import { PARAMETERS, type World } from "./world.ts";
 
 const SECRET = new Uint8Array(32);
 /** By then, the device has saved that it has met the cluster. */
@@ -63,6 +63,7 @@ export class Browser {
     this.plan = plan;
     this.person = world.prng.pick(PERSONS[plan.type])!;
     this.isOld = plan.startsOld;
+    world.lines.set(plan.name, this.line);
     if (plan.hasOneLink) this.line.onlyPeer = world.network.seed;
     this.#members = Array.from({ length: plan.type === "member" ? (plan.memberTabs ?? 1) : 0 }, () => ({
       node: world.newNode(),
@@ -125,6 +126,7 @@ export class Browser {
     page.visit.end = { at: clock.now(), how };
     page.hasCrashed = how === "crashed";
     this.pages = this.pages.filter((other) => other !== page);
+    this.#world.onPageClosed(page.visit);
     if (how === "closed") page.store?.close().catch(history.onError);
     page.clock.isStopped = true;
     void page.transport?.close();
@@ -184,6 +186,7 @@ export class Browser {
       grant: link?.guest.grant,
     });
     const storage = new MemoryStorage(member && { disk: member.disk });
+    if (member) world.reportCommits(storage, this.plan.name, node);
     const store = (page.store = new build.TabringStore({
       node,
       cluster: CLUSTER,
@@ -208,7 +211,8 @@ export class Browser {
         if (!this.isBusy) this.met.add(visit.person);
       });
     });
-    await store.open(undefined);
+    // Without a keeping server, the first tab founds the cluster.
+    await store.open(node === world.network.seed && !hasMet ? PARAMETERS : undefined);
     if (visit.end !== undefined) return;
     const isAllowed = ({ kind, owner }: Pick<Subject, "kind" | "owner">) =>
       visit.person === "secret" || ((owner ?? visit.person) === visit.person && !world.onceDenied.has(kind));
@@ -221,6 +225,7 @@ export class Browser {
       isAllowed,
     });
     page.app.showStatus();
+    world.onPageOpened(page.app);
   }
 
   #grantOf({ person }: Visit): string | (() => string) {

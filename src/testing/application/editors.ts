@@ -2,17 +2,23 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { EditEvent, Logged, Refusal } from "../edits/edit-log.ts";
-import { BUCKET, EditingPage, keysOfRound, readFinal } from "../edits/editing-page.ts";
+import { BUCKET, EditingPage, keysOfRound, readFinal, titleOfRound } from "../edits/editing-page.ts";
 import { judge } from "../edits/judge.ts";
 import { describeEvent, storyOf } from "../edits/story.ts";
 import type { Application } from "./application.ts";
 import type { Browser } from "./browser.ts";
 import { drain } from "./ending.ts";
 import { floorIn } from "./forgetting.ts";
+import { groupsOf } from "./groups.ts";
 import type { World } from "./world.ts";
 
 const ACTS_PER_ROUND = 16;
 const RIVAL_DELAYS_MS = [0, 1, 10, 100];
+/** How long pages get to agree after the faults, and how often they are compared. */
+const AGREEMENT_MS = 120_000;
+const COMPARISON_MS = 2_000;
+const STORED_KEY = new RegExp(`^[0-9a-f]+${BUCKET}/(\\w+-\\d+\\.)`);
+const STORED_ID = /(?<=")[A-D]\d+\.\d+(?=["~])/g;
 
 export class Editors {
   /** Set if the judge has failed the seed. */
@@ -23,6 +29,8 @@ export class Editors {
   readonly #events: Logged[] = [];
   readonly #refusals = new Map<string, Refusal[]>();
   readonly #keys = new Set<string>();
+  /** The edits that each node has stored, as `node id`. */
+  readonly #copies = new Set<string>();
   #acts = 0;
   #floor = 0;
 
@@ -31,15 +39,33 @@ export class Editors {
     this.#prng = prng;
     world.history.onRemark = (text) => this.#append({ type: "note", text });
     world.onDiscard = ({ browser, person }) => this.#log({ type: "discard", device: `${browser}/${person}` });
+    // A page can be told of a conflict as soon as it delivers its outbox.
+    world.onPageOpened = (app) => void (app.visit.isOldBuild || app.isOver || this.#pageOf(app));
+    world.onPageClosed = ({ name }) => this.#append({ type: "closed", page: name });
+    world.onCommit = (host, node, name, bytes) => this.#onCommit(host, node, name, bytes);
+  }
+
+  /** Records from now on who can reach whom. */
+  watch(browsers: readonly Browser[]): void {
+    const { network } = this.#world;
+    let before = "";
+    network.onChange = () => {
+      const groups = groupsOf(this.#world, browsers);
+      const text = JSON.stringify(groups);
+      if (text !== before) this.#append({ type: "network", groups });
+      before = text;
+    };
+    network.onChange();
   }
 
   /** With this probability, a page of the browser edits a key. Often, another page does so at about the same time. */
   step(browser: Browser, browsers: readonly Browser[], probability: number): void {
     const prng = this.#prng;
-    const keys = keysOfRound(Math.floor(this.#acts / ACTS_PER_ROUND));
+    const round = Math.floor(this.#acts / ACTS_PER_ROUND);
+    const keys = keysOfRound(round);
     for (const page of browsers.flatMap((each) => this.#pagesOf(each))) for (const key of keys) page.visit(key);
     if (!prng.chance(probability)) return;
-    const key = prng.pick(keys)!;
+    const key = this.#world.plan.hasDevices === true && prng.chance(0.15) ? titleOfRound(round) : prng.pick(keys)!;
     const act = (at: Browser) => void prng.pick(this.#pagesOf(at))?.act(key).catch(this.#world.history.onError);
     this.#acts++;
     this.#keys.add(key);
@@ -56,6 +82,8 @@ export class Editors {
     }
     for (const app of browsers.flatMap(({ apps }) => apps))
       this.#refusals.set(deviceOf(app), this.#pageOf(app).refusals());
+    // In "application", further reads would change the later acts, to whose seeds mutants are pinned.
+    if (this.#world.plan.onlyEdits === true) await this.#review(browsers);
   }
 
   /** Updates every key once more, which must work and must erase no sibling. Then asks the judge. */
@@ -67,11 +95,11 @@ export class Editors {
     await world.wait(Promise.all(keys.map((key) => this.#prng.pick(pages)!.edit(key, "pure", true))));
     await drain(world, browsers);
     await this.settle(browsers);
+    const reader = servers[0] ?? browsers[0]!.apps[0]!;
     const log = {
-      onlyServer: plan.servers === 1 ? servers[0]!.store.status.node : undefined,
       disallowed: world.onceDenied.has("plain") ? ["access"] : [],
       events: this.#events,
-      finals: await world.wait(Promise.all(keys.map((key) => readFinal(servers[0]!.store, key)))),
+      finals: await world.wait(Promise.all(keys.map((key) => readFinal(reader.store, key)))),
       refusals: [...this.#refusals.values()].flat(),
     };
     const { totals, findings } = judge(log);
@@ -83,6 +111,28 @@ export class Editors {
     this.story = storyOf(log, finding);
     history.fail("edits", `${finding.rule}: ${finding.message}`);
     history.throwIfFailed();
+  }
+
+  /** Lets every page read every key, once they agree or have had enough time to. */
+  async #review(browsers: readonly Browser[]): Promise<void> {
+    const [world, keys] = [this.#world, [...this.#keys]];
+    const pages = browsers.flatMap(({ apps }) => apps.map((app) => this.#pageOf(app)));
+    const isAgreed = async (key: string) =>
+      new Set((await Promise.all(pages.map((page) => page.views(key)))).flat().map(String)).size <= 1;
+    for (let leftMs = AGREEMENT_MS; leftMs > 0; leftMs -= COMPARISON_MS) {
+      await world.clock.pass(COMPARISON_MS);
+      if ((await world.wait(Promise.all(keys.map(isAgreed)))).every(Boolean)) break;
+    }
+    await world.wait(Promise.all(pages.flatMap((page) => keys.map((key) => page.review(key)))));
+  }
+
+  #onCommit(host: string, node: string, name: string, bytes: Uint8Array): void {
+    const key = STORED_KEY.exec(name)?.[1];
+    if (key === undefined) return;
+    const all = new Set(new TextDecoder().decode(bytes).match(STORED_ID));
+    const ids = [...all].filter((id) => !this.#copies.has(`${node} ${id}`));
+    for (const id of ids) this.#copies.add(`${node} ${id}`);
+    if (ids.length > 0) this.#log({ type: "stored", host, node, key, ids });
   }
 
   /** Older releases make other promises, and a device that has not met the cluster has no outbox yet. */
@@ -97,6 +147,7 @@ export class Editors {
       new EditingPage(app.store, {
         page: app.visit.name,
         device: deviceOf(app),
+        isHasty: this.#world.plan.hasDevices === true,
         below: (bound) => this.#prng.below(bound),
         isOpen: () => !app.isOver,
         log: (event) => this.#log(event),

@@ -18,6 +18,7 @@ export async function endFaults(world: World, browsers: readonly Browser[]): Pro
   const { history, network } = world;
   history.note("the faults end");
   for (const { line } of browsers) {
+    line.side = 0;
     network.setSilence(line, "none");
     line.latencyMs = 1;
     line.bytesPerMs = Infinity;
@@ -85,6 +86,22 @@ function followPrivateKeys({ keys }: World, { apps: [app] }: Browser): void {
   for (const key of keys) if (key.owner !== undefined) app?.follow(key, false);
 }
 
+/** Waits until every member is in the ring of every other one, and reaches it. */
+export async function meet(world: World, browsers: readonly Browser[]): Promise<void> {
+  const pages = browsers.flatMap((browser) => browser.pages).filter(({ member }) => member !== undefined);
+  const count = pages.length + world.servers.length;
+  const apart = () =>
+    pages.find(({ app }) => {
+      const { state, reachable = 0, dormant } = app?.store.status ?? {};
+      return state !== "online" || reachable < count || dormant !== 0;
+    });
+  await world.expect(
+    () => apart() === undefined,
+    "served",
+    () => `${apart()!.visit.name} does not meet all ${count} members: ${JSON.stringify(apart()!.store?.status)}`,
+  );
+}
+
 export async function drain(world: World, browsers: readonly Browser[]): Promise<void> {
   const { history, clock } = world;
   const pages = browsers.flatMap((browser) => browser.pages);
@@ -94,6 +111,7 @@ export async function drain(world: World, browsers: readonly Browser[]): Promise
     "served",
     () => "a page does not connect",
   );
+  if (world.plan.hasDevices === true) await meet(world, browsers);
   const waiting = () => pages.find((page) => page.store!.unspread.current > 0 || stuckKeys(page).length > 0);
   // A Yjs edit ends only at its quorum, which a browser that is not being drained may be unable to reach.
   const mustEnd = ({ visit, subject }: Write) =>
@@ -129,7 +147,8 @@ function describeOutbox(page: Page): string {
 }
 
 async function checkLiveValues(world: World, apps: readonly Application[]): Promise<void> {
-  const [server] = world.servers as [Application];
+  const [server] = world.servers;
+  if (server === undefined) return;
   const sorted = (app: Application, address: string, merges: boolean) => {
     const tokens = app.shown.get(address) ?? [];
     return formatTokens(merges ? tokens.toSorted((a, b) => a - b) : tokens);

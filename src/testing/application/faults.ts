@@ -26,6 +26,34 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   denial: { weight: 1, strike: changeRole },
 };
 
+/** Only for plans with `hasDevices`. */
+export const DEVICE_FAULTS: Readonly<Record<string, Fault>> = {
+  offline: { weight: 4, strike: toggleOffline },
+  partition: { weight: 3, strike: togglePartition },
+  quit: { weight: 2, strike: quitOrStart },
+};
+
+function toggleOffline({ network, history }: World, { line, plan, isOnline }: Browser): void {
+  history.note(`${plan.name} ${isOnline ? "goes offline" : "is online again"}`);
+  line.isUnplugged = isOnline;
+  network.setSilence(line, isOnline ? "both" : "none");
+}
+
+/** Separates the browser, and often a second one, from the others. Both sides still reach a signaling server. */
+function togglePartition({ prng, network, history, lines }: World, { line }: Browser): void {
+  const all = [...lines.values()];
+  const apart = all.some(({ side }) => side !== 0) ? [] : [line, prng.pick(all)!];
+  const names = [...lines].flatMap(([name, each]) => (apart.includes(each) ? name : []));
+  history.note(apart.length === 0 ? "the partition heals" : `a partition separates ${names.join(" and ")}`);
+  for (const each of all) each.side = apart.includes(each) ? 1 : 0;
+  network.applyLines();
+}
+
+function quitOrStart({ prng }: World, browser: Browser): void {
+  if (browser.pages.length === 0) browser.openMembers();
+  else browser.closeAll(prng.pick(["closed", "crashed"] as const)!);
+}
+
 function toggleSilence({ prng, network, history }: World, { line, plan, isOnline }: Browser): void {
   const silence = isOnline ? prng.pick(["both", "both", "incoming"] as const)! : "none";
   const texts = { both: "loses its link silently", incoming: "no longer receives", none: "is online again" };
@@ -49,9 +77,10 @@ function reload({ prng }: World, browser: Browser, how: "closed" | "crashed"): P
   return browser.open();
 }
 
-function openOrCloseTab({ prng }: World, browser: Browser): unknown {
+function openOrCloseTab({ prng, plan }: World, browser: Browser): unknown {
   const { pages } = browser;
-  if (pages.length < TABS_MAX && prng.chance(0.7)) return browser.open();
+  const tabsMax = plan.hasDevices === true && browser.plan.type === "member" ? browser.plan.memberTabs! : TABS_MAX;
+  if (pages.length < tabsMax && prng.chance(0.7)) return browser.open();
   return pages.length > 0 && browser.close(prng.pick(pages)!, "closed");
 }
 

@@ -14,13 +14,19 @@ import { Lines, OVERHEAD_BYTES, Pipe, type Rate } from "../../sim/world/lines.ts
 import type { StoreTransport } from "../../store/parts.ts";
 import { type GrantIssuer, passOf } from "../../wire/grant.ts";
 import { ANSWER_MS_MAX, PING_AFTER_MS, SILENT_AFTER_MS } from "../../wire/link.ts";
+import type { SignalingRoom } from "./signaling-room.ts";
 
 const REDIAL_MS: Millis = 1_000;
+const GREETED_MAX = 3;
 
 /** One computer's connection to all others. */
 export class Line {
   /** With "incoming", requests still leave the computer, but their replies do not arrive. */
   silence: "none" | "both" | "incoming" = "none";
+  /** True during a silence that the operating system knows of, so that the signaling socket fails at once. */
+  isUnplugged = false;
+  /** Computers on different sides of a partition cannot link. */
+  side = 0;
   latencyMs: Millis = 1;
   /** A rate for each lane of each link, without progress reports. `Network.setRate` is the realistic one. */
   bytesPerMs = Infinity;
@@ -53,7 +59,8 @@ class End {
   }
 }
 
-const passes = (from: Line, to: Line): boolean => from === to || (from.silence !== "both" && to.silence === "none");
+const passes = (from: Line, to: Line): boolean =>
+  from === to || (from.side === to.side && from.silence !== "both" && to.silence === "none");
 const isClear = (a: Line, b: Line): boolean => passes(a, b) && passes(b, a);
 const allows = (a: Endpoint, b: Endpoint): boolean => a.line === b.line || (a.line.onlyPeer ?? b.self) === b.self;
 
@@ -65,6 +72,12 @@ export class Network {
   meter: ((from: Endpoint, to: Endpoint, message: Uint8Array, bytes: number) => void) | undefined;
   /** Told when a node gives up a link. */
   onDisconnect: ((node: NodeId, peer: NodeId) => void) | undefined;
+  /** Told when a line has changed, and when a node has started or stopped. */
+  onChange: (() => void) | undefined;
+  /** Set if there is no keeping server. */
+  room: SignalingRoom | undefined;
+  /** The keeping servers that pages report as their signaling servers. Without them or a room, `seedState` is "none". */
+  readonly signalingNodes = new Set<NodeId>();
   #lines: Lines<Line> | undefined;
   readonly #issuer: GrantIssuer;
   readonly #prng: Prng;
@@ -80,6 +93,13 @@ export class Network {
 
   setSilence(line: Line, silence: Line["silence"]): void {
     line.silence = silence;
+    line.isUnplugged &&= silence !== "none";
+    this.applyLines();
+  }
+
+  /** Delivers what can pass again, and lets the links time out that have become silent. */
+  applyLines(): void {
+    this.onChange?.();
     for (const end of this.#holding) {
       if (!passes(end.owner.line, end.other.owner.line)) continue;
       this.#holding.delete(end);
@@ -103,6 +123,8 @@ export class Network {
     if (to === undefined || to === from || from.ends.has(peer) || this.#dials.has(pair)) return;
     if (!isClear(from.line, to.line) || !allows(from, to) || !allows(to, from)) return;
     if (isGuestId(from.self) && isGuestId(peer)) return;
+    const isSignaled = from.seedState === "connected" && to.seedState === "connected";
+    if (this.room !== undefined && from.line !== to.line && !isSignaled) return;
     this.#dials.add(pair);
     this.clock.after(4 * this.#latency(from, to), () => {
       this.#dials.delete(pair);
@@ -119,6 +141,7 @@ export class Network {
         const { self, protocol, grant } = other.owner;
         const guest = grant && passOf(this.#issuer, grant(), personIn(self)!);
         owner.handlers?.connected(self, { kind: "memory", protocol, ...(guest && { guest }) });
+        if (this.signalingNodes.has(self)) owner.handlers?.seedChanged?.();
       }
     });
   }
@@ -207,6 +230,7 @@ export class Network {
     if (!end.isOpen) return;
     this.close(end);
     end.owner.handlers?.lost(end.other.owner.self, reason);
+    if (this.signalingNodes.has(end.other.owner.self)) end.owner.handlers?.seedChanged?.();
   }
 
   #latency(a: Endpoint, b: Endpoint): Millis {
@@ -219,11 +243,14 @@ export class VirtualTransport implements StoreTransport, Endpoint {
   readonly line: Line;
   readonly protocol: ProtocolRange;
   readonly grant: Endpoint["grant"];
-  readonly seedState = "none";
   readonly ends = new Map<NodeId, End>();
   handlers: TransportHandlers | undefined;
   receivedBytes = 0;
   readonly #network: Network;
+  /** The peers to dial as soon as the room lists them. */
+  readonly #wanted = new Set<NodeId>();
+  #inRoom: readonly NodeId[] | undefined;
+  #leaveRoom: (() => void) | undefined;
 
   constructor(network: Network, { self, line, protocol, grant }: Endpoint) {
     this.#network = network;
@@ -233,18 +260,48 @@ export class VirtualTransport implements StoreTransport, Endpoint {
     this.grant = grant;
   }
 
-  get present(): NodeId[] {
-    return [this.#network.seed];
+  get seedState(): StoreTransport["seedState"] {
+    const { room, signalingNodes } = this.#network;
+    if (room === undefined && (signalingNodes.size === 0 || signalingNodes.has(this.self))) return "none";
+    return (this.#inRoom ?? this.seedNode) === undefined ? "connecting" : "connected";
+  }
+
+  /** A page's link to a keeping server is also its signaling socket. */
+  get seedNode(): NodeId | undefined {
+    return [...this.#network.signalingNodes].find((node) => this.ends.has(node));
+  }
+
+  get present(): readonly NodeId[] {
+    const { seedState, seedNode } = this;
+    if (seedState === "none") return [this.#network.seed];
+    if (seedNode === undefined) return this.#inRoom ?? [];
+    return [...this.ends.get(seedNode)!.other.owner.ends.keys()].filter(
+      (node) => node !== this.self && !isGuestId(node),
+    );
+  }
+
+  onRoom(present: readonly NodeId[] | undefined): void {
+    const before = this.#inRoom;
+    this.#inRoom = present;
+    for (const node of present ?? [])
+      if (this.#network.transports.get(node)?.seedState === "connected" && this.#wanted.delete(node))
+        this.connect(node);
+    if (String(before) !== String(present)) this.#greet();
+    if ((before === undefined) !== (present === undefined)) this.handlers?.seedChanged?.();
   }
 
   async open(handlers: TransportHandlers): Promise<void> {
     this.handlers = handlers;
     this.#network.transports.set(this.self, this);
+    this.#network.onChange?.();
+    this.#leaveRoom = this.#network.room?.enter(this);
     this.#dialSeed();
   }
 
-  connect(peer: NodeId): void {
-    if (this.handlers !== undefined) this.#network.dial(this, peer);
+  connect(peer: NodeId, ifPresent = false): void {
+    if (this.handlers === undefined) return;
+    if (this.#network.room !== undefined && !ifPresent && !this.present.includes(peer)) this.#wanted.add(peer);
+    this.#network.dial(this, peer);
   }
 
   disconnect(peer: NodeId): void {
@@ -265,16 +322,25 @@ export class VirtualTransport implements StoreTransport, Endpoint {
     if (this.handlers === undefined) return;
     this.handlers = undefined;
     this.#network.transports.delete(this.self);
+    this.#network.onChange?.();
+    this.#leaveRoom?.();
     for (const end of [...this.ends.values()]) this.#network.close(end);
   }
 
   setCut(): void {}
   setServerCut(): void {}
 
+  /** As in a real tab, only a node without any link turns to the nodes in the room by itself. */
+  #greet(): void {
+    if (this.ends.size === 0) for (const node of this.present.slice(0, GREETED_MAX)) this.connect(node);
+  }
+
   /** A page keeps trying to reach its server. The node dials the other members by itself. */
   #dialSeed(): void {
-    if (this.handlers === undefined || this.self === this.#network.seed) return;
-    this.connect(this.#network.seed);
+    const { room, seed } = this.#network;
+    if (this.handlers === undefined || (room === undefined && this.self === seed)) return;
+    if (room === undefined) this.connect(seed);
+    else this.#greet();
     this.#network.clock.after(REDIAL_MS, () => this.#dialSeed());
   }
 }

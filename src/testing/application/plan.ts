@@ -45,6 +45,8 @@ export interface Plan {
   readonly steps: number;
   /** True in the workload "edits". */
   readonly onlyEdits?: boolean;
+  /** True if every tab of a member's browser is a member, and if faults also strike whole devices. */
+  readonly hasDevices?: boolean;
   /** With the workload "lines": the lowest rate of any line, in kbit. */
   readonly slowestKbit?: number | undefined;
   /** How the floor rises: through the shortest `forgetAfterMs` and purges, or through purges alone. */
@@ -111,6 +113,31 @@ export function withOnlyMembers(plan: Plan): Plan {
   return { ...plan, servers: 1, browsers };
 }
 
+/** The remainders are irregular so that the seeds which have found faults keep their plans. */
+export function editSetupOf(seed: number): "tabs alone" | "tabs and server" | "as in application" {
+  if ([0, 2, 3, 5].includes(seed % 8)) return "tabs alone";
+  return [1, 4, 14].includes(seed % 16) ? "tabs and server" : "as in application";
+}
+
+/** Two to four browsers, of which those of members have one to three tabs. Without a server, all are members. */
+export function withDevices(prng: Prng, plan: Plan, hasServer: boolean, faults: readonly string[]): Plan {
+  const member = { type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
+  const browsers = Array.from({ length: prng.between(2, 4) }, (_, i) => ({
+    ...(plan.browsers[i] ?? { ...member, diskMs: 5, aheadMs: 0 }),
+    ...((!hasServer || i === 0) && member),
+    name: "ABCD"[i]!,
+    memberTabs: prng.between(1, 3),
+  }));
+  return {
+    ...plan,
+    // Only a keeping server raises the floor.
+    ...(!hasServer && { servers: 0, forgets: undefined }),
+    browsers,
+    faults: [...plan.faults, ...faults.filter(() => prng.chance(0.6))],
+    hasDevices: true,
+  };
+}
+
 export function keyOf(kind: KindName, name: string, first?: Verb, verbs = KINDS[kind].verbs): KeyPlan {
   const key = kind === "file" ? `files/${name}` : name;
   const onlyGrows = first !== undefined && verbs.every((verb) => verb === "update" || verb === "create");
@@ -130,8 +157,8 @@ function keysOf(kind: KindName): KeyPlan[] {
 
 export function describePlan({ servers, browsers, keys, faults, slowestKbit, forgets }: Plan): string {
   const each = browsers.map(
-    ({ name, type, startsOld, hasOneLink, aheadMs }) =>
-      `${name}=${type}${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
+    ({ name, type, startsOld, hasOneLink, aheadMs, memberTabs = 1 }) =>
+      `${name}=${type}${type === "member" && memberTabs > 1 ? `*${memberTabs}` : ""}${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;

@@ -22,8 +22,10 @@ import type { History, KindName, Visit } from "./history.ts";
 import { CLUSTER, KINDS, VALUE_BYTES, storedTokens } from "./kinds.ts";
 import { Line, Network, VirtualTransport } from "./network.ts";
 import type { KeyPlan, Plan } from "./plan.ts";
+import { SignalingRoom } from "./signaling-room.ts";
 import { PageClock, type SeedClock } from "./virtual-time.ts";
 
+export const PARAMETERS = { ...defaultParameters, partitions: 4 };
 const ISSUER = { cluster: CLUSTER, secret: new Uint8Array(32) };
 
 export class World {
@@ -36,6 +38,8 @@ export class World {
   readonly servers: Application[] = [];
   /** What each server runs on. */
   readonly machines: { readonly disk: MemoryDisk; readonly line: Line; kill(): void }[] = [];
+  /** The line of each browser, by its name. */
+  readonly lines = new Map<string, Line>();
   readonly grants = new Map<string, string>();
   /** The kinds of data that guests were at some time not allowed to write. */
   readonly onceDenied = new Set<KindName>();
@@ -43,6 +47,10 @@ export class World {
   onServerStored = (_address: string, _server: Application): void => undefined;
   /** Called when a page signs out and discards its unsent writes. */
   onDiscard = (_page: Visit): void => undefined;
+  onPageOpened = (_app: Application): void => undefined;
+  onPageClosed = (_page: Visit): void => undefined;
+  /** Called when a node writes a record or a hint to its disk. */
+  onCommit = (_host: string, _node: NodeId, _name: string, _bytes: Uint8Array): void => undefined;
   patienceMs = 120_000;
   /** The limit in the roles that are set from now on. */
   valueBytes = VALUE_BYTES;
@@ -59,6 +67,7 @@ export class World {
     history.mayForget = plan.forgets === "age";
     this.#setAside = new SetAsideChecker(history);
     this.network = new Network(clock, nodeId(1), ISSUER, prng.fork());
+    if (plan.servers === 0) this.network.room = new SignalingRoom(clock, prng.fork());
   }
 
   readonly newId = (): number => ++this.#ids;
@@ -70,7 +79,7 @@ export class World {
     const storage = new MemoryStorage();
     this.watched(storage, checker, (address) => this.onServerStored(address, this.servers[n]!));
     const store = this.#newServer(n, name, this.newNode(), storage);
-    await this.wait(store.open(n === 0 ? { ...defaultParameters, partitions: 4 } : undefined));
+    await this.wait(store.open(n === 0 ? PARAMETERS : undefined));
   }
 
   /** Starts a server that was killed, on a disk that no checker watches. */
@@ -98,6 +107,8 @@ export class World {
   ): TabringStore {
     const { history, newId } = this;
     const [clock, line] = [new PageClock(this.clock), new Line()];
+    if (this.plan.onlyEdits === true) this.network.signalingNodes.add(node);
+    this.reportCommits(storage, name, node);
     const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
     const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock: guard(clock) };
     const forgetAfterMs = this.plan.forgets === "age" ? FORGET_AFTER_MS_MIN : undefined;
@@ -117,6 +128,14 @@ export class World {
     const around = { history, clock, newId, worksOffline: () => true, isAllowed: () => true };
     this.servers[n] = new Application(store, visit, around);
     return store;
+  }
+
+  reportCommits(storage: Storage, host: string, node: NodeId): void {
+    const commit = storage.commit.bind(storage);
+    storage.commit = (writes, durability) => {
+      for (const { key, value } of writes) if (value !== null) this.onCommit(host, node, key, value);
+      return commit(writes, durability);
+    };
   }
 
   /** Reports the records that a node stores to the checker. */

@@ -1,5 +1,5 @@
 /**
- * What users and operators can know of a run: the public calls, their results, and what pages showed. Every edit has
+ * The record of a run: the public calls, their results, what pages showed, and the harness's faults. Every edit has
  * its own id, and a value is the list of the edits that have made it. All events are JSON, so real tabs can send them.
  */
 
@@ -7,15 +7,29 @@
 export type Items = readonly string[];
 
 /**
- * "pure", "random", "dated" and "input" are updates that append an item. The function of "input" reads a variable,
- * which the page clears when the call has resolved.
+ * All but "put" and "delete" are updates, and all updates but "title" append an item. The last four read a field:
+ * - "input": the page clears the field when the call has resolved.
+ * - "cleared": the page clears it right after the call.
+ * - "no-default": like "cleared", and the function throws if the key has no value.
+ * - "title": like "cleared", and the field's text replaces the value.
  */
-export type EditKind = "put" | "delete" | "pure" | "random" | "dated" | "input";
+export type EditKind = "put" | "delete" | "pure" | "random" | "dated" | "input" | "cleared" | "no-default" | "title";
+
+/** Computers that can reach each other, and no others. A browser without an open tab is in no group. */
+export interface Group {
+  /** The names of the browsers and keeping servers. */
+  readonly hosts: readonly string[];
+  /** Their running nodes that store data. */
+  readonly nodes: readonly string[];
+  readonly hasServer: boolean;
+  /** True if they reach a signaling server that keeps no data. */
+  readonly hasSignaling: boolean;
+}
 
 export interface Call {
   readonly type: "call";
   readonly page: string;
-  /** The browser profile and its user. The pages of a device share an outbox. */
+  /** The browser's name, and "/" and its user if it has several. The pages of a device share an outbox. */
   readonly device: string;
   readonly key: string;
   readonly id: string;
@@ -29,8 +43,11 @@ export interface Shown {
   readonly page: string;
   readonly device: string;
   readonly key: string;
-  readonly by: "get" | "live" | "update";
-  readonly values: readonly Items[];
+  /** A "review" is a read after the faults, when the cluster is at rest. */
+  readonly by: "get" | "live" | "update" | "review";
+  readonly value: Items | undefined;
+  /** The siblings that a review has found. The page does not show them. */
+  readonly values?: readonly Items[];
   /** True if the nodes have confirmed it, so that even an empty result tells the page what the key holds. */
   readonly isConfirmed: boolean;
 }
@@ -42,11 +59,33 @@ export type EditEvent =
   | Shown
   /** An update's function was given `input`, and appended `item`. */
   | (OfEdit & { readonly type: "run"; readonly page: string; readonly input: Items; readonly item: string })
-  /** `answered` has the nodes that the result's report names. */
-  | (OfEdit & { readonly type: "resolved"; readonly reached: boolean; readonly answered: readonly string[] })
+  /** An update's function was given no value, and has no default. */
+  | (OfEdit & { readonly type: "threw" })
+  /** `answered` has the nodes that the result's report names, and `value` is the result of an update. */
+  | (OfEdit & {
+      readonly type: "resolved";
+      readonly reached: boolean;
+      readonly answered: readonly string[];
+      readonly value?: Items | undefined;
+    })
   | (OfEdit & { readonly type: "rejected"; readonly code: string; readonly mayTakeEffect: boolean })
   /** The page is still open, and its `unspread` is 0. */
-  | { readonly type: "drained"; readonly page: string }
+  | { readonly type: "drained"; readonly page: string; readonly device: string }
+  /** The store's `conflict` event. */
+  | {
+      readonly type: "conflict";
+      readonly page: string;
+      readonly key: string;
+      readonly value: Items | undefined;
+      readonly hidden: readonly Items[];
+      readonly own: boolean;
+    }
+  /** The harness has closed, reloaded or killed the page. */
+  | { readonly type: "closed"; readonly page: string }
+  /** The harness has changed who can reach whom. In a log without these events, any edit may become a conflict. */
+  | { readonly type: "network"; readonly groups: readonly Group[] }
+  /** A node's disk has these edits for the first time. Only the simulator sees that. */
+  | { readonly type: "stored"; readonly host: string; readonly node: string; readonly key: string; readonly ids: Items }
   /** The members with data that the page's `nodes()` now lists as reachable. `isLinked` if one is not its own node. */
   | {
       readonly type: "reaches";
@@ -68,19 +107,20 @@ export interface FinalValue {
   readonly key: string;
   readonly value: Items | undefined;
   readonly values: readonly Items[];
+  /** The hidden values that the `conflict` event announced during the final read. */
+  readonly announced: readonly Items[];
 }
 
 /** An entry of `refusedWrites` at the end of the run. */
 export interface Refusal {
   readonly device: string;
   readonly key: string;
-  readonly value: Items;
+  /** Undefined for a delete. */
+  readonly value: Items | undefined;
   readonly code: string;
 }
 
 export interface EditLog {
-  /** The node id of the keeping server, unless there are several. */
-  readonly onlyServer: string | undefined;
   /** The error codes of writes that the operator has disallowed by changing a role. */
   readonly disallowed: readonly string[];
   /** In the order in which they happened. */

@@ -6,15 +6,23 @@ import type { EditEvent, EditKind, FinalValue, Items, Refusal, Shown } from "./e
 export const BUCKET = "edits";
 const UPDATES: readonly EditKind[] = [...Array<EditKind>(9).fill("pure"), "random", "dated", "input"];
 const MIXED: readonly EditKind[] = [...UPDATES, ...Array<EditKind>(8).fill("put"), "delete"];
+const HASTY: readonly EditKind[] = ["cleared", "no-default"];
 const HABITS = ["live value", "live list", "live list", "get", "never reads"] as const;
 
 /** The "list" key is only appended to. Later puts cover up a loss, so a long run moves on to the next round's keys. */
 export const keysOfRound = (round: number): string[] => [`list-${round}.`, `mixed-${round}.`];
 
+/** A key whose updates replace its value with the text of a field. */
+export const titleOfRound = (round: number): string => `title-${round}.`;
+
+type Conflict = Pick<Extract<EditEvent, { type: "conflict" }>, "key" | "value" | "hidden" | "own">;
+
 export interface PageOptions {
   readonly page: string;
   readonly device: string;
   readonly bucket?: string;
+  /** Whether the user also clears fields right after a call. */
+  readonly isHasty?: boolean;
   /** Returns a random whole number from 0 to `bound - 1`. */
   readonly below: (bound: number) => number;
   readonly isOpen: () => boolean;
@@ -26,6 +34,7 @@ export class EditingPage {
   readonly #bucket: Bucket<Items>;
   readonly #options: PageOptions;
   readonly #habits = new Map<string, (typeof HABITS)[number]>();
+  readonly #live = new Map<string, Items | undefined>();
   #edits = 0;
   #hasUnsent = false;
   #reachable = "";
@@ -36,7 +45,14 @@ export class EditingPage {
     this.#store = store;
     this.#bucket = store.bucket<Items>(options.bucket ?? BUCKET);
     this.#options = options;
-    store.unspread.subscribe(() => this.#logDrained());
+    store.unspread.subscribe((count) => {
+      // A count without a call of this page is that of another tab, or of an earlier page.
+      this.#hasUnsent ||= count > 0 && this.pending === 0;
+      this.#logDrained();
+    });
+    onConflict(store, options.bucket ?? BUCKET, (conflict) =>
+      this.#log({ type: "conflict", page: options.page, ...conflict }),
+    );
     store.on("membership", () => this.#logReachable());
     this.#logReachable();
   }
@@ -48,12 +64,10 @@ export class EditingPage {
     this.#habits.set(key, habit);
     if (habit === "live value") {
       const live = this.#bucket.live(key);
-      live.subscribe(() => this.#show(key, "live", live.values!, live.state === "live"));
+      live.subscribe(() => this.#show(key, "live", live.current, live.state === "live"));
     } else if (habit === "live list") {
       const live = this.#bucket.live({ prefix: key });
-      live.subscribe(([entry]) =>
-        this.#show(key, "live", entry ? (entry.values ?? [entry.value]) : [], live.state === "live"),
-      );
+      live.subscribe(([entry]) => this.#show(key, "live", entry?.value, live.state === "live"));
     }
   }
 
@@ -63,12 +77,12 @@ export class EditingPage {
     this.visit(key);
     if (this.#habits.get(key) === "get" && below(2) === 0)
       await this.#bucket.get(key).then(
-        ({ values, reached }) => this.#show(key, "get", values, reached),
+        ({ value, reached }) => this.#show(key, "get", value, reached),
         (error: unknown) => this.#log({ type: "note", text: `${this.#options.page} cannot read: ${String(error)}` }),
       );
     const isAwaited = below(3) === 0;
     for (let left = this.#pick([1, 1, 1, 1, 2, 2, 3, 5]); left > 0 && isOpen(); left--) {
-      const editing = this.edit(key, this.#pick(key.startsWith("list") ? UPDATES : MIXED));
+      const editing = this.edit(key, this.#pick(this.#kindsOf(key)));
       if (isAwaited) await editing;
     }
   }
@@ -80,9 +94,9 @@ export class EditingPage {
     this.#log({ type: "call", page, device, key, id, kind, isLast });
     this.pending++;
     try {
-      const { reached, report } = await this.#write(key, kind, id);
+      const { reached, report, value } = await this.#write(key, kind, id);
       this.#hasUnsent ||= !reached;
-      this.#log({ type: "resolved", key, id, reached, answered: report.answered });
+      this.#log({ type: "resolved", key, id, reached, answered: report.answered, value });
     } catch (error) {
       const { code = String(error), mayTakeEffect = false } = error as { code?: string; mayTakeEffect?: boolean };
       this.#hasUnsent ||= mayTakeEffect;
@@ -92,43 +106,67 @@ export class EditingPage {
     this.#logDrained();
   }
 
+  /** Reads the key, and returns what the page has of it: that value, and the live one if there is one. */
+  async views(key: string): Promise<(Items | undefined)[]> {
+    const { value } = await this.#bucket.get(key);
+    return this.#live.has(key) ? [value, this.#live.get(key)] : [value];
+  }
+
+  /** Reads the key when the cluster is at rest. By then, the page must have been told of every hidden edit. */
+  async review(key: string): Promise<void> {
+    const { page, device } = this.#options;
+    const { value, values, reached } = await this.#bucket.get(key);
+    this.#log({ type: "shown", page, device, key, by: "review", value, values, isConfirmed: reached });
+  }
+
   refusals(): Refusal[] {
     const { device, bucket = BUCKET } = this.#options;
     return this.#store.refusedWrites.current
-      .filter(({ key, deleted }) => key.startsWith(`${bucket}/`) && !deleted)
-      .map(({ key, value, error: { code } }) => ({
+      .filter(({ key }) => key.startsWith(`${bucket}/`))
+      .map(({ key, value, deleted, error: { code } }) => ({
         device,
         key: key.slice(bucket.length + 1),
-        value: value as Items,
+        value: deleted ? undefined : (value as Items),
         code,
       }));
   }
 
-  async #write(key: string, kind: EditKind, id: string): Promise<BucketPutResult> {
+  #kindsOf(key: string): readonly EditKind[] {
+    if (key.startsWith("title")) return ["title"];
+    return [...(key.startsWith("list") ? UPDATES : MIXED), ...(this.#options.isHasty === true ? HASTY : [])];
+  }
+
+  async #write(key: string, kind: EditKind, id: string): Promise<BucketPutResult & { readonly value?: Items }> {
     if (kind === "put") return this.#bucket.put(key, [id]);
     if (kind === "delete") return this.#bucket.delete(key);
     const { page, below } = this.#options;
     let typed = id;
-    const newItem = {
-      pure: () => id,
-      random: () => `${id}~${below(1e9).toString(36)}`,
-      dated: () => `${id}~${Date.now() % 1e7}`,
-      input: () => typed,
-    }[kind];
-    const { value, result } = await this.#bucket.update(key, (input = []) => {
-      const item = newItem();
+    const newItem = (): string => {
+      if (kind === "random") return `${id}~${below(1e9).toString(36)}`;
+      if (kind === "dated") return `${id}~${Date.now() % 1e7}`;
+      return kind === "pure" ? id : typed;
+    };
+    const updating = this.#bucket.update(key, (given) => {
+      if (given === undefined && kind === "no-default") {
+        this.#log({ type: "threw", key, id });
+        throw new TypeError("list is not iterable");
+      }
+      const [input, item] = [given ?? [], newItem()];
       this.#log({ type: "run", page, key, id, input, item });
-      return [...input, item];
+      return kind === "title" ? [item] : [...input, item];
     });
-    typed = `${id}~cleared`;
-    this.#show(key, "update", [value], result.reached);
-    return result;
+    const cleared = kind === "title" ? "" : `${id}~cleared`;
+    if (kind !== "input") typed = cleared;
+    const { value, result } = await updating;
+    typed = cleared;
+    this.#show(key, "update", value, result.reached);
+    return { ...result, value };
   }
 
   #logDrained(): void {
     if (!this.#hasUnsent || this.#store.unspread.current > 0) return;
     this.#hasUnsent = false;
-    this.#log({ type: "drained", page: this.#options.page });
+    this.#log({ type: "drained", page: this.#options.page, device: this.#options.device });
   }
 
   #logReachable(): void {
@@ -140,9 +178,10 @@ export class EditingPage {
     this.#log({ type: "reaches", page, device, nodes, isLinked });
   }
 
-  #show(key: string, by: Shown["by"], values: readonly Items[], isConfirmed: boolean): void {
+  #show(key: string, by: Shown["by"], value: Items | undefined, isConfirmed: boolean): void {
     const { page, device } = this.#options;
-    this.#log({ type: "shown", page, device, key, by, values, isConfirmed });
+    if (by === "live") this.#live.set(key, value);
+    this.#log({ type: "shown", page, device, key, by, value, isConfirmed });
   }
 
   #log(event: EditEvent): void {
@@ -154,8 +193,32 @@ export class EditingPage {
   }
 }
 
+/** Returns the function that stops listening. */
+function onConflict(store: Store, bucket: string, listener: (conflict: Conflict) => void): () => void {
+  try {
+    return store.on("conflict", ({ key, value, hidden, own }) => {
+      if (key.startsWith(`${bucket}/`))
+        listener({
+          key: key.slice(bucket.length + 1),
+          value: value as Items | undefined,
+          hidden: hidden as Items[],
+          own,
+        });
+    });
+  } catch {
+    // Releases before 0.6.0 do not know the event, and the judge then finds their conflicts unannounced.
+    return () => undefined;
+  }
+}
+
 export async function readFinal(store: Store, key: string, bucket = BUCKET): Promise<FinalValue> {
-  const { value, values, reached } = await store.bucket<Items>(bucket).get(key);
+  const announced: Items[] = [];
+  const stop = onConflict(
+    store,
+    bucket,
+    (conflict) => void (conflict.key === key && announced.push(...conflict.hidden)),
+  );
+  const { value, values, reached } = await store.bucket<Items>(bucket).get(key).finally(stop);
   if (!reached) throw new Error(`The final read of ${key} has not reached its quorum.`);
-  return { key, value, values };
+  return { key, value, values, announced };
 }

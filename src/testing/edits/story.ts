@@ -1,11 +1,14 @@
 /** Tells what happened to the key of a finding, for whoever has to debug it. */
 
 import type { EditEvent, EditLog, Items } from "./edit-log.ts";
-import type { Finding } from "./judge.ts";
+import type { Finding } from "./verdict.ts";
 
 const LINES_BEFORE = 40;
-const LINES_AFTER = 110;
+const LINES_AFTER = 200;
 const LAST_ITEMS = 4;
+
+const namesOf = (nodes: readonly string[]): string =>
+  nodes.map((node) => node.replace(/^0+/, "").slice(0, 6)).join(" ");
 
 /** Lines that mention the edit have a star. Long lists keep only that edit and their last items. */
 export function storyOf({ events, finals, refusals }: EditLog, { key, id }: Finding): string[] {
@@ -26,7 +29,7 @@ export function storyOf({ events, finals, refusals }: EditLog, { key, id }: Find
     ...lines.slice(Math.max(0, first - LINES_BEFORE), first + LINES_AFTER),
     ...(omitted > 0 ? [`(${omitted} more lines)`] : []),
     `at the end, ${key} = ${value ? list(value) : "nothing"}, of the values ${values.map(list).join(" ")}`,
-    ...refusals.flatMap((it) => (it.key === key ? `${it.device} lists ${list(it.value)} as ${it.code}` : [])),
+    ...refusals.flatMap((it) => (it.key === key ? `${it.device} lists ${list(it.value ?? [])} as ${it.code}` : [])),
   ];
 }
 
@@ -37,17 +40,27 @@ export function describeEvent(event: EditEvent, list = (items: Items) => `[${ite
     case "run":
       return `  ${event.item} runs on ${list(event.input)}`;
     case "resolved":
-      return `  ${event.id} resolves, ${event.reached ? "reached" : "not reached"}, on [${event.answered.join(" ")}]`;
+      return `  ${event.id} resolves, ${event.reached ? "reached" : "not reached"}, on [${namesOf(event.answered)}]`;
     case "rejected":
       return `  ${event.id} rejects with ${event.code}${event.mayTakeEffect ? ", and may take effect" : ""}`;
     case "shown": {
-      const values = event.values.map(list).join(" and ") || "nothing";
-      return `  ${event.page} has ${values} from ${event.by}${event.isConfirmed ? "" : ", unconfirmed"}`;
+      const value = event.value ? list(event.value) : "nothing";
+      return `  ${event.page} has ${value} from ${event.by}${event.isConfirmed ? "" : ", unconfirmed"}`;
     }
+    case "threw":
+      return `  ${event.id} throws on no value`;
+    case "conflict":
+      return `  ${event.page} is told that ${list(event.value ?? [])} hides ${event.hidden.map(list).join(" and ")}${event.own ? ", its own" : ""}`;
+    case "closed":
+      return `  ${event.page} has ended`;
+    case "network":
+      return `the network is ${event.groups.map(({ hosts }) => hosts.join("+")).join(" | ")}`;
+    case "stored":
+      return `  node ${namesOf([event.node])} of ${event.host} stores ${list(event.ids)}`;
     case "drained":
       return `  ${event.page} has nothing left to send`;
     case "reaches":
-      return `  ${event.page} reaches ${event.nodes.join(" ") || "no member"}`;
+      return `  ${event.page} reaches ${namesOf(event.nodes) || "no member"}`;
     case "forgets":
       return "the floor has risen";
     case "discard":

@@ -1,0 +1,60 @@
+/** Decides whether an edit had a valid reason to end in a hidden sibling. */
+
+import type { Connectivity } from "./connectivity.ts";
+import {
+  type Edit,
+  type KeyHistory,
+  countIn,
+  had,
+  isAcknowledgedBefore,
+  isReached,
+  mayTakeEffect,
+  precedes,
+} from "./key-history.ts";
+
+export function mayBeHidden(history: KeyHistory, network: Connectivity, edit: Edit): boolean {
+  if (edit.kind === "put") return hasConcurrentWrite(history, edit);
+  // A function that cannot run again excuses only its own conflict, and never one of the edits that it has missed.
+  const isUnrepeatable = edit.isOrphan === true || edit.hasThrown === true || edit.kind === "title";
+  if (isUnrepeatable && !isReached(edit)) return true;
+  if (originsOf(history).some((origin) => !precedes(origin, edit))) return true;
+  return rivalsOf(history, edit).some(([hidden, shown]) => wereApart(network, hidden, shown));
+}
+
+/** A put has no condition, so any write that it did not know can hide it. */
+function hasConcurrentWrite(history: KeyHistory, put: Edit): boolean {
+  const rivals = [...history.editsIn(history.final.value), ...originsOf(history)];
+  // A put that is stuck on a silent link can arrive after another tab of its browser has replaced it.
+  return rivals.some((it) => !it.isLast && !had(put, it) && !(had(it, put) && precedes(put, it) && it.kind === "put"));
+}
+
+/** The put that the final value begins with, or else the deletes that can have emptied the key before it. */
+function originsOf(history: KeyHistory): Edit[] {
+  const [first] = history.editsIn(history.final.value);
+  if (first?.kind === "put") return [first];
+  const isTooLate = (removal: Edit) => first !== undefined && isAcknowledgedBefore(first, removal);
+  return history.overwrites.filter((it) => it.kind === "delete" && !isTooLate(it));
+}
+
+/** For each sibling with the edit: all edits that only the sibling has, and all that only the shown value has. */
+function rivalsOf(history: KeyHistory, edit: Edit): [hidden: Edit[], shown: Edit[]][] {
+  const { value, values } = history.final;
+  // A title does not show which titles it descends from.
+  if (edit.kind === "title") {
+    const titles = history.edits.filter(mayTakeEffect);
+    return titles.map((rival) => [titles.filter((it) => it !== rival && (it === edit || had(edit, it))), [rival]]);
+  }
+  const shown = [...new Set([...originsOf(history), ...history.editsIn(value)])];
+  return values
+    .filter((items) => countIn(items, edit.id) > 0)
+    .map((items) => history.editsIn(items))
+    .map((hidden) => [hidden.filter((it) => !shown.includes(it)), shown.filter((it) => !hidden.includes(it))]);
+}
+
+function wereApart(network: Connectivity, hidden: readonly Edit[], shown: readonly Edit[]): boolean {
+  // A partition that began after both branches had been delivered has not caused them.
+  const firsts = [hidden, shown].flatMap((branch) => branch.find(({ kind }) => kind !== "delete") ?? []);
+  const forkedAt = Math.max(...firsts.map((first) => network.deliveredAt(first)));
+  if ([...hidden, ...shown].some((it) => it.at <= forkedAt && network.wasPartitioned(it))) return true;
+  return hidden.some((a) => shown.some((b) => network.wasAcceptedWithout(a, b) || network.wasAcceptedWithout(b, a)));
+}
