@@ -301,10 +301,12 @@ export interface Bucket<Value, Input = Value> {
    *
    * `change` should depend only on its argument, and have no side effects. Before it runs again, it is given its first
    * value once more. If it then returns something else, as when it reads a field that has been cleared, the parts that
-   * differ are taken from its first result.
+   * differ are taken from its first result. If they cannot be placed while the call waits, it rejects with an
+   * `UnrepeatableUpdateError`. To detect this in a page, a function that has no result at the call is also run on
+   * undefined or on a placeholder. Those results are never stored.
    *
-   * The result becomes a sibling below the key's value if it cannot be computed again: after a reload, if those parts
-   * cannot be placed, or if `change` throws after the call has resolved. So does an offline update of an unknown key
+   * The result becomes a sibling below the key's value if it cannot be computed again: after a reload, or if, once
+   * the call has resolved, those parts cannot be placed or it throws. So does an offline update of an unknown key
    * that ignores the real value. An update leaves such siblings in place, unless its `context` covers them.
    *
    * Rejects like `get` and `put`, and with any error that `change` throws. If it throws on the device's value, there is

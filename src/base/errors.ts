@@ -429,6 +429,22 @@ export class KeyExistsError extends TabringError {
   }
 }
 
+/** The function of an `update` had to run after its call, and something that it reads had changed by then. */
+export class UnrepeatableUpdateError extends TabringError {
+  /** True if the function's first result was sent, and no node has answered. */
+  readonly mayTakeEffect: boolean;
+  constructor(key: string, mayTakeEffect = false) {
+    super(
+      "unrepeatable-update",
+      `The function of an update of ${JSON.stringify(key)} had to run again on the stored value, but it reads ` +
+        "something that has changed since the call, such as a form field. " +
+        `${mayTakeEffect ? "Its first result was sent, and may still take effect" : "Nothing was written"}. ` +
+        "Read the field into a constant before the call, and use that in the function.",
+    );
+    this.mayTakeEffect = mayTakeEffect;
+  }
+}
+
 /** Reported by the event `undeliverable`: an offline removal left a value in place that the device had never seen. */
 export class UnseenValueError extends TabringError {
   constructor(key: string) {

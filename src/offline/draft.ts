@@ -47,7 +47,7 @@ export interface PlanOptions extends PutOptions {
  */
 export type Planner = (base: Base) => { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
 
-/** Thrown by a planner whose first result has to stand, as a conflict. */
+/** Thrown by a planner whose first result has to stand, as a conflict. Any other error fails a call that waits. */
 export class Unrepeatable extends Error {}
 
 /** What the sender has to know about a call. */

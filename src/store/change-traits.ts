@@ -20,8 +20,12 @@ export const CHANGE_REPLACES_SHOWN = Symbol.for("tabring.change-replaces-shown")
 /** The variant of a change function to run on an unknown key. Its result must rank below the real value in a merge. */
 export const CHANGE_AS_GUESS = Symbol.for("tabring.change-as-guess");
 
+/** `CalledChange.onCalled` of the application's function that a change function wraps. */
+export const CHANGE_ON_CALLED = Symbol.for("tabring.change-on-called");
+
 export type Change<Value> = ((value: Value | undefined) => Value) & {
   readonly [CHANGE_INTENT]?: unknown;
+  readonly [CHANGE_ON_CALLED]?: (() => void) | undefined;
   readonly [CHANGE_IS_BLIND]?: boolean;
   readonly [CHANGE_REMOVES]?: boolean;
   readonly [CHANGE_REPLACES_SHOWN]?: boolean;

@@ -10,10 +10,11 @@ import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { type FieldRecord, mergeRecords } from "../../reconcile/field-record.ts";
 import { recordFromJson, recordToJson, shownFields } from "../../reconcile/record-format.ts";
 import { PUT_CHANGES, type PutChanges, mapEntries } from "../../store/buckets/bulk-calls.ts";
-import { repeatedChange } from "../../store/buckets/repeated-change.ts";
+import { CalledChange, repeatedChange } from "../../store/buckets/repeated-change.ts";
 import {
   CHANGE_AS_GUESS,
   CHANGE_IS_BLIND,
+  CHANGE_ON_CALLED,
   CHANGE_REPLACES_SHOWN,
   CODEC_CONFLICTS,
   CODEC_RUNS,
@@ -234,15 +235,20 @@ export function recordBucket(
   const updateOf = (key: string, change: Change) => {
     const address = addressOf(key);
     const call = views.call(address);
-    const repeated = repeatedChange<Fields>(() => !call.isOver());
-    let first: (Required<FieldEdit> & { readonly texts: Texts }) | undefined;
+    const called = new CalledChange(
+      change,
+      repeatedChange<Fields>(() => !call.isOver()),
+    );
+    let first: (Required<FieldEdit> & { readonly texts: Texts; readonly isGuess: boolean }) | undefined;
     /** Returns the change's result, and the fields that it writes if it names them. */
     const run = (shown: () => Fields | undefined, record: FieldRecord): [Texts, FieldEdit | undefined] => {
       try {
-        const result = FIELD_EDIT in change ? change(shown()) : repeated(shown, change);
+        const result = FIELD_EDIT in change ? change(shown()) : called.run(shown, change);
         return [textsOf("The result of `change`", toStore(address, result)), change[FIELD_EDIT]];
       } catch (error) {
         if (!(error instanceof Unrepeatable) || first === undefined) throw error;
+        // The fields of a guess may come from a default, and would hide the real ones.
+        if (first.isGuess && !call.isOver()) throw error;
         // The first result is saved like a form, so a field that somebody else has changed becomes a conflict.
         const { names, texts } = first;
         const others = [...textsOf("The record", shownFields(record))].filter(([name]) => !names.includes(name));
@@ -257,7 +263,7 @@ export function recordBucket(
       const current = viewOf(record);
       const before = (stored && unchangedView(address, record)) ?? current;
       const { names = namesChanged(before, texts), view = current } = (stored && edit) ?? {};
-      first ??= { names, view, texts };
+      first ??= { names, view, texts, isGuess };
       const implied = without(namesChanged(current, texts), names);
       const withDefaults = written(
         record,
@@ -279,6 +285,7 @@ export function recordBucket(
     const intent = change[CHANGE_INTENT] ?? String(change).replace(/\s/g, "");
     const traits = {
       [CHANGE_INTENT]: intent,
+      [CHANGE_ON_CALLED]: CHANGE_INTENT in change ? undefined : called.onCalled,
       [CHANGE_REPLACES_SHOWN]: change[FIELD_EDIT] !== undefined,
       [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
     };

@@ -20,7 +20,8 @@ export function fieldConflicts(
     of(address, stored, isOwn, store) {
       const siblings = stored.map((bytes) => shapes.current(address, recordFromJson(decodeJson(bytes, Infinity))!));
       const record = shapes.merged(siblings);
-      const [hidden, ids]: [Map<string, unknown>, string[]] = [new Map(), []];
+      const hidden = new Map<string, unknown>();
+      const ids: string[] = [];
       let own = false;
       for (const [name, [shown, ...others]] of record.fields)
         for (const write of others) {

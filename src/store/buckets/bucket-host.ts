@@ -69,6 +69,8 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Whether the store has a device disk, which it cannot use until it has met its cluster. */
   readonly isJoining: () => boolean;
+  /** False on a server and in a script. */
+  isInPage(): boolean;
   /** Throws unless the store is open. */
   assertOpen(): void;
   /** Throws if the members have turned this guest away. */
@@ -175,6 +177,7 @@ export function bucketHost(
     bulkGate: taskGate(nextTask),
     cluster: () => parts().cluster,
     assertOpen,
+    isInPage: () => (parts().device ?? parts().unusedDevice) !== undefined,
     isJoining: () =>
       !device.isUsable &&
       parts().device !== undefined &&

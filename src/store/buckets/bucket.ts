@@ -188,6 +188,9 @@ export function makeBucket<Value>(
       new BucketWrite(steps, forms, new Put(steps, forms, bytes, given), given).finish(),
     );
 
+  /** Servers have no forms, and programs with only a codec rely on their functions getting only stored values. */
+  const mayReadForms = () => host.isInPage() && (offline === "keep" || !given?.codec);
+
   const writable = (all: KeyForms): KeyForms => host.guest()?.allowedForms("write", all) ?? all;
 
   return {
@@ -233,12 +236,16 @@ export function makeBucket<Value>(
     async update(key, change, given) {
       const [all, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
-      return startEdit(all, asked, async (forms) => {
-        const call = new Update(steps, change, asked);
+      // A guest without the right is refused before its function runs.
+      writable(all);
+      const call = new Update(steps, change, asked);
+      const updating = startEdit(all, asked, async (forms) => {
         const result = await new BucketWrite(steps, forms, call, asked).finish();
         call.isOver = true;
         return { value: call.valueWritten(validator !== undefined), result };
       });
+      if (mayReadForms()) call.onCalled();
+      return updating;
     },
     list: (given) => lists.list(given),
     live: ((given: unknown, further: unknown) => lists.live(given, further)) as Bucket<Value>["live"],

@@ -2,11 +2,12 @@
  * Runs the function of an `update` again without changing what the user meant. A function may read a text field that
  * has been cleared since, the time or a random id. So before it gets a new value, it is given its first value once
  * more. If it returns something else than at its call, the parts that differ are taken from the first result. If they
- * cannot be placed in the new result, the first result has to stand as a conflict.
+ * cannot be placed in the new result, the call rejects. If it has resolved, its first result becomes a conflict.
  */
 
 import { Unrepeatable } from "../../offline/draft.ts";
 import { isJson } from "../json.ts";
+import { clearedSince, resultOf, runOnPlaceholder } from "./cleared-fields.ts";
 
 /** The clock can tick between two runs, which makes a timestamp look as if it depended on the value. */
 const COMPARISONS_MAX = 3;
@@ -38,15 +39,20 @@ export type Repeated<Value> = (input: () => Value | undefined, run: (value: Valu
 /** `isOpaque` means that values have a history that their JSON does not show. */
 export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false): Repeated<Value> {
   let first: { readonly input: () => Value | undefined; readonly result: Snapshot } | undefined;
+  let isCleared: (() => boolean) | undefined;
   return (input, run) => {
     if (first === undefined) {
       const value = run(input());
       first = { input, result: snapshotOf(value) };
+      if (!first.result.isJson || isOpaque) isCleared = clearedSince(value, () => run(input()));
       return value;
     }
     const { input: firstInput, result: mine } = first;
     const canCombine = mine.isJson && !isOpaque;
-    if (!canCombine && isWaiting()) return run(input());
+    if (!canCombine && isWaiting()) {
+      if (isCleared?.()) throw new Unrepeatable();
+      return run(input());
+    }
     const probe = (): string | undefined => {
       try {
         return snapshotOf(run(firstInput())).text;
@@ -70,6 +76,37 @@ export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false
         if (tries === COMPARISONS_MAX) throw error;
       }
     }
+  };
+}
+
+/** An application's function, with a check for the case that it has had no result at its call. */
+export class CalledChange<Value> {
+  readonly #change: (value: Value | undefined) => Value;
+  readonly #repeated: Repeated<Value>;
+  #state: "not run" | "no result" | "has result" = "not run";
+  #isCleared: (() => boolean) | undefined;
+
+  constructor(change: (value: Value | undefined) => Value, repeated: Repeated<Value>) {
+    this.#change = change;
+    this.#repeated = repeated;
+  }
+
+  /** Must be called before the call returns to the page, while the fields still have their text. */
+  readonly onCalled = (): void => {
+    if (this.#state === "has result") return;
+    const [onNothing, onPlaceholder] = [() => this.#change(undefined), () => runOnPlaceholder(this.#change)];
+    const result = this.#state === "not run" ? resultOf(onNothing) : undefined;
+    this.#isCleared =
+      result === undefined ? clearedSince(onPlaceholder(), onPlaceholder) : clearedSince(result, onNothing);
+  };
+
+  readonly run: Repeated<Value> = (input, run) => {
+    if (this.#state === "has result") return this.#repeated(input, run);
+    if (this.#isCleared?.()) throw new Unrepeatable();
+    this.#state = "no result";
+    const value = this.#repeated(input, run);
+    if (value !== undefined) this.#state = "has result";
+    return value;
   };
 }
 

@@ -3,6 +3,7 @@
 import type { BucketPutResult } from "../../api.ts";
 import { BLANK } from "../../base/blank.ts";
 import { bytesEqual } from "../../base/bytes.ts";
+import { UnrepeatableUpdateError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/protocol/identifiers.ts";
 import type { Dot } from "../../core/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
@@ -14,6 +15,7 @@ import { encodeContext } from "../../wire/context.ts";
 import {
   CHANGE_AS_GUESS,
   CHANGE_IS_BLIND,
+  CHANGE_ON_CALLED,
   CHANGE_REMOVES,
   CHANGE_REPLACES_SHOWN,
   type Change,
@@ -23,7 +25,7 @@ import { expiryOf } from "../../values/expiry.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
 import { borrowDot } from "./borrowed-dots.ts";
 import { NamedUpdate } from "./named-update.ts";
-import { type Repeated, repeatedChange } from "./repeated-change.ts";
+import { CalledChange, type Repeated, repeatedChange } from "./repeated-change.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
 import { type BucketSteps, type Found, type Plan, type RequestOptions, type WriteCall, clockOf } from "./write-call.ts";
 
@@ -45,8 +47,10 @@ export class Update<Value> implements WriteCall {
   readonly #change: Change<Value>;
   readonly #given: RequestOptions;
   readonly #runs: Runs;
-  readonly #repeated: Repeated<Value>;
+  readonly #called: CalledChange<Value> | undefined;
   #named: NamedUpdate<Value> | undefined;
+  /** Whether an earlier result has been sent without an answer. */
+  #isInDoubt = false;
   #deadline: Millis | undefined;
   #last: Attempt<Value> | undefined;
   /** What an earlier attempt with the caller's operation id has written. */
@@ -58,10 +62,16 @@ export class Update<Value> implements WriteCall {
     this.#given = given;
     this.#runs = steps.newRuns();
     // The package's own functions describe their intent, and read nothing but their argument.
-    this.#repeated =
-      CHANGE_INTENT in change
-        ? (input, run) => run(input())
-        : repeatedChange(() => !this.isOver, this.#runs.steps !== undefined);
+    if (!(CHANGE_INTENT in change))
+      this.#called = new CalledChange(
+        change,
+        repeatedChange(() => !this.isOver, this.#runs.steps !== undefined),
+      );
+  }
+
+  /** See `CalledChange.onCalled`. */
+  onCalled(): void {
+    (this.#called?.onCalled ?? this.#change[CHANGE_ON_CALLED])?.();
   }
 
   /** The value that the call has written. `isDecoded` returns it as a read would, after the schema. */
@@ -155,11 +165,12 @@ export class Update<Value> implements WriteCall {
     const isSame =
       loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
     if (isSame && last.isGuess === isGuess) return last;
+    this.#isInDoubt ||= last !== undefined && host.device.stamps.isInDoubt(last.address, last.operation);
     const asGuess = change[CHANGE_AS_GUESS];
     const isKept = isSame && asGuess === undefined;
     const input = () => versions.read(address, found.siblings).value;
     const run = (before: Value | undefined) => this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
-    const value = isKept ? last.value : this.#repeated(input, run);
+    const value = isKept ? last.value : this.#repeated(address, input, run);
     const bytes = isKept ? last.bytes : sealed(address, encode(address, value));
     // A change that ignores its argument would overwrite a value that nobody on this device has seen.
     const isUnseen = (one: Found["siblings"][number]) => one.value !== null && !bytesEqual(one.value, bytes);
@@ -168,6 +179,16 @@ export class Update<Value> implements WriteCall {
     const guessId = () => (last === undefined && named?.guessId) || host.ids().common(host.newOperation());
     const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
     return (this.#last = { address, found, isGuess, era, value, bytes, operation });
+  }
+
+  #repeated(address: Key, ...[input, run]: Parameters<Repeated<Value>>): Value {
+    try {
+      return this.#called ? this.#called.run(input, run) : run(input());
+    } catch (error) {
+      // A binding that throws a subclass deals with the conflict itself.
+      if (this.isOver || (error as Error | undefined)?.constructor !== Unrepeatable) throw error;
+      throw new UnrepeatableUpdateError(address, this.#isInDoubt);
+    }
   }
 
   /** The outbox cannot give new actors to a sealed value, so its actors have no birth. */
