@@ -69,6 +69,7 @@ import { ClientRequests } from "./requests/client-requests.ts";
 import { Eligibility } from "./requests/eligibility.ts";
 import type { ForwardedRequest } from "./requests/forwarded-request.ts";
 import { Forwarding } from "./requests/forwarding.ts";
+import { KeyReservations } from "./requests/key-reservations.ts";
 import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
 import { PutCoordinator } from "./requests/put-coordinator.ts";
@@ -148,6 +149,7 @@ export class NodeParts {
   readonly puts: PutCoordinator;
   readonly gets: GetCoordinator;
   readonly forwarding: Forwarding;
+  readonly reservations: KeyReservations;
   readonly handoff: HintedHandoff;
   readonly gossip: Gossip;
   readonly detector: FailureDetector;
@@ -324,7 +326,21 @@ export class NodeParts {
     const served = (key: Key) => this.onServed(key);
     this.puts = new PutCoordinator(env, this.hedging, this.replica, this.requests, served);
     this.gets = new GetCoordinator(env, this.hedging, this.replica, this.replicaServer, this.requests, served);
-    this.forwarding = new Forwarding(env, this.hedging, this.requests, {
+    this.reservations = new KeyReservations(env, this.replica, this.requests, {
+      coordinate: (request, what, timeoutMs) => this.#startCoordinator(request, what, timeoutMs),
+      forward: (request, what, plan, timeoutMs) => {
+        touched(what.key);
+        this.forwarding.start(request, what, plan, timeoutMs);
+      },
+    });
+    const forwardingClients: Pick<ClientRequests, "onAnswer" | "onProgress"> = {
+      onAnswer: (request, result) => {
+        this.reservations.onAnswer(request, result);
+        this.requests.onAnswer(request, result);
+      },
+      onProgress: (request) => this.requests.onProgress(request),
+    };
+    this.forwarding = new Forwarding(env, this.hedging, forwardingClients, {
       exhausted: (request, what, timeoutMs) => this.#coordinate(request, what, timeoutMs),
     });
     this.handoff = new HintedHandoff(env, this.hints, this.replica);
@@ -501,6 +517,11 @@ export class NodeParts {
 
   /** Coordinates a get or a put at this node, as an owner or as a fallback. */
   #coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
+    if (what.kind === "get" || !this.reservations.takes(request, what, timeoutMs))
+      this.#startCoordinator(request, what, timeoutMs);
+  }
+
+  #startCoordinator(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
     const list = this.#env.listOf(what.key);
     const view = this.membership.ring?.view;
     if (list === undefined || view === undefined || this.#host.phase() === "gone" || this.fence.isFenced) {
@@ -542,6 +563,7 @@ export class NodeParts {
       !this.puts.concerns(key) &&
       !this.gets.concerns(key) &&
       !this.forwarding.concerns(key) &&
+      !this.reservations.concerns(key) &&
       this.access?.requests.concerns(key) !== true &&
       this.partitionReader?.concerns(this.#partitionOf(key)) !== true &&
       !this.handoff.concerns(key) &&

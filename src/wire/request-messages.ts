@@ -8,6 +8,7 @@ import {
   MEMBERS_MAX,
   SIBLINGS_DECODED_MAX,
   type NodeId,
+  type OperationId,
 } from "../core/protocol/identifiers.ts";
 import type {
   ClientResult,
@@ -270,29 +271,47 @@ const siblingsMax: Field<number | undefined, ClientWrite> = {
   },
 };
 
+const writeFields = struct<Omit<ClientWrite, "isPinned" | "needsOtherDevice">>({
+  value,
+  context: clock,
+  operation: operationId,
+  at: millis("the time of a write"),
+  w: optional("whether there is a w", quorum),
+  pw: optional("whether there is a pw", ownersQuorum),
+  dw: fromForm(2, optional("whether there is a dw", strictQuorum), undefined),
+  policy: optional("whether there is a policy", choice("a conflict policy", ["siblings", "last-write-wins"])),
+  actor: fromForm(3, optional("whether there is an actor", actor), undefined),
+  siblingsMax: fromForm(3, siblingsMax, undefined),
+  omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
+  since: fromForm(5, optional("whether there is a stamp", uint("a generation")), undefined),
+  after: fromForm(5, optional("whether the actor is lent", uint("a counter")), undefined),
+  lendAbove: fromForm(5, optional("whether a dot may be lent", uint("a number of entries")), undefined),
+  spared: fromForm(6, optional("whether siblings are spared", spared), undefined),
+});
+
+/** `needsOtherDevice` travels as a last spared id that no version has, so a node of 0.5.0 can read the put. */
+const OTHER_DEVICE = "0de71ce00de71ce00de71ce00de71ce0" as OperationId;
+
+const clientWrite: Field<ClientWrite> = {
+  write(encoder, write, form, whole) {
+    const isMarked = form >= 6 && write.needsOtherDevice === true;
+    const marked = isMarked ? { ...write, spared: [...(write.spared ?? []), OTHER_DEVICE] } : write;
+    writeFields.write(encoder, marked, form, whole);
+  },
+  read(decoder, form, whole) {
+    const write = writeFields.read(decoder, form, whole);
+    if (write.spared?.at(-1) !== OTHER_DEVICE) return write;
+    return { ...write, spared: write.spared.slice(0, -1), needsOtherDevice: true };
+  },
+};
+
 export const coordinatePut = message<CoordinatePut>("coordinate-put", {
   request,
   ring,
   ttlMs,
   hops,
   key,
-  write: struct<Omit<ClientWrite, "isPinned">>({
-    value,
-    context: clock,
-    operation: operationId,
-    at: millis("the time of a write"),
-    w: optional("whether there is a w", quorum),
-    pw: optional("whether there is a pw", ownersQuorum),
-    dw: fromForm(2, optional("whether there is a dw", strictQuorum), undefined),
-    policy: optional("whether there is a policy", choice("a conflict policy", ["siblings", "last-write-wins"])),
-    actor: fromForm(3, optional("whether there is an actor", actor), undefined),
-    siblingsMax: fromForm(3, siblingsMax, undefined),
-    omittedChecksum: fromForm(5, optional("whether the value is omitted", uint32("a checksum")), undefined),
-    since: fromForm(5, optional("whether there is a stamp", uint("a generation")), undefined),
-    after: fromForm(5, optional("whether the actor is lent", uint("a counter")), undefined),
-    lendAbove: fromForm(5, optional("whether a dot may be lent", uint("a number of entries")), undefined),
-    spared: fromForm(6, optional("whether siblings are spared", spared), undefined),
-  }),
+  write: clientWrite,
 });
 
 const siblings = uint("the number of siblings", 0, SIBLINGS_DECODED_MAX);

@@ -788,6 +788,11 @@ export interface ClientWrite {
    */
   readonly isPinned?: boolean | undefined;
   /**
+   * With `spared` and `actor`: no node in the writer's zone may coordinate the put; see `key-reservations.ts`. Builds
+   * before 0.6.0 ignore this field.
+   */
+  readonly needsOtherDevice?: true;
+  /**
    * Since protocol 5, with `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
    * that another write with the same operation id is not taken for this one.
    */

@@ -16,6 +16,7 @@ export type RequestTimer =
   | "put-slow"
   | "put-timeout"
   | "queue-timeout"
+  | "reservation-timeout"
   | "sizes-timeout"
   | "survey-timeout";
 

@@ -106,6 +106,12 @@ export class ClientRequests {
     return [this.#callers, this.#dots.memory, this.#clock.memory, this.#seen.memory, lanes];
   }
 
+  /** The peer that has forwarded the request. Undefined for a local client's. */
+  senderOf(request: RequestId): NodeId | undefined {
+    const caller = this.#callers.get(request);
+    return caller?.kind === "peer" ? caller.from : undefined;
+  }
+
   /** `prefer`: the node that answered the preceding read first. */
   onClient(
     request: RequestId,

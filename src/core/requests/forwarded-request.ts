@@ -13,12 +13,16 @@ export type ForwardedRequest =
   | { readonly kind: "get"; readonly key: Key; readonly r: number | undefined; readonly pr: number | undefined }
   | { readonly kind: "put"; readonly key: Key; readonly write: ClientWrite };
 
+export type ForwardedPut = ForwardedRequest & { readonly kind: "put" };
+
 /** How a request is forwarded. */
 export interface ForwardingPlan {
   /** The node to ask first, if it is a quorum member. */
   readonly prefer?: NodeId | undefined;
   /** The only node that may be asked, whether or not it is a quorum member. This node then never coordinates. */
   readonly pinnedTo?: NodeId | undefined;
+  /** The nodes to ask in place of the quorum members. If none of them answers, the request fails. */
+  readonly among?: readonly NodeId[] | undefined;
   /** Nodes that must not be asked. */
   readonly tried?: readonly NodeId[];
   /** True if this node is also a quorum member. It then tries only `prefer` before coordinating itself. */

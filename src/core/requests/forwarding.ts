@@ -20,7 +20,7 @@ import { isGuestId } from "../access/person.ts";
 import { floorOf } from "../forgetting/horizon.ts";
 import { sinceOf } from "../forgetting/old-writes.ts";
 import type { ClientRequests } from "./client-requests.ts";
-import { type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
+import { type ForwardedPut, type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
@@ -46,8 +46,6 @@ export interface ForwardingActions {
   exhausted(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
 }
 
-type ForwardedPut = ForwardedRequest & { readonly kind: "put" };
-
 interface Forwarded {
   readonly request: RequestId;
   /** What the next node is sent. */
@@ -63,12 +61,13 @@ interface Forwarded {
   slowAt: Millis;
   hedged: boolean;
   readonly pinnedTo: NodeId | undefined;
+  readonly among: readonly NodeId[] | undefined;
   readonly countsHere: boolean;
   readonly hops: number;
   relayed: boolean;
   /** How many coordinators were sent the request and have not replied, even if their links are gone. */
   unanswered: number;
-  /** Light clients only: the last refusal. */
+  /** The last refusal. */
   refusal: ClientResult | undefined;
 }
 
@@ -127,7 +126,7 @@ export class Forwarding {
   }
 
   start(request: RequestId, what: ForwardedRequest, plan: ForwardingPlan, timeoutMs: Millis): void {
-    const { prefer, pinnedTo, tried = [], countsHere = false, hops } = plan;
+    const { prefer, pinnedTo, among, tried = [], countsHere = false, hops } = plan;
     assert(hops <= HOPS_MAX, "a request is forwarded too many times");
     const counted = this.#env.listOf(what.key)?.counted ?? [];
     // With HOPS_MAX, the receiver does not hand a pinned put on. A quorum member has no reason to, and must see that a
@@ -142,6 +141,7 @@ export class Forwarding {
       tried: new Set([this.#env.self, ...tried]),
       sent: new Map(),
       pinnedTo,
+      among,
       countsHere,
       hops: isLastHop ? HOPS_MAX : hops,
       slowAt: Infinity,
@@ -297,8 +297,18 @@ export class Forwarding {
     else this.onTimeout(forwarded.request);
   }
 
+  #askAmong(forwarded: Forwarded, nodes: readonly NodeId[]): void {
+    if (nodes.some((node) => this.#ask(forwarded, node)) || forwarded.sent.size > 0) return;
+    const { request, refusal, unanswered } = forwarded;
+    // A refusal says that nothing was written, which a silent coordinator may have made untrue.
+    if (refusal === undefined || unanswered > 0) return this.onTimeout(request);
+    this.#end(forwarded);
+    this.#clients.onAnswer(request, refusal);
+  }
+
   #next(forwarded: Forwarded): void {
     if (forwarded.pinnedTo !== undefined) return this.#askPinned(forwarded, forwarded.pinnedTo);
+    if (forwarded.among !== undefined) return this.#askAmong(forwarded, forwarded.among);
     if (forwarded.countsHere) {
       this.#exhaust(forwarded);
       return;

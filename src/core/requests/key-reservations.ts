@@ -1,0 +1,199 @@
+/**
+ * Orders the updates of a key where no keeping server does. A put with `needsOtherDevice` is checked by two nodes. The
+ * first tests its condition and reserves the key, but stores nothing. The second, on another device than the writer's,
+ * tests the condition again and coordinates the put.
+ *
+ * A device whose link has silently died therefore never accepts its own update. And any two pairs of a key's three
+ * owners share a node, so two updates of one value do not both succeed while their writers disagree about who is up.
+ *
+ * States of a conditional put at this node:
+ *
+ *   waiting   Another put has reserved the key.
+ *   checking  The put has reserved the key, and this node reads its own copy.
+ *   passed    The put has been forwarded to another device. The reservation ends with the answer.
+ *
+ * Limits: `requestsMax` puts, each with its timeout. Reservations are not stored, so a restart can lead to siblings.
+ */
+
+import { assert } from "../../base/assert.ts";
+import { isKeeper, memberOf } from "../membership/membership.ts";
+import type { Completion, Environment } from "../protocol/environment.ts";
+import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { ClientResult, ClientWrite } from "../protocol/message.ts";
+import type { Timer } from "../protocol/timers.ts";
+import { type Sibling, covers } from "../replica/dvvset.ts";
+import { dotOfWrite } from "../replica/operation-dots.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { ClientRequests } from "./client-requests.ts";
+import { type ForwardedPut, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
+import { unansweredReport } from "./request-quorum.ts";
+
+export interface ReservationActions {
+  coordinate(request: RequestId, what: ForwardedPut, timeoutMs: Millis): void;
+  forward(request: RequestId, what: ForwardedPut, plan: ForwardingPlan, timeoutMs: Millis): void;
+}
+
+interface Put {
+  readonly request: RequestId;
+  readonly what: ForwardedPut;
+  /** The node that has forwarded the put, or this one. */
+  readonly from: NodeId;
+  readonly deadline: Millis;
+  readonly timer: Timer;
+  state: "waiting" | "checking" | "passed";
+  /** The nodes that may coordinate the put, in order. Set when it reserves the key. */
+  among?: readonly NodeId[] | undefined;
+}
+
+type Clients = Pick<ClientRequests, "onAnswer" | "senderOf">;
+
+export class KeyReservations {
+  readonly #env: Environment;
+  readonly #replica: Pick<Replica, "read">;
+  readonly #clients: Clients;
+  readonly #node: ReservationActions;
+  readonly #puts = new Map<RequestId, Put>();
+  /** The puts of each reserved key. The first one holds the reservation. */
+  readonly #queues = new Map<Key, readonly Put[]>();
+
+  constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
+    this.#env = env;
+    this.#replica = replica;
+    this.#clients = clients;
+    this.#node = actions;
+  }
+
+  /** The number of puts that have not been forwarded. */
+  get size(): number {
+    return [...this.#puts.values()].filter(({ state }) => state !== "passed").length;
+  }
+
+  get memory(): unknown {
+    return [...this.#puts.values()].map(({ timer: _, ...put }) => put);
+  }
+
+  concerns(key: Key): boolean {
+    return this.#queues.has(key);
+  }
+
+  /** Takes over a put that this node is about to coordinate. Returns false if the put may start at once. */
+  takes(request: RequestId, what: ForwardedPut, timeoutMs: Millis): boolean {
+    const [{ now, self, timers }, { key, write }] = [this.#env, what];
+    if (write.siblingsMax !== 1) return false;
+    const queue = this.#queues.get(key) ?? [];
+    // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
+    const isFree = queue.length === 0 || queue[0]!.what.write.operation === write.operation;
+    if (isFree && write.needsOtherDevice !== true) return false;
+    const [from, deadline] = [this.#clients.senderOf(request) ?? self, now + timeoutMs];
+    const timer = timers.replace(undefined, "reservation-timeout", request, deadline);
+    const put: Put = { request, what, from, deadline, timer, state: "waiting" };
+    this.#puts.set(request, put);
+    this.#queues.set(key, [...queue, put]);
+    this.#advance(key);
+    return true;
+  }
+
+  onCompletion(request: RequestId, completion: Completion): void {
+    const put = this.#puts.get(request);
+    if (put === undefined || completion.kind !== "read") return;
+    const [{ key, write }, { clock, siblings }] = [put.what, completion.set];
+    if (covers(clock, dotOfWrite(write)) || !siblings.some((one) => isRival(one, write))) return this.#pass(put);
+    this.#reject(put);
+    this.#advance(key);
+  }
+
+  /** A request that this node has forwarded has ended. */
+  onAnswer(request: RequestId, result: ClientResult): void {
+    const put = this.#puts.get(request);
+    if (put === undefined) return;
+    assert(put.state === "passed", "a put is answered before it was passed on");
+    const { key, write } = put.what;
+    this.#remove(put);
+    // The answer can overtake a large record, so this node's own copy may not show the winner yet.
+    const winner = { operation: write.operation, dots: [dotOfWrite(write)] };
+    if (result.outcome === "put")
+      for (const other of this.#queues.get(key) ?? []) if (isRival(winner, other.what.write)) this.#reject(other);
+    this.#advance(key);
+  }
+
+  onTimeout(request: RequestId): void {
+    const [{ self, ring }, put] = [this.#env, this.#puts.get(request)];
+    if (put === undefined) return;
+    this.#remove(put);
+    const report = ring && unansweredReport(self, ring.view, put.what, []);
+    this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "quorum" }, report });
+    this.#advance(put.what.key);
+  }
+
+  #advance(key: Key): void {
+    const first = () => this.#queues.get(key)?.[0];
+    while (first()?.state === "waiting") this.#begin(first()!);
+    const [holder, ...waiting] = this.#queues.get(key) ?? [];
+    // Two nodes that have passed their puts to each other would both wait. The lower operation id goes first.
+    const mustYield = ({ from, what: { write } }: Put) =>
+      from === holder!.among![0] && write.needsOtherDevice !== true && write.operation > holder!.what.write.operation;
+    for (const put of waiting.filter(mustYield)) this.#reject(put);
+  }
+
+  #begin(put: Put): void {
+    const { request, what } = put;
+    put.among = this.#coordinatorsOf(put);
+    if (put.among === undefined) {
+      this.#remove(put);
+      return this.#node.coordinate(request, what, this.#leftMs(put));
+    }
+    put.state = "checking";
+    if (this.#env.mayStore(what.key)) this.#replica.read(what.key, { kind: "reservation", request });
+    else this.#pass(put);
+  }
+
+  #pass(put: Put): void {
+    assert(put.state === "checking", "a put is passed on without its reservation");
+    put.state = "passed";
+    // From here on, forwarding times the put, and extends its time on a slow link.
+    this.#env.timers.stop(put.timer);
+    const { needsOtherDevice: _, ...write } = put.what.write;
+    // With HOPS_MAX, the coordinator cannot hand the put back to the writer's device.
+    this.#node.forward(put.request, { ...put.what, write }, { among: put.among, hops: HOPS_MAX }, this.#leftMs(put));
+  }
+
+  /** Undefined if this node coordinates the put itself. */
+  #coordinatorsOf({ from, what: { key, write } }: Put): NodeId[] | undefined {
+    const { ring, config } = this.#env;
+    // Without a named dot, two coordinators would create two versions.
+    if (write.needsOtherDevice !== true || write.actor === undefined) return undefined;
+    if (ring === undefined || isKeeper(config)) return undefined;
+    // A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members.
+    const zoneOf = (node: NodeId) => memberOf(ring.view, node)?.zone ?? config.zone;
+    const isFit = (node: NodeId) => this.#env.reachable(node) && ![config.zone, zoneOf(from)].includes(zoneOf(node));
+    const { counted, joining, fallbacks } = ring.listOf(key);
+    if (zoneOf(from) === config.zone) return [...counted, ...joining, ...fallbacks].filter(isFit);
+    // The put has already left its writer's device, so a second check is made only if a holder can make it.
+    return counted.some(isFit) ? counted.filter(isFit) : undefined;
+  }
+
+  #reject(put: Put): void {
+    this.#remove(put);
+    const failure = { code: "too-many-siblings", siblings: 1 } as const;
+    this.#clients.onAnswer(put.request, { outcome: "failed", failure, report: undefined });
+  }
+
+  #remove(put: Put): void {
+    const { key } = put.what;
+    const rest = (this.#queues.get(key) ?? []).filter((other) => other !== put);
+    if (rest.length === 0) this.#queues.delete(key);
+    else this.#queues.set(key, rest);
+    this.#puts.delete(put.request);
+    this.#env.timers.stop(put.timer);
+  }
+
+  #leftMs({ deadline }: Put): Millis {
+    return Math.max(1, deadline - this.#env.now);
+  }
+}
+
+/** Whether this version makes the write's condition fail. Under last-write-wins, a write replaces every version. */
+function isRival({ operation, dots }: Pick<Sibling, "operation" | "dots">, write: ClientWrite): boolean {
+  if (write.policy === "last-write-wins" || operation === write.operation) return false;
+  return write.spared?.includes(operation) !== true && !dots.every((dot) => covers(write.context, dot));
+}
