@@ -537,6 +537,7 @@ export class TabringStore implements Store {
       this.faults.on,
       this.#driver.diskRefusal,
       this.#driver.tables?.status,
+      this.#buckets.device.contact.links.count(),
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
     return plainCopy({ ...(this.#parts.guest?.status(status, backlog, closure?.why) ?? status), ...this.#outdated });

@@ -30,7 +30,8 @@ export interface StoreStatus {
    * - "leaving": the node is transferring its data to other nodes before it leaves permanently.
    * - "online": all members are reachable.
    * - "degraded": some members are unreachable, or this node's disk rejects new data.
-   * - "alone": no other member is reachable. A cluster with a single member is "online" instead.
+   * - "alone": no member on another device is reachable. In a cluster of one device, it means that no other tab is,
+   *   and a single member is "online".
    * - "closed": the store is closed, and `reason` says why.
    */
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
@@ -67,6 +68,15 @@ export interface StoreStatus {
   readonly dormant: number;
   /** How many of the `members` are reachable, including this node if it is one of them. 0 when the store is closed. */
   readonly reachable: number;
+  /**
+   * Whether writes can leave this device. The tabs of one browser are one device, and a keeping server is another.
+   * - "reachable": another device that stores data is reachable.
+   * - "unreachable": none is, but others may be running. Updates wait in the outbox, and run again on reconnection.
+   * - "closed": the signaling server says that all others have closed. Writes are stored on this device, and count in
+   *   `unspread` until another one has them.
+   * - "none": the cluster has no other device, or none has been open for a week. All data is on this device.
+   */
+  readonly otherDevices?: "reachable" | "unreachable" | "closed" | "none";
   /** The number of hints that this node stores for other nodes. */
   readonly hintsOwed: number;
   /**

@@ -81,9 +81,11 @@ export class Chunks {
 
   /** Stores a chunk on the reachable nodes, never in the outbox. Returns whether it reached its quorum. */
   async write(upload: Upload, index: number, chunk: Uint8Array, context: Context | undefined): Promise<boolean> {
-    const { wanted, possible: w } = this.#bucket.quorum("w");
-    const { report } = await this.#values.fail.put(keyOf(upload, index), chunk, { w, context });
-    return report.answered.length >= wanted;
+    const [bucket, key] = [this.#bucket, keyOf(upload, index)];
+    const [{ contact }, address] = [bucket.host.files().device, `${bucket.name}/${key}` as Key];
+    const w = Math.max(bucket.quorum("w").possible, contact.repliesBeyondDevice(address));
+    const { report } = await this.#values.fail.put(key, chunk, { w, context });
+    return contact.isReached(address, undefined, report.answered);
   }
 
   /** Asks all holders. Returns the context of a chunk that has a value, and otherwise undefined. */

@@ -6,14 +6,13 @@
 import { soleServerQuorum } from "../core/membership/sole-server.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { RequestHost } from "./request-host.ts";
-import { SETTLING_MS } from "./cluster-contact.ts";
 import { hasOldActors, isUnsentPartOf } from "./dated-rows.ts";
+import { type Departure, type EntryKind, departureOf } from "./departure.ts";
 import type { Device } from "./device.ts";
 import type { Draft } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored, isUnsentFile, needsRead } from "./outbox-row.ts";
 import { SendOrder } from "./send-order.ts";
-import { isCrowded } from "./stale-rows.ts";
 
 const RETRY_MS: Millis = 1_000;
 const RETRY_MS_MAX: Millis = 30_000;
@@ -24,6 +23,7 @@ export interface Batch {
   /** This page's drafts of those entries, and that of the last one. */
   readonly drafts: readonly Draft[];
   readonly draft: Draft | undefined;
+  readonly departure: Departure;
   /** The time until the batch may be sent. Infinity if the links or the outbox have to change first. */
   readonly waitMs: Millis;
 }
@@ -63,7 +63,8 @@ export class Batches {
     const batchOf = (rows: readonly Row[]): Batch => {
       const last = rows.at(-1)!;
       const own = rows.flatMap((row) => drafts.get(row) ?? []);
-      return { rows, last, drafts: own, draft: drafts.get(last), waitMs: this.#waitOf(last) };
+      const departure = this.departureOf(last, rows[0]);
+      return { rows, last, drafts: own, draft: drafts.get(last), departure, waitMs: this.#waitOf(last, departure) };
     };
     const candidates: Batch[] = [];
     while (unsent.length > 0) {
@@ -76,6 +77,15 @@ export class Batches {
     for (const row of all)
       if (isStored(row) || (!isHandedOver(row) && !drafts.has(row))) candidates.push(batchOf([row]));
     return candidates.sort((a, b) => a.waitMs - b.waitMs || 0)[0];
+  }
+
+  /** `first` is the oldest entry that is sent with this one. */
+  departureOf(row: Row, first = row): Departure {
+    const { contact, outbox, isUsable } = this.#device;
+    const departure = departureOf(contact.state, this.#kindOf(row, first));
+    // An entry that can never be delivered is sent anyway, so that the request fails with the reason.
+    const isHopeless = () => this.#host.guest()?.outbox.hasEnded === true || (!isUsable && outbox.holds.isInCall(row));
+    return departure === "wait" && isHopeless() ? "any-node" : departure;
   }
 
   /** Delays the entry's next attempt, twice as long each time. */
@@ -119,16 +129,13 @@ export class Batches {
     return batch.findLastIndex((row) => !isConditional(row)) + 1 || batch.length;
   }
 
-  #waitOf(row: Row): Millis {
-    const { contact, outbox, stamps } = this.#device;
+  #waitOf(row: Row, departure: Departure): Millis {
+    const { outbox, stamps } = this.#device;
     const guest = this.#host.guest()?.outbox;
     const heldMs = outbox.holds.heldElsewhereMs(row);
     if (heldMs > 0) return heldMs;
-    if (isUnsentFile(row) || (guest?.hasEnded !== true && !this.#hasNodesFor(row))) return Infinity;
-    if (!isStored(row) && this.order.mustWait(row)) return Infinity;
-    const lacksServer = row.spared !== undefined && contact.isWithoutServer && contact.servers.length > 0;
-    const settlingMs = lacksServer ? contact.changedAt + SETTLING_MS - this.#host.now() : 0;
-    if (settlingMs > 0 && !(row.state === "draft" && contact.missesServer)) return settlingMs;
+    if (departure === "wait" || isUnsentFile(row)) return Infinity;
+    if (isStored(row) ? guest?.hasEnded !== true && this.#lacksQuorum(row) : this.order.mustWait(row)) return Infinity;
     if (outbox.holds.isInCall(row)) return 0;
     // A draft that includes this entry's changes under their old actors could later give them other new ones.
     const isAwaited = (draft: Row) => outbox.holds.isInCall(draft) && hasOldActors(draft, stamps.era);
@@ -140,22 +147,21 @@ export class Batches {
 
   /** Later writes do not wait for an entry that is stuck, or for a quorum that needs an absent server. */
   #isAwaited(row: Row): boolean {
-    if (isStored(row)) return this.#hasNodesFor(row) && soleServerQuorum(this.#device.contact.view) === undefined;
+    if (isStored(row)) return !this.#lacksQuorum(row) && soleServerQuorum(this.#device.contact.view) === undefined;
     return !this.#setAside.has(row) && !this.#host.guest()?.outbox.deferralOf(row);
   }
 
-  #hasNodesFor(row: Row): boolean {
+  #lacksQuorum({ key, w }: Row): boolean {
+    const { contact } = this.#device;
+    return contact.copiesPossible < contact.writersOf(key, w);
+  }
+
+  #kindOf(row: Row, first: Row): EntryKind {
     const device = this.#device;
     const { contact } = device;
-    if (isStored(row)) return contact.copiesPossible >= contact.writersOf(row.key, row.w);
-    // A device that cannot keep the write sends it anyway, so that its caller learns the reason.
-    if (contact.isCutOff) return !device.isUsable && device.outbox.holds.isInCall(row);
-    if (device.keepsFromReplica(row.write)) return false;
-    if (needsRead(row)) return contact.reachesRing;
-    if (row.spared === undefined || contact.isLight || contact.reaches(2)) return true;
-    // An update that an isolated member accepts by itself cannot run again, and may add a conflict.
-    const { servers } = contact;
-    if (servers.length > 0) return servers.includes(this.#host.self());
-    return !isCrowded(row) || contact.reachesRing;
+    if (isStored(row)) return contact.countsNodes(row.key, row.w) ? "write" : "stored";
+    if (device.keepsFromReplica(row.write) || contact.sharesUnsentWrites) return "perishable";
+    if (row.spared !== undefined) return device.outbox.holds.isInCall(first) ? "update" : "late-update";
+    return needsRead(row) ? "guess" : "write";
   }
 }

@@ -83,7 +83,7 @@ export class CacheReview {
   async #read(key: Key): Promise<DvvSet | undefined> {
     const [host, device] = [this.#host, this.#device];
     const { contact, stamps } = device;
-    const canAsk = () => device.isOpen && !device.receipts.isCheckDue && contact.reachesRing && contact.knowsPast(key);
+    const canAsk = () => device.isOpen && !device.receipts.isCheckDue && contact.canReview && contact.knowsPast(key);
     if (canAsk()) await pause(host, this.#pauseMs, host.closed);
     const rate = this.#store.guest()?.rights?.limits.requestsPerSecond ?? Infinity;
     this.#pauseMs = Math.max(PAUSE_MS_MIN, 1_000 / (RATE_SHARE * rate));

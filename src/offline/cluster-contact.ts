@@ -4,31 +4,42 @@
 
 import type { Store } from "../api.ts";
 import { Prng } from "../base/prng.ts";
+import { isGuestId } from "../core/access/person.ts";
 import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import { bucketOf } from "../core/membership/buckets.ts";
 import { isDormant, isGone, isKeeper, presentMembers, remainingMembers } from "../core/membership/membership.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
 import { OperationDots } from "../core/replica/operation-dots.ts";
+import { getQuorum, writersOf } from "../core/requests/request-quorum.ts";
 import { ringOf } from "../core/ring/ring.ts";
+import type { Contact } from "./departure.ts";
+import { DeviceLinks } from "./device-links.ts";
 import type { NodeHost } from "./node-host.ts";
 
-/** Links go and return one by one, so for a moment an isolated member seems to lack only the server. */
-export const SETTLING_MS: Millis = 5_000;
-
 export class ClusterContact {
-  /** When the node opened, or when the number of reachable nodes last changed. */
-  changedAt: Millis = 0;
+  readonly links: DeviceLinks;
   readonly #store: Pick<Store, "preferenceList">;
   readonly #host: NodeHost;
-  #reachable = 0;
-  #reachesOthers = false;
-  #reachesServer = false;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
 
   constructor(store: Pick<Store, "preferenceList">, host: NodeHost) {
     this.#store = store;
     this.#host = host;
+    this.links = new DeviceLinks(store, host);
+  }
+
+  get state(): Contact {
+    return this.links.contact;
+  }
+
+  get changedAt(): Millis {
+    return this.links.changedAt;
+  }
+
+  /** Whether the cluster has other devices, and only this one's nodes are reachable. */
+  get isIsolated(): boolean {
+    return this.state === "offline" || this.state === "alone";
   }
 
   get view() {
@@ -57,7 +68,7 @@ export class ClusterContact {
 
   /** True if no node, not even this one, would receive a request. */
   get isCutOff(): boolean {
-    return this.view === undefined || (this.isLight && !this.reaches(1));
+    return this.state === "unlinked";
   }
 
   /**
@@ -68,7 +79,7 @@ export class ClusterContact {
    */
   get trustsAbsence(): boolean {
     if (this.isLight || this.view?.members.some(isGone) !== true) return true;
-    return (this.reapAfterMs < Infinity || (floorOf(this.view) > 0 && !this.missesServer)) && this.reaches(2);
+    return (this.reapAfterMs < Infinity || (floorOf(this.view) > 0 && !this.missesServer)) && this.isLinked;
   }
 
   /**
@@ -79,31 +90,23 @@ export class ClusterContact {
     return !this.missesServer && (this.isLinked || this.replicates(key));
   }
 
-  /** Whether a write that is sent now may leave this node. For a member, this is as old as the last `count`. */
+  /** Whether a write that is sent now may leave this device or, if it is the only one, this node. */
   get isLinked(): boolean {
-    return this.isLight ? !this.isCutOff : this.#reachesOthers;
+    if (this.isCutOff || this.isIsolated) return false;
+    const { reachable } = this.links;
+    return reachable.size > (reachable.has(this.#host.parts().node) ? 1 : 0);
   }
 
   /** Counts the reachable nodes that store data, including this node. */
   count(): number {
-    // Any key's preference list names all nodes that store data.
-    const nodes = this.#store.preferenceList("any").filter((node) => node.reachable);
-    const reachable = nodes.length;
-    this.#reachesOthers = nodes.some(({ node }) => node !== this.#host.parts().node);
-    const servers = this.view?.members.filter(isKeeper) ?? [];
-    this.#reachesServer = servers.some((server) => nodes.some(({ node }) => node === server.node));
-    if (reachable !== this.#reachable) this.changedAt = this.#host.parts().clock.now();
-    return (this.#reachable = reachable);
-  }
-
-  /** Counting is too slow to do for every request, so the last count is reused as long as it is high enough. */
-  reaches(nodes: number): boolean {
-    return this.#reachable >= nodes || this.count() >= nodes;
+    this.links.count();
+    return this.links.reachable.size;
   }
 
   /** How many copies a write can get now. A light client's member may reach more nodes. As old as the last `count`. */
   get copiesPossible(): number {
-    return this.isLight && this.#reachable > 0 ? Math.max(this.#reachable, this.presentHolders) : this.#reachable;
+    const reachable = this.links.reachable.size;
+    return this.isLight && reachable > 0 ? Math.max(reachable, this.presentHolders) : reachable;
   }
 
   /** The number of members that store data and are part of the ring, whether or not this node has a link to them. */
@@ -132,18 +135,34 @@ export class ClusterContact {
     return this.view?.members.some((member) => isDormant(member) && isKeeper(member)) === true;
   }
 
-  /** Whether a write may spread among tabs that cannot reach a keeping server. This is as old as the last `count`. */
-  get isWithoutServer(): boolean {
-    return this.missesServer || (!this.isLight && this.#reachesOthers && !this.#reachesServer);
+  /** Whether a write may spread among devices that cannot reach a keeping server. */
+  get spreadsWithoutServer(): boolean {
+    return this.missesServer || (!this.isLight && this.isLinked && this.state !== "server");
   }
 
-  /** Whether this is a member without a link, in a cluster that may forget meanwhile. As old as the last `count`. */
+  get isWithoutServer(): boolean {
+    return this.spreadsWithoutServer;
+  }
+
+  /** Whether only this device's replicas would get a write, in a cluster that may forget meanwhile. */
   get isLeftBehind(): boolean {
     const { view } = this;
-    if (this.isLight || this.#reachesOthers || horizonOf(view) === undefined) return false;
+    if (this.isCutOff || this.isLinked || horizonOf(view) === undefined) return false;
     // Even if no server is left, one may join the other members.
     const members = remainingMembers(view!);
     return members.length > 1 && !members.some((one) => isKeeper(one) && one.node === this.#host.parts().node);
+  }
+
+  /**
+   * Whether the tabs of this offline device would pass a write to each other's replicas. Each of them would then take
+   * it for a version that the cluster may have deleted, and set it aside (`core/forgetting/verdict.ts`).
+   */
+  get sharesUnsentWrites(): boolean {
+    const hasTabs = this.isLight || this.links.membersHere > 1;
+    if (this.state !== "offline" || !hasTabs || this.playsDevice || !this.isLeftBehind) return false;
+    // The guests of this member cannot see its outbox.
+    const peers = this.#host.driver().inspect(true)?.peers ?? [];
+    return !peers.some(({ node, reachability }) => isGuestId(node) && reachability === "up");
   }
 
   /** The keeping servers, including those that are dormant. */
@@ -163,26 +182,73 @@ export class ClusterContact {
   }
 
   /**
-   * The same for an update that can wait in the outbox. Links can break after the sender has chosen the update, so it
-   * stays pinned to a server that has just become unreachable. Its request then fails, and the sender decides again.
+   * The same for an update that only another device may accept. Links can break after the sender has chosen the update,
+   * so the request itself must enforce that: it is pinned to the server, or goes by `key-reservations.ts`.
    */
-  arbiterOfUpdate(key: Key): ReturnType<ClusterContact["arbiterOf"]> {
-    const arbiter = this.arbiterOf(key);
-    if (arbiter.isPinned || this.isLight || this.servers.length !== 1) return arbiter;
-    const hasPeers = this.count() > 1;
-    const isSettled = this.missesServer || this.#host.parts().clock.now() >= this.changedAt + SETTLING_MS;
-    return this.#reachesServer || (hasPeers && isSettled) ? arbiter : { node: this.servers[0]!, isPinned: true };
+  arbiterElsewhere(key: Key): { readonly node: NodeId } & Pick<ClientWrite, "isPinned" | "needsOtherDevice"> {
+    const [{ links }, arbiter] = [this, this.arbiterOf(key)];
+    if (arbiter.isPinned || (this.isLight && links.membersHere === 0)) return arbiter;
+    // A replica on this device makes the first check without a round trip over the network.
+    const near = this.reachableHoldersOf(key).find((node) => links.isHere(node));
+    return { node: this.state === "server" ? arbiter.node : (near ?? arbiter.node), needsOtherDevice: true };
   }
 
-  /** Whether a light client would send the key's updates to a tab, for lack of a link to the cluster's only server. */
-  bypassesServer(key: Key): boolean {
-    return this.isLight && this.servers.length === 1 && !this.arbiterOf(key).isPinned;
+  reachableHoldersOf(key: Key): NodeId[] {
+    const holders = this.view === undefined ? [] : ringOf(this.view).listOf(key).counted;
+    return holders.filter((node) => this.links.reachable.has(node));
   }
 
-  /** Whether a request can reach a node beyond this one, or no such node is expected. */
-  get reachesRing(): boolean {
-    if (this.isLight) return this.reaches(1);
-    return this.reaches(2) || (this.presentHolders === 1 && !this.missesServer);
+  /** Whether reads show what the ring has: they leave this device, or the ring has no node elsewhere. */
+  get canReview(): boolean {
+    return this.isLinked || (!this.isCutOff && this.presentHolders <= this.links.reachable.size && !this.missesServer);
+  }
+
+  /** Whether one of these nodes is on another device, or the cluster has no other. */
+  hasOtherDevice(nodes: readonly NodeId[]): boolean {
+    return this.state === "only-device" || nodes.some((node) => !this.links.isHere(node));
+  }
+
+  /**
+   * Whether these acknowledgements complete a write. A `w` of the call counts nodes, as in the paper, and so does a
+   * default of 1, which asks for no second copy.
+   */
+  isReached(key: Key, w: number | undefined, answered: readonly NodeId[]): boolean {
+    return answered.length >= this.writersOf(key, w) && (this.countsNodes(key, w) || this.hasOtherDevice(answered));
+  }
+
+  countsNodes(key: Key, w: number | undefined): boolean {
+    return w !== undefined || (this.view !== undefined && writersOf(this.view, key, w) === 1);
+  }
+
+  /** The acknowledgements to ask for, so that a healthy cluster completes the write with one request. */
+  writersAsked(key: Key, w: number | undefined): number {
+    return Math.max(this.writersOf(key, w), this.countsNodes(key, w) ? 0 : this.repliesBeyondDevice(key));
+  }
+
+  /** The quorum of a read that a write depends on, if the default is too small for that. */
+  readersAsked(key: Key, readsAll: boolean): { readonly r: number } | undefined {
+    if (this.view === undefined) return undefined;
+    const { n, replicas } = getQuorum(this.view, key, undefined, undefined);
+    const r = readsAll ? Math.min(n, this.links.reachable.size) : this.repliesBeyondDevice(key);
+    return r > replicas ? { r } : undefined;
+  }
+
+  /** The tabs of a device know nothing of what others have written since their links died, unless those have closed. */
+  speaksForCluster({ answered }: RequestReport): boolean {
+    return this.state === "alone" || this.hasOtherDevice(answered);
+  }
+
+  /**
+   * The smallest quorum that this device's tabs cannot form among themselves. They reply first, so a smaller one would
+   * never wait for another device. Returns 0 if no quorum would include one.
+   */
+  repliesBeyondDevice(key: Key): number {
+    const { links, view } = this;
+    if (!this.isLinked || this.state === "only-device" || links.reachableHere < 2) return 0;
+    const { counted, fallbacks } = ringOf(view!).listOf(key);
+    const asked = [...counted, ...fallbacks].filter((node) => links.reachable.has(node)).slice(0, counted.length);
+    const here = asked.filter((node) => links.isHere(node)).length;
+    return here < asked.length ? Math.min(here + 1, view!.parameters.n) : 0;
   }
 
   /**
@@ -209,7 +275,8 @@ export class ClusterContact {
     const own = bucketOf(buckets, key)?.properties;
     if ([w, pw, dw, own?.w, own?.pw, own?.dw].some(Boolean)) return false;
     if (members.some((member) => isKeeper(member) && answered.includes(member.node))) return true;
-    return this.isLight && answered.length > 0 && this.presentHolders === 1 && !this.missesServer;
+    const isLone = this.presentHolders === 1 && !this.missesServer;
+    return this.isLight && answered.length > 0 && isLone && this.hasOtherDevice(answered);
   }
 
   /** Whether a read includes the replica of a keeping server that owns the key. */

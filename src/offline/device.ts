@@ -147,9 +147,16 @@ export class Device {
     return Math.max(0, until - this.#clock.now());
   }
 
+  /** How much longer a call of a newly opened tab waits for links to the devices that are known to be running. */
+  get linkingMs(): Millis {
+    const { state, links } = this.contact;
+    const isLinking = state === "offline" && links.facts!.lacksLinks && this.isOpen;
+    return isLinking ? Math.max(0, this.#openedAt + UNKNOWN_MS - this.#clock.now()) : 0;
+  }
+
   /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
   async open(disk: DeviceDisk | undefined): Promise<void> {
-    this.#openedAt = this.contact.changedAt = this.#clock.now();
+    this.#openedAt = this.contact.links.changedAt = this.#clock.now();
     if (disk === undefined) return;
     this.#disk = disk;
     this.#isOpening = true;
@@ -205,6 +212,7 @@ export class Device {
   close(hasDeparted: boolean): void {
     if (hasDeparted) this.cache.clear();
     for (const cancel of this.#timers) cancel();
+    this.contact.links.stop();
     this.#reader?.close();
     this.outbox.close();
     this.#writer.close();
@@ -234,6 +242,7 @@ export class Device {
   /** Records that the cluster was met, along with the settings that a light client needs before it next connects. */
   onStatus(): void {
     if (!this.#defersIncoming) this.#catchUp();
+    this.contact.links.watch();
     this.receipts.begin();
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
     const names = strict?.map(({ name }) => name);

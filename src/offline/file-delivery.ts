@@ -180,10 +180,10 @@ export class FileDelivery {
     // The request then fails with the reason.
     if (this.#host.guest()?.outbox.hasEnded) return 1;
     const [least, reachable] = [this.needsOtherNode ? 2 : 1, contact.count()];
-    if (reachable < least) return undefined;
+    if (reachable < least || (least > 1 && contact.state === "offline")) return undefined;
     // A light client's member may reach nodes that the client has no link to.
     const possible = contact.isLight && !hasFailed ? Math.max(reachable, contact.presentHolders) : reachable;
-    return Math.max(least, Math.min(contact.writersOf(key, undefined), possible));
+    return Math.max(least, Math.min(contact.writersAsked(key, undefined), possible));
   }
 
   #schedule(): void {

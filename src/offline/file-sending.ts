@@ -9,14 +9,14 @@
  * member for 30 seconds after they became dormant.
  */
 
-import { OverloadedError, StorageError } from "../base/errors.ts";
+import { NotReadyError, OverloadedError, StorageError } from "../base/errors.ts";
 import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type Clock, type Dot, covers, descends } from "../core/replica/dvvset.ts";
 import { inRealTime } from "../driver/on-demand.ts";
 import { endOf, isAbsence, pause } from "./kept-requests.ts";
-import type { RequestHost, Timed } from "./request-host.ts";
+import type { Acknowledged, RequestHost, Timed } from "./request-host.ts";
 import { type DeviceFile, LEASE_MS, type Progress } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { cutFile } from "./file-cutting.ts";
@@ -264,9 +264,9 @@ export class FileSending {
   async #write(key: Key, value: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
     const [host, { actor, operation }] = [this.#host, this.#progress];
     const { write } = host.prepare(key, value, { operation, policy: "siblings" }, { at: this.#row?.at ?? 0 });
-    const send = (w: number) => host.send(key, { ...write, actor, w }, timed(host));
-    const { report } = await this.#retrying(key, send, signal);
-    return report.answered.length >= this.#device.contact.writersOf(key, undefined);
+    const send = async (w: number) =>
+      outcomeOf(this.#device, key, await host.send(key, { ...write, actor, w }, timed(host)));
+    return this.#retrying(key, send, signal);
   }
 
   async #retrying<Result>(key: Key, request: (nodes: number) => Promise<Result>, signal?: AbortSignal) {
@@ -296,6 +296,13 @@ function timed(host: RequestHost): Timed {
   return { endsAt: endOf(host, {}, CHUNK_TIMEOUT_MS) };
 }
 
+/** Whether a chunk has reached its quorum. Throws if this device's tabs have only stood in for silent ones elsewhere. */
+function outcomeOf({ contact }: Device, key: Key, { report }: Acknowledged): boolean {
+  if (!contact.countsNodes(key, undefined) && !contact.speaksForCluster(report))
+    throw new NotReadyError("No other device has stored a chunk of the file. The file stays on this device.");
+  return contact.isReached(key, undefined, report.answered);
+}
+
 /** Gets `w` nodes to store a chunk that some node has, under its existing dot. Returns whether that is its quorum. */
 export async function replicate(host: RequestHost, device: Device, key: Key, w: number): Promise<boolean> {
   const { set } = await host.read(key, { ...timed(host), r: w });
@@ -307,8 +314,7 @@ export async function replicate(host: RequestHost, device: Device, key: Key, w: 
     );
   const { value, operation, at } = stored;
   const write = { value, operation, at, context: [], w, siblingsMax: 0 };
-  const { report } = await host.send(key, { ...write, policy: "siblings" }, timed(host));
-  return report.answered.length >= device.contact.writersOf(key, undefined);
+  return outcomeOf(device, key, await host.send(key, { ...write, policy: "siblings" }, timed(host)));
 }
 
 /**

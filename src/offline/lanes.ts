@@ -10,6 +10,7 @@ import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { UNPACED_MAX } from "./guest-support.ts";
 import { pause } from "./kept-requests.ts";
 import type { Answers, Batches } from "./batches.ts";
+import type { Contact } from "./departure.ts";
 import type { Device } from "./device.ts";
 import type { DraftsHost } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored } from "./outbox-row.ts";
@@ -72,6 +73,7 @@ export class Lanes {
   #reachable = 0;
   #present = 0;
   #changedAt: Millis = 0;
+  #contact: Contact | undefined;
 
   constructor(host: LanesHost, parts: Parts) {
     this.#host = host;
@@ -140,14 +142,17 @@ export class Lanes {
 
   onStatus(): void {
     const { contact, outbox } = this.#parts.device;
-    const [reachable, present] = [contact.count(), contact.presentHolders];
+    const [reachable, present] = [contact.links.reachable.size, contact.presentHolders];
     // A link may have gone and returned since the last status.
-    if (reachable === this.#reachable && present === this.#present && contact.changedAt === this.#changedAt) return;
+    const isSame = reachable === this.#reachable && contact.changedAt === this.#changedAt;
+    if (isSame && present === this.#present && contact.state === this.#contact) return;
     if (reachable >= this.#reachable || present !== this.#present) this.retryAll();
     [this.#reachable, this.#present, this.#changedAt] = [reachable, present, contact.changedAt];
-    // Hints and repair now spread the writes that only this member's own node has.
+    this.#contact = contact.state;
+    // Hints and repair now spread the writes that only this device's nodes have.
     const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || outbox.holds.isInCall(row));
-    const rows = contact.isLight ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));
+    const hasReplicas = !contact.isLight || contact.links.membersHere > 0;
+    const rows = !hasReplicas ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));
     if (rows.length > 0) void this.#parts.requests.stamp(rows);
     this.#wake([...outbox.keys(), ...this.#lanes.keys()]);
   }

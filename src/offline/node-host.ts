@@ -11,12 +11,21 @@ export interface NodeHost {
     readonly light?: boolean | undefined;
     readonly reapAfterMs?: Millis | undefined;
     readonly clock: Clock;
-    readonly transport: { readonly seedState?: string | undefined };
+    readonly zone: string;
+    readonly browserZone?: (() => string | undefined) | undefined;
+    readonly transport: {
+      readonly seedState?: string | undefined;
+      readonly seedNode?: NodeId | undefined;
+      readonly present?: readonly NodeId[];
+      readonly running?: readonly NodeId[];
+    };
     readonly random: (length: number) => Uint8Array;
   };
   readonly driver: () => Driver;
   readonly guest: () => { readonly rights: Rights | undefined } | undefined;
+  readonly wall: () => Millis;
   readonly isCut: () => boolean;
   readonly isRefused: () => boolean;
+  readonly statusChanged: () => void;
   readonly assertOpen: () => void;
 }

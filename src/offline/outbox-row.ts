@@ -30,7 +30,8 @@ import {
 import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import { birthOf } from "../reconcile/actor-ages.ts";
 import type { OwnSteps } from "../reconcile/redating.ts";
-import { clockWithout, halfId, unseenBy } from "../values/version-order.ts";
+import { MEMBER_IDS } from "../values/operation-ids.ts";
+import { SOLITARY, clockWithout, halfId, isCommon, isSolitary, unseenBy } from "../values/version-order.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
@@ -189,6 +190,18 @@ export function withNewDot(row: Row): Row {
   const suffix = halfId(write.actor, row.operation);
   const actor = (write.actor!.slice(0, -suffix.length) + suffix) as Actor;
   return { ...row, write: { ...write, actor }, clock: joinClocks(write.context, [{ actor, counter: 1 }]) };
+}
+
+/**
+ * The update under an id that ranks it below the edits that it may have missed. Undefined if it has to keep its id: a
+ * node may have it already, its caller has named it, or it has to outrank a version that it spares.
+ */
+export function asSolitary(row: Row): Row | undefined {
+  const isLow = (operation: OperationId) => isCommon({ operation }) || isSolitary({ operation });
+  // A guest's ids have to start with its person.
+  const isNamed = row.origin !== undefined || row.operation.startsWith(MEMBER_IDS.intentMark, SOLITARY.length);
+  if (row.since !== UNSENT || isNamed || isLow(row.operation) || row.spared?.every(isLow) !== true) return undefined;
+  return { ...row, operation: (SOLITARY + halfId(row.operation)) as OperationId };
 }
 
 /** The entry once a node has stored its write. */

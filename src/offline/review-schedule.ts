@@ -24,7 +24,7 @@ export function scheduleReviews(host: ReportingHost, store: NodeHost, device: De
   /** Returns a function that runs `work` while it is due. `work` rejects or returns false to be retried. */
   const job = (isDue: () => boolean, work: () => Promise<boolean>, retryMs: Millis, startMs = 0) => {
     let isRunning = false;
-    const canRun = () => device.isOpen && !host.closed.aborted && isDue() && contact.reachesRing;
+    const canRun = () => device.isOpen && !host.closed.aborted && isDue() && contact.canReview;
     const run = async (): Promise<void> => {
       isRunning = true;
       await pause(host, startMs, host.closed);

@@ -83,21 +83,27 @@ export class RowRequests {
     return within(this.#host, this.#host.now() + DISK_MS, saving, "the device's disk").catch(() => undefined);
   }
 
-  send({ rows, last, draft }: Pick<Batch, "rows" | "last" | "draft">, attempt: Attempt): Promise<Acknowledged> {
+  send({ rows, last, draft, departure }: Batch, attempt: Attempt): Promise<Acknowledged> {
     const [host, { outbox, contact }] = [this.#host, this.#device];
     const { key, operation, at, pw, dw, spared } = last;
     const { isConditional, isPatient, ...rest } = attempt;
     const plan = draft?.caller && draft.plan;
     const isCreation = draft?.terms.kind === "create";
-    const arbiter = spared ? contact.arbiterOfUpdate(key) : isCreation ? contact.arbiterOf(key) : undefined;
+    const mayStay = departure === "any-node" || departure === "own-device";
+    const arbiter = !mayStay
+      ? contact.arbiterElsewhere(key)
+      : spared || isCreation
+        ? contact.arbiterOf(key)
+        : undefined;
+    const { node: prefer = plan?.prefer, ...route } = arbiter ?? {};
     const lost = rows.flatMap((row) => row.lost ?? []);
     const write: ClientWrite = {
       ...last.write!,
       context: withWitnesses(last.write!.context, lost, personIn(host.self())),
-      ...{ operation, at, w: contact.writersOf(key, last.w), pw, dw, since: stampOf(last) },
+      ...{ operation, at, w: contact.writersAsked(key, last.w), pw, dw, since: stampOf(last) },
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
       policy: plan === undefined ? "siblings" : plan.policy,
-      ...(isConditional && { siblingsMax: 1, spared, isPinned: arbiter?.isPinned }),
+      ...(isConditional && { siblingsMax: 1, spared, ...route }),
     };
     const restamped: Restamped | undefined = rows.every((row) => this.#isNew(row))
       ? (since) => rows.map((row) => outbox.restamp(row, since)).every(Boolean)
@@ -107,7 +113,7 @@ export class RowRequests {
     const options = {
       ...rest,
       restamped,
-      prefer: arbiter?.node ?? plan?.prefer,
+      prefer,
       isCallersId: !!plan && !!draft.terms.isCallersId,
     };
     if (isStored(last)) return host.send(key, write, { ...options, endsAt: endOf(host, {}) });
@@ -126,7 +132,7 @@ export class RowRequests {
     const guest = this.#host.guest()?.outbox;
     // Members drop from a guest's context the dots that never left this device, but the write still replaces them here.
     const clock = joinClocks(result.clock, context);
-    const reached = isQuorum && answered.length >= contact.writersOf(key, sent.w);
+    const reached = isQuorum && contact.isReached(key, sent.w, answered);
     // The coordinator ignores the chosen dot if it already has the operation under a different dot.
     const isOwnDot = sent.write !== undefined && covers(clock, dotOf(sent));
     // If the dot is unknown, the cached version takes every dot that is new to the writer, which includes the real one.
@@ -150,15 +156,17 @@ export class RowRequests {
   async confirm(row: Row, signal: AbortSignal): Promise<void> {
     const { outbox, contact, stamps } = this.#device;
     const { key, operation, pw, dw } = row;
-    const w = contact.writersOf(key, row.w);
-    const { set } = await this.#host.read(key, { r: w, signal });
+    const w = contact.writersAsked(key, row.w);
+    const { set, report } = await this.#host.read(key, { r: w, signal });
     const own = set.siblings.find((sibling) => sibling.operation === operation);
     // The key may have forgotten some of the entries that the write had seen.
     const { clock } = pruned({ clock: row.clock, siblings: [] }, stamps.floor);
     if (own !== undefined) {
       const write = { value: own.value, context: [], operation, at: own.at, w, pw, dw, siblingsMax: 0 };
-      if ((await this.#host.send(key, { ...write, policy: "siblings" }, { signal })).report.answered.length < w) return;
-    } else if (!descends(withoutMarkers(set.clock), withoutMarkers(clock))) {
+      const answer = await this.#host.send(key, { ...write, policy: "siblings" }, { signal });
+      if (!contact.isReached(key, row.w, answer.report.answered)) return;
+    } else if (!contact.countsNodes(key, row.w) && !contact.hasOtherDevice(report.answered)) return;
+    else if (!descends(withoutMarkers(set.clock), withoutMarkers(clock))) {
       // No trace is left of a write that was replaced before the floor.
       if ((stampOf(row) ?? Infinity) < stamps.floor) return outbox.remove(row);
       if (this.#host.wall() - row.at < Math.min(contact.reapAfterMs, TRACELESS_MS)) return;

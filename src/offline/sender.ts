@@ -1,14 +1,21 @@
 /**
- * The only code that sends outbox entries, whether their calls are waiting or have long resolved. Each key has at most
- * one request in flight. A turn of a key reads it if necessary, plans the page's writes again (`drafts.ts`), sends the
+ * The only code that sends outbox entries, whether their calls are waiting or have long resolved. A turn of a key reads it if necessary, plans the page's writes again (`drafts.ts`), sends the
  * next batch (`batches.ts`), and acts on the answer. `lanes.ts` decides when a key gets a turn.
  *
  * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
  * same entry, which is harmless.
+ *
+ * Invariants, which `#turn` and `#send` assert:
+ *
+ * 1. A key has one turn at a time, and so at most one request in flight.
+ * 2. An entry is sent only if `departure.ts` has given it a route.
+ * 3. An update is sent with its condition, so that it either builds on the key's latest value or runs again.
+ * 4. A write counts as reached, and leaves the outbox, only once another device has it. The exceptions are a cluster of
+ *    one device, and a quorum that the application has chosen.
  */
 
 import type { BucketPutResult } from "../api.ts";
-import { AssertionError } from "../base/assert.ts";
+import { AssertionError, assert } from "../base/assert.ts";
 import {
   AccessError,
   OperationReusedError,
@@ -29,7 +36,17 @@ import type { Draft, Read, Wait } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
-import { CLEARS_NOTHING, type Row, UNSENT, dotOf, includes, isConditional, isStored, needsRead } from "./outbox-row.ts";
+import {
+  CLEARS_NOTHING,
+  type Row,
+  UNSENT,
+  asSolitary,
+  dotOf,
+  includes,
+  isConditional,
+  isStored,
+  needsRead,
+} from "./outbox-row.ts";
 import type { Timed } from "./request-host.ts";
 import { RowRequests } from "./row-requests.ts";
 import { isCrowded } from "./stale-rows.ts";
@@ -54,6 +71,7 @@ export class Sender {
   readonly #device: Device;
   readonly #drafts: Drafts;
   readonly #batches: Batches;
+  readonly #inTurn = new Set<Key>();
 
   constructor(host: SenderHost, device: Device, drafts: Drafts) {
     this.#host = host;
@@ -89,7 +107,7 @@ export class Sender {
       await pause(this.#host, outbox.holds.heldElsewhereMs(removal), this.#host.closed);
       await this.#read(row.key, true);
     }
-    const batch = { rows: [row], last: row, drafts: [], draft: undefined, waitMs: 0 };
+    const batch = { rows: [row], last: row, drafts: [], draft: undefined, departure: "any-node", waitMs: 0 } as const;
     await this.lanes.aside(row.key, (lane) =>
       this.#send(lane, batch).catch(async (error: unknown) => {
         if (error instanceof TooManySiblingsError && row.lost) {
@@ -109,6 +127,8 @@ export class Sender {
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
       await this.requests.briefly(device.receipts.reviewer!.check(key));
     await this.#inTurnOfTabs(key, async () => {
+      assert(!this.#inTurn.has(key), "a key has two turns at once");
+      this.#inTurn.add(key);
       let batch: Batch | undefined;
       try {
         batch = await this.#plan(lane);
@@ -116,6 +136,8 @@ export class Sender {
       } catch (error) {
         if (error instanceof AssertionError) throw error;
         if (!lane.request.signal.aborted) await this.#onFailure(lane, batch, error);
+      } finally {
+        this.#inTurn.delete(key);
       }
     });
   }
@@ -132,9 +154,14 @@ export class Sender {
     }
     drafts.rebase(key);
     const isUnplanned = (draft: Draft) => draft.failure !== undefined && draft.base!.standing === "unknown";
-    const read = this.#needsRead(lane, isLive)
-      ? await this.#read(key, lane.isStalled || drafts.of(key).some(isUnplanned))
-      : undefined;
+    const update = device.outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
+    const departure = update && this.#batches.departureOf(update);
+    // A read of the usual quorum can miss the version for which another replica keeps rejecting the update.
+    const readsAll = departure === "read-all" || (lane.rejected !== undefined && lane.rejections > 1);
+    const read =
+      departure === "read-all" || departure === "read-peers" || this.#needsRead(lane, isLive)
+        ? await this.#read(key, lane.isStalled || drafts.of(key).some(isUnplanned), readsAll)
+        : undefined;
     const [first] = drafts.of(key).filter(({ state }) => state !== "paused");
     if (first !== undefined && first.plan === undefined) return void (read && this.calls.endUnwritten(first));
     const batch = this.#batches.next(key, lane);
@@ -153,10 +180,23 @@ export class Sender {
       hasBirthBelow(last.write, stamps.floor);
     const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
     const hasPeers = read !== undefined && (read.report.answered.length > 1 || (read.reached && !contact.missesServer));
-    const mustWait = isOld || (!hasPeers && this.#mayMeetLoneTab(last));
-    if (!mustWait && (isChecked || !(needsRead(last) || this.#mayOverfill(last)))) return batch;
+    const mustWait = isOld || (batch.departure === "read-peers" && !hasPeers);
+    if (!mustWait && (isChecked || !(needsRead(last) || this.#mayOverfill(last))))
+      return batch.departure === "own-device" ? this.#lowerRank(batch) : batch;
     this.#batches.backOff(last);
     return this.#release(key);
+  }
+
+  /** The function of this update is about to be dropped, although devices that are closed may have a newer value. */
+  async #lowerRank(batch: Batch): Promise<Batch> {
+    const [{ outbox }, { rows, draft }] = [this.#device, batch];
+    const last = draft?.state === "sent" ? undefined : asSolitary(batch.last);
+    if (last === undefined) return batch;
+    if (draft !== undefined) draft.plan = { ...draft.plan!, operation: last.operation };
+    outbox.amend(batch.last, last);
+    // After a crash, the disk must not have the same dot under the former id.
+    await this.requests.briefly(this.#device.flush());
+    return { ...batch, rows: [...rows.slice(0, -1), last], last };
   }
 
   /** Updates that a put has replaced cannot run again. They are dropped once that put can no longer be withdrawn. */
@@ -174,8 +214,6 @@ export class Sender {
     const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
     // A call that would write nothing, or has thrown, may only have an outdated value.
     if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
-    const update = outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
-    if (update !== undefined && this.#mayMeetLoneTab(update)) return true;
     // An unanswered request is repeated as it is.
     if (drafts.some(({ state }) => state === "sent")) return false;
     if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
@@ -191,16 +229,13 @@ export class Sender {
     return isCrowded(row) && !this.#device.contact.isLight;
   }
 
-  /** An update that an isolated tab accepts cannot run again, so a read must first show that the tab has peers. */
-  #mayMeetLoneTab({ key, spared }: Row): boolean {
-    return spared !== undefined && this.#device.contact.bypassesServer(key);
-  }
-
   /** Reads the key, and brings its entries up to date. */
-  async #read(key: Key, isPatient: boolean): Promise<Read> {
+  async #read(key: Key, isPatient: boolean, readsAll = false): Promise<Read> {
     const [device, drafts] = [this.#device, this.#drafts];
     const [since, waiting] = [device.cache.tick, drafts.of(key)];
-    const { set, reached, report } = await keptGet(this.#host, key, this.#retriesOf(key), !isPatient);
+    const options = { ...this.#retriesOf(key), ...device.contact.readersAsked(key, readsAll) };
+    const { set, report, ...got } = await keptGet(this.#host, key, options, !isPatient);
+    const reached = got.reached && device.contact.speaksForCluster(report);
     const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
     drafts.onRead(key, read, waiting);
     this.calls.endTaken(key);
@@ -210,6 +245,7 @@ export class Sender {
   async #send(lane: Lane, batch: Batch): Promise<void> {
     const [host, device, { requests }] = [this.#host, this.#device, this];
     const [{ outbox }, { key, request }, { last, draft }] = [device, lane, batch];
+    assert(batch.departure !== "wait", "an entry is sent although it has to wait");
     lane.sending = last;
     if (last.write === undefined) return requests.confirm(last, request.signal).then(() => this.#batches.backOff(last));
     await requests.prepare(batch);
@@ -222,16 +258,19 @@ export class Sender {
     const isCreation = draft?.terms.kind === "create";
     const presumes = batch.drafts.some((each) => each.terms.kind === draft?.terms.kind && skipsRead(each));
     lane.isConditional = isConditional(last) || needsRead(last) || isCreation || presumes;
+    assert(lane.isConditional || batch.departure === "any-node", "an update is sent without its condition");
     const clocks = batch.drafts.map(({ row }) => row!.clock);
     for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
     const sentAt = host.now();
     const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
     const answer = await requests.send(batch, { ...attempt, ...this.#retriesOf(key) });
-    // After a crash, `unspread` must still count a write that only this member's own node has.
-    if (answer.report.answered.length < device.contact.writersOf(key, last.w))
-      await requests.briefly(device.draftsSaved());
+    // After a crash, `unspread` must still count a write that only this device's nodes have.
+    const { answered } = answer.report;
+    if (!device.contact.isReached(key, last.w, answered)) await requests.briefly(device.draftsSaved());
     outbox.together(() => {
       const result = requests.acknowledged(last, last.write!, answer);
+      const hasLeft = device.contact.hasOtherDevice(answered) || device.contact.countsNodes(key, last.w);
+      assert(hasLeft || !result.reached, "a write counts as reached although only this device has it");
       for (const [at, each] of batch.drafts.entries())
         this.calls.succeed(each, each === draft ? result : { ...result, clock: clocks[at]! });
     });
@@ -342,6 +381,7 @@ export class Sender {
       const patienceMs = device.patienceMs(!this.calls.of(key).some(isGuess));
       return pauseWhile(host, () => device.isOpen && device.contact.isCutOff, patienceMs);
     }
+    if (device.linkingMs > 0) await pauseWhile(host, () => device.linkingMs > 0, device.linkingMs);
     // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
     const isReplaced = (old: Row) =>
       !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));

@@ -194,15 +194,16 @@ test("a late update neither deletes a newer value by its expiry, nor revives an 
   expect([(await stored()).value, (await lists(bob).get("b")).value]).toEqual([["bread", "bob"], undefined]);
 });
 
-test("repeated partitions lose no update, and stop adding conflicts at the limit", async () => {
-  const cluster = await testCluster(3);
+test("repeated cuts within one browser lose no update, and stop adding conflicts at the limit", async () => {
+  const cluster = await testCluster(1);
   onTestFinished(() => cluster.close());
+  while (cluster.stores.length < 3) await cluster.add({ sameBrowserAs: 0 });
   const [ada, bob] = [cluster.stores[0]!, cluster.stores[1]!];
   await lists(ada).put("a", []);
   for (let n = 0; n < CONFLICTS_MAX + 2; n++) {
-    cluster.cut([0], [1, 2]);
+    ada.faults.cutOff();
     await Promise.all([append(ada, `ada ${n}`), append(bob, `bob ${n}`)]);
-    cluster.heal();
+    ada.faults.heal();
     await cluster.pass(15_000);
   }
   const { values } = await lists(bob).get("a");

@@ -32,6 +32,8 @@ export interface StoreTransport extends Transport {
   readonly relayedPeers?: number;
   /** The other nodes in the cluster's room at the server. */
   readonly present?: readonly NodeId[];
+  /** In a cluster without a signaling server, such as one in memory: the members that are open, reachable or not. */
+  readonly running?: readonly NodeId[];
   /** The server's own node. */
   readonly seedNode?: NodeId | undefined;
 }
@@ -123,6 +125,8 @@ export interface StoreParts extends Configured {
   readonly clock: Clock;
   readonly random: (bytes: number) => Uint8Array;
   readonly zone: string;
+  /** For a light client: the zone of the member tabs in its browser, once that is known. */
+  readonly browserZone?: (() => string | undefined) | undefined;
   /** Runs a light client, which does not use the storage. */
   readonly light?: boolean | undefined;
   /** See `DriverOptions`. */

@@ -19,6 +19,7 @@ import type { NodeView } from "../core/node.ts";
 import { Ring, ringOf, tokenCounts } from "../core/ring/ring.ts";
 import { PROTOCOL_MIN } from "../core/protocol/protocol-versions.ts";
 import { jumpMessage } from "../driver/clock-messages.ts";
+import type { Contact } from "../offline/departure.ts";
 import type { StoreParts } from "./parts.ts";
 
 /** The trace events after which the status may have changed. */
@@ -129,6 +130,18 @@ const DATA_MESSAGES: Readonly<Record<Closure["data"], string>> = {
 
 const NOT_JOINED = "This node has not reached a member of its cluster yet, and ";
 
+const OTHER_DEVICES: Readonly<Partial<Record<Contact, StoreStatus["otherDevices"]>>> = {
+  unlinked: "unreachable",
+  offline: "unreachable",
+  alone: "closed",
+  "only-device": "none",
+};
+
+const WHERE_WRITES_ARE: Readonly<Partial<Record<Contact, string>>> = {
+  offline: "New writes are saved on this device only, until it reaches another.",
+  alone: "The other devices have closed, so new writes are saved on this device only.",
+};
+
 export function statusOf(
   node: NodeView | undefined,
   parts: StoreParts,
@@ -137,6 +150,7 @@ export function statusOf(
   faults: StoreStatus["faults"],
   diskRefusal: string | undefined,
   tables?: StoreStatus["tables"],
+  contact: Contact = "unlinked",
 ): StoreStatus {
   const view = node?.view;
   const known = node === undefined ? [] : nodesOf(node, () => undefined, 0);
@@ -175,6 +189,9 @@ export function statusOf(
         isOne ? "The other node is unreachable." : `None of the ${others.length} other nodes is reachable.`,
       ];
     }
+    // An offline device soon declares the others dormant, which must not make it look online.
+    if (contact === "offline" || (contact === "alone" && reachable < keepers.length))
+      return ["alone", "No node on another device is reachable."];
     if (reachable < keepers.length)
       return ["degraded", `${reachable} of ${count(keepers.length, "node")} are reachable.`];
     // A member that has just joined or returned holds its partitions before it may answer reads of them.
@@ -189,6 +206,9 @@ export function statusOf(
   let [state, reason] = stateWithReason();
   if (dormant > 0 && state !== "closed")
     reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
+  if (contact in WHERE_WRITES_ARE && state !== "closed") reason += ` ${WHERE_WRITES_ARE[contact]}`;
+  if (contact === "only-device" && dormant > 0 && state !== "closed")
+    reason += " All reachable data is on this device.";
   const { loadError, rtcRefusal, serverRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
   if (serverRefusal !== undefined && state !== "closed") reason += ` ${serverRefusal.message}`;
@@ -217,6 +237,7 @@ export function statusOf(
     members: keepers.length,
     dormant,
     reachable: closure === undefined ? reachable : 0,
+    otherDevices: closure === undefined ? (OTHER_DEVICES[contact] ?? "reachable") : "unreachable",
     hintsOwed: node?.hintsOwed ?? 0,
     tombstones: node?.reaping.tombstones ?? 0,
     tombstonesKeptBy: node?.reaping.blockedBy ?? [],

@@ -67,6 +67,7 @@ export abstract class MemoryNodes {
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
   /** Runs a node with the classes of a recorded build. Return undefined to use the current build. */
   buildOf: ((n: number) => Build | undefined) | undefined;
+  readonly #members = new Set<NodeId>();
   readonly #keyrings = new Map<number, MemoryKeyring>();
   readonly #browserDevices = new Map<string, MemoryDevice>();
 
@@ -98,6 +99,9 @@ export abstract class MemoryNodes {
       { setCut, setServerCut: () => undefined, seedState: "none" as const },
     );
     if (guest !== undefined) Object.defineProperty(transport, "present", { get: present });
+    if (parts.light !== true) this.#members.add(link.self);
+    const running = () => [...this.#members].filter((member) => this.hub.transports.has(member));
+    Object.defineProperty(transport, "running", { get: running });
     const disk = entryOf(this.disks, n, MemoryDisk);
     const device = entryOf(this.devices, n, MemoryDevice);
     const store = new build.TabringStore({

@@ -22,14 +22,22 @@ export function isCommon({ operation }: Pick<Version, "operation">): boolean {
   return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
 }
 
+/** The start of the id of an update that its own device has accepted while all other devices were closed. */
+export const SOLITARY = "50117a4700000000";
+
+export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY);
+
 /** Whether this is an expired value, or the tombstone that a reader has put in its place. */
 export function isExpiry({ value, expiresAt, operation }: Version): boolean {
   return value === null && (expiresAt !== undefined || isCommon({ operation }));
 }
 
-/** Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then the rest. */
+/**
+ * Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then solitary
+ * updates, then the rest. Builds before 0.6.0 count solitary updates among the rest.
+ */
 export function compareAge(a: Version, b: Version): number {
-  const rank = (one: Version) => (!isCommon(one) ? 2 : one.value === null ? 0 : 1);
+  const rank = (one: Version) => (isCommon(one) ? (one.value === null ? 0 : 1) : isSolitary(one) ? 2 : 3);
   return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
 }
 

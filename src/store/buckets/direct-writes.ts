@@ -132,7 +132,8 @@ async function write<Value>(
   let clock: typeof write.context | undefined = write.context;
   try {
     if (offline === "keep") {
-      const answer = await keptPut(host, key, write, asked);
+      const w = contact.writersAsked(key, write.w);
+      const answer = await keptPut(host, key, w > contact.writersOf(key, write.w) ? { ...write, w } : write, asked);
       clock = answer.clock;
       const row = rowOf(key, { ...BLANK, ...write, actor: undefined }, host.device.outbox.nextOrder());
       return putResult(key, host.sender.requests.acknowledged(row, write, answer, answer.reached));
