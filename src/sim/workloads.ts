@@ -5,7 +5,8 @@ import { Prng } from "../base/prng.ts";
 /**
  * The last five run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
- * "edits" is a cheap part of "application", and with "members" all its tabs are members. "servers" runs alone.
+ * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
+ * keeping server. "servers" runs alone.
  */
 export const WORKLOADS = [
   "buckets",

@@ -8,6 +8,7 @@ import {
   had,
   isAcknowledgedBefore,
   isReached,
+  isUpdate,
   mayTakeEffect,
   precedes,
 } from "./key-history.ts";
@@ -23,9 +24,12 @@ export function mayBeHidden(history: KeyHistory, network: Connectivity, edit: Ed
 
 /** A put has no condition, so any write that it did not know can hide it. */
 function hasConcurrentWrite(history: KeyHistory, put: Edit): boolean {
+  // If updates have extended the put, they are what is hidden, and each of them needs a reason.
+  if (!history.final.values.some((items) => items.at(-1) === put.id)) return true;
   const rivals = [...history.editsIn(history.final.value), ...originsOf(history)];
-  // A put that is stuck on a silent link can arrive after another tab of its browser has replaced it.
-  return rivals.some((it) => !it.isLast && !had(put, it) && !(had(it, put) && precedes(put, it) && it.kind === "put"));
+  // Having a put is not enough: one that is stuck on a silent link can arrive after another tab has replaced it.
+  const replaces = (rival: Edit) => !isUpdate(rival) && had(rival, put) && precedes(put, rival);
+  return rivals.some((rival) => !rival.isLast && !had(put, rival) && !replaces(rival));
 }
 
 /** The put that the final value begins with, or else the deletes that can have emptied the key before it. */

@@ -151,14 +151,14 @@ export class EditingPage {
         this.#log({ type: "threw", key, id });
         throw new TypeError("list is not iterable");
       }
-      const [input, item] = [given ?? [], newItem()];
+      // The store may probe the function with a placeholder, which JSON would drop from the log.
+      const [input, item] = [[...(given ?? [])], newItem()];
       this.#log({ type: "run", page, key, id, input, item });
       return kind === "title" ? [item] : [...input, item];
     });
-    const cleared = kind === "title" ? "" : `${id}~cleared`;
-    if (kind !== "input") typed = cleared;
+    if (kind !== "input") typed = "";
     const { value, result } = await updating;
-    typed = cleared;
+    if (kind === "input") typed = `${id}~cleared`;
     this.#show(key, "update", value, result.reached);
     return { ...result, value };
   }

@@ -9,7 +9,7 @@ type Found = Omit<Finding, "key">;
 const textOf = (items: Items | undefined): string => (items === undefined ? "nothing" : `[${items.join(" ")}]`);
 const showings = ({ events }: KeyHistory): Logged<Shown>[] => events.filter((event) => event.type === "shown");
 
-/** Finds the items that no edit has, or that a function produced only after its caller had got another result. */
+/** Finds the items that no edit has, that are a cleared field, or that a function produced after its call resolved. */
 export function* neverWritten(history: KeyHistory): Generator<Found> {
   const { key, values } = history.final;
   const items = new Set([
@@ -18,8 +18,9 @@ export function* neverWritten(history: KeyHistory): Generator<Found> {
     ...showings(history).flatMap(({ value }) => value ?? []),
   ]);
   for (const item of items) {
-    const [id, [edit]] = [idOf(item), history.editsIn([item])];
-    if (edit !== undefined && (item === id || (edit.items.get(item) !== false && item !== `${id}~cleared`))) continue;
+    const [edit = history.edits.find((it) => it.items.has(item))] = history.editsIn([item]);
+    const id = edit?.id ?? idOf(item);
+    if (edit !== undefined && item !== "" && (item === id || edit.items.get(item) !== false)) continue;
     const why = edit === undefined ? "which nobody wrote" : `which the ${edit.kind} function produced after its call`;
     yield { rule: "never-written", id, message: `${key} has had the item "${item}", ${why}` };
   }
