@@ -25,14 +25,14 @@ import type { Sometimes } from "../checkers/sometimes.ts";
 /** The protocol versions of the older builds that fixed tests simulate: the oldest, and the first with tables. */
 export type OlderVersion = 1 | 3;
 /** The protocol version of the previous release, whose recorded build runs in the seeds. */
-export const RECORDED_VERSION = 5;
+export const RECORDED_VERSION = 6;
 
 /** The share of nodes that start with the previous release, in addition to half of the others. */
 const OLDER = [0.5, 0.5, 0] as const;
 /** The first protocol version whose nodes store how far they have caught up with the write logs of others. */
 const LOGS_SINCE = 2;
 /** The newest format of a node's stored state that each older build reads. */
-const META_FORMAT_MAX: Readonly<Record<OlderVersion | typeof RECORDED_VERSION, number>> = { 1: 2, 3: 3, 5: 5 };
+const META_FORMAT_MAX: Readonly<Record<OlderVersion | typeof RECORDED_VERSION, number>> = { 1: 2, 3: 3, 6: 5 };
 /**
  * The final upgrades start this long after the last fault, one node every ROLLING_MS. The cluster must be at
  * rest only after them.

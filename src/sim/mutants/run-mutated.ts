@@ -44,10 +44,10 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "wire", "sim"];
-/** A recorded build cannot contain the mutant, so the nodes that would run the previous release run the copy. */
+/** A recorded build cannot contain the mutant, so the nodes that would run a recent release run the copy. */
 const WITHOUT_RECORDED_BUILD = [
   "sim/older-builds/release-node.ts",
-  'export * from "../../core/dynamo-node.ts";\n',
+  'export { DynamoNode, DynamoNode as Version5Node } from "../../core/dynamo-node.ts";\n',
 ] as const;
 /** Seeds of whole stores need all of the source, and restores also the server's archive of tables. */
 const STORE_FOLDERS = [".", "../signaling/table-history"];

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
-import * as recorded from "./version-5.js";
+import * as recorded from "./version-6.js";
 
-test("some seeds with guests run the recorded build of 0.4.0, and pass", () => {
+test("some seeds with guests run the recorded build of 0.5.0, and pass", () => {
   const started = vi.spyOn(recorded.DynamoNode.prototype as { addTables(): void }, "addTables");
   for (let seed = 4; seed < 24 && started.mock.calls.length === 0; seed++)
     expect(runAnySeed(seed, { workloads: ["guests"] }).failure).toBeUndefined();

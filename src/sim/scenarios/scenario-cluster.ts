@@ -32,7 +32,7 @@ import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/bucket-callers.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
-import { RECORDED_VERSION, canGoBack, olderConfig } from "../faults/mixed-versions.ts";
+import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import * as release from "../older-builds/release-node.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
 import { EngineLoader } from "../tables/engine-loader.ts";
@@ -121,7 +121,7 @@ export class ScenarioCluster {
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
       makeNode: (options, light) => {
         if (light) return new DynamoClient(options);
-        const Build = options.config.protocolMax === RECORDED_VERSION ? release.DynamoNode : DynamoNode;
+        const Build = options.config.protocolMax === 5 ? release.Version5Node : DynamoNode;
         return new Build({ ...options, checks: checksOf(options.id, words) });
       },
       codec: numbers.get("encoded") === 1 ? { encode: encodeMessage, decode: decodeMessage } : undefined,

@@ -10,7 +10,7 @@ import { LOG_ONLY, ServerCluster } from "./server-cluster.ts";
 /** The first server leads. */
 function threeServers(third: Partial<Config> = {}, all: Partial<Config> = {}) {
   const cluster = new ServerCluster(1, {
-    makeNode: (own) => (own.config.protocolMax === 5 ? new release.DynamoNode(own) : new DynamoNode(own)),
+    makeNode: (own) => (own.config.protocolMax === 5 ? new release.Version5Node(own) : new DynamoNode(own)),
   });
   const { simulator } = cluster;
   const a = cluster.add(all);
