@@ -25,6 +25,7 @@ export function groupsOf({ machines, servers, network }: World, browsers: readon
       hosts: here.map(({ host }) => host),
       nodes: here.flatMap(({ nodes }) => nodes),
       hasServer: here.some(({ isServer }) => isServer),
+      maySend: computers.length > 1 && here.some(({ line }) => line.silence !== "both"),
       hasSignaling: servers.length === 0 && typeof place === "number",
     };
   });

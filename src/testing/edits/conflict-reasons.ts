@@ -10,6 +10,7 @@ import {
   isReached,
   isUpdate,
   mayTakeEffect,
+  mustReplace,
   precedes,
 } from "./key-history.ts";
 
@@ -28,8 +29,8 @@ function hasConcurrentWrite(history: KeyHistory, put: Edit): boolean {
   if (!history.final.values.some((items) => items.at(-1) === put.id)) return true;
   const rivals = [...history.editsIn(history.final.value), ...originsOf(history)];
   // Having a put is not enough: one that is stuck on a silent link can arrive after another tab has replaced it.
-  const replaces = (rival: Edit) => !isUpdate(rival) && had(rival, put) && precedes(put, rival);
-  return rivals.some((rival) => !rival.isLast && !had(put, rival) && !replaces(rival));
+  const replaces = (rival: Edit) => !isUpdate(rival) && mustReplace(rival, put) && precedes(put, rival);
+  return rivals.some((rival) => !rival.isLast && !mustReplace(put, rival) && !replaces(rival));
 }
 
 /** The put that the final value begins with, or else the deletes that can have emptied the key before it. */

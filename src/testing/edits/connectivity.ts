@@ -46,9 +46,9 @@ export class Connectivity {
     return copies.find((copy) => copy.host !== host)?.at ?? Infinity;
   }
 
-  /** Whether the host could reach no other device during all of this time. */
+  /** Whether no message of the host could get to another device during all of this time. */
   wasIsolated(host: string, from: number, to: number): boolean {
-    return this.isKnown && !this.#staysOf(host, from, to).some(({ group }) => hasSeveral(group));
+    return this.isKnown && !this.#staysOf(host, from, to).some(({ group }) => hasSeveral(group) || group.maySend);
   }
 
   /** Whether no fault has begun, lasted or just ended during this time. */

@@ -24,6 +24,8 @@ export interface Group {
   readonly hasServer: boolean;
   /** True if they reach a signaling server that keeps no data. */
   readonly hasSignaling: boolean;
+  /** True if their messages may still arrive in another group, as when only the replies are lost. */
+  readonly maySend?: boolean;
 }
 
 export interface Call {

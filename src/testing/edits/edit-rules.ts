@@ -12,6 +12,7 @@ import {
   isReached,
   isUpdate,
   mayTakeEffect,
+  mustReplace,
 } from "./key-history.ts";
 import type { Fate, Rule } from "./verdict.ts";
 
@@ -129,7 +130,7 @@ function checkOverwrite(history: KeyHistory, network: Connectivity, edit: Edit):
   const isRefused = history.log.refusals.some(({ key, device }) => key === edit.key && device === edit.device);
   if (isRefused && !isReached(edit)) return undefined;
   const shown = history.editsIn(history.final.value);
-  const isReplaced = (it: Edit) => had(edit, it) && isAcknowledgedBefore(it, edit);
+  const isReplaced = (it: Edit) => mustReplace(edit, it) && isAcknowledgedBefore(it, edit);
   const isLater = (it: Edit) =>
     it.isLast || (isAcknowledgedBefore(edit, it) && network.wasCalm(edit.at, network.deliveredAt(it)));
   const kept = shown.find(isReplaced);

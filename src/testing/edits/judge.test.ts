@@ -339,3 +339,13 @@ test("the judge imports nothing of the store, and its pages import only the publ
   expect([...files].filter((name) => !name.startsWith("./"))).toEqual([]);
   expect(importsOf("editing-page.ts")).toEqual(["../../api.ts", "./edit-log.ts"]);
 });
+
+test("a put must replace what its page showed, but may leave what it was only told of", () => {
+  expect(found([done("b1", "put"), shows("a", ["b1"]), done("a1", "put")], "a1|b1")).toBe("displaced b1");
+  expect(found([done("b1", "put"), told("a", ["b1"]), done("a1", "put")], "a1|b1")).toBe("");
+});
+
+test("a device that only loses its replies may have saved an edit", () => {
+  const groups = [{ hosts: ["a"], nodes: ["a"], hasServer: false, hasSignaling: false, maySend: true }];
+  expect(found([{ type: "network", groups }, done("a1")], "a1")).toBe("");
+});

@@ -6,6 +6,8 @@ import type { Call, EditEvent, EditLog, FinalValue, Items, Logged, Refusal } fro
 interface Knowledge {
   /** For each edit, the position at which the page first made it, showed it, was told of it or ran a function on it. */
   readonly since: Map<string, number>;
+  /** The edits that the page first learned of through a `conflict` event. */
+  readonly announced: Set<string>;
   hasRead: boolean;
 }
 
@@ -45,6 +47,11 @@ export const mayTakeEffect = ({ outcome }: Edit): boolean => outcome?.type !== "
 /** Whether the page of `edit` had `other` at the call. */
 export function had(edit: Edit, other: Edit): boolean {
   return (edit.known.since.get(other.id) ?? Infinity) < edit.position;
+}
+
+/** A put or delete may replace a hidden edit that its page was told of, but need not before the page has read it. */
+export function mustReplace(edit: Edit, other: Edit): boolean {
+  return had(edit, other) && !edit.known.announced.has(other.id);
 }
 
 /** Compares times, because the log cannot order what two real tabs do in the same millisecond. */
@@ -92,7 +99,11 @@ export class KeyHistory {
   }
 
   #learn(page: string, items: Items, position: number): Knowledge {
-    const known = this.#pages.get(page) ?? { since: new Map<string, number>(), hasRead: false };
+    const known = this.#pages.get(page) ?? {
+      since: new Map<string, number>(),
+      announced: new Set<string>(),
+      hasRead: false,
+    };
     this.#pages.set(page, known);
     for (const id of items.map(idOf)) if (!known.since.has(id)) known.since.set(id, position);
     return known;
@@ -124,10 +135,16 @@ export class KeyHistory {
         known.hasRead ||= event.isConfirmed || this.editsIn(event.value).some(isFromNodes);
         break;
       }
-      case "conflict":
-        this.#learn(event.page, [...(event.value ?? []), ...event.hidden.flat()], position);
+      case "conflict": {
+        const { since, announced } = this.#learn(
+          event.page,
+          [...(event.value ?? []), ...event.hidden.flat()],
+          position,
+        );
+        for (const [id, first] of since) if (first === position) announced.add(id);
         for (const edit of this.editsIn(event.hidden.flat())) edit.toldTo.add(event.page);
         break;
+      }
       case "run": {
         const { items, inputs, outcome } = this.#byId.get(event.id)!;
         this.#learn(event.page, event.input, position);
