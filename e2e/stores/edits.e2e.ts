@@ -3,30 +3,41 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "@playwright/test";
-import type { EditLog } from "../../src/testing/edits/edit-log.ts";
+import { expect, test } from "../../playwright/index.ts";
 import { judge } from "../../src/testing/edits/judge.ts";
 import { storyOf } from "../../src/testing/edits/story.ts";
-import { EditingRun } from "../support/edits-page/editing-run.ts";
+import { EditingRun, type Setup } from "../support/edits-page/editing-run.ts";
 import { serveStaticFiles } from "../support/static-files.ts";
+import { TEST_PAGES } from "../support/store-page/build.ts";
 
-const DURATION_MS = 1_000 * Number(process.env["TABRING_EDIT_SECONDS"] ?? 6);
+const DURATION_MS = 1_000 * Number(process.env["TABRING_EDIT_SECONDS"] ?? 4);
 
-/** The edits that were called and acknowledged within one cut, which shows that the cut was none. */
-function passedThrough({ events }: EditLog, { device, from, to }: EditingRun["cuts"][number]): string[] {
-  const during = events.filter(({ at }) => at > from && at < to);
-  const called = during.flatMap((event) => (event.type === "call" && event.device === device ? event.id : []));
-  return called.filter((id) => during.some((event) => event.type === "resolved" && event.id === id && event.reached));
-}
+const SETUPS: Readonly<Record<string, Setup>> = {
+  "no edit of a guest disappears under bad links, reloads, and killed browsers and servers": {
+    role: "guest",
+    keeps: true,
+    tabs: { A: 2, B: 1, C: 1 },
+  },
+  "no edit of a member disappears under bad links, reloads, and killed browsers and servers @long": {
+    role: "member",
+    keeps: true,
+    tabs: { A: 2, B: 1, C: 1 },
+  },
+  "no edit disappears among tabs alone, in three browsers that go offline, reload and are killed": {
+    role: "member",
+    keeps: false,
+    tabs: { A: 2, B: 2, C: 2 },
+  },
+};
 
-for (const role of ["guest", "member"] as const)
-  test(`no edit of a ${role} disappears under bad links, reloads, and killed browsers and servers`, async () => {
+for (const [title, setup] of Object.entries(SETUPS))
+  test(title, async () => {
     expect(DURATION_MS, "TABRING_EDIT_SECONDS").toBeGreaterThan(0);
     test.setTimeout(DURATION_MS + 300_000);
     const folder = await mkdtemp(join(tmpdir(), "tabring-edits-"));
     // Pages can reload while the keeping server is down, as they can with a service worker.
     const files = await serveStaticFiles();
-    const run = new EditingRun(role, folder, `${files.address}edits/index.html`);
+    const run = new EditingRun(setup, folder, `${files.address}edits/index.html`);
     try {
       await run.start();
       await run.editUnderFaults(DURATION_MS);
@@ -34,12 +45,10 @@ for (const role of ["guest", "member"] as const)
       await writeFile(test.info().outputPath("edit-log.json"), JSON.stringify(log));
       const { totals, findings } = judge(log);
       const counts = Object.entries(totals).map(([fate, count]) => `${count} ${fate}`);
-      console.log(`edits of ${role}s: ${counts.join(", ")}`);
+      console.log(`edits of ${setup.role}s ${setup.keeps ? "with" : "without"} a keeping server: ${counts.join(", ")}`);
       if (findings.length > 0) console.log(storyOf(log, findings[0]!).join("\n"));
-      // A member can acknowledge a write by itself once it has continued without the others.
-      if (role === "guest") expect(run.cuts.flatMap((cut) => passedThrough(log, cut))).toEqual([]);
       expect(run.browsers.flatMap(({ uncaught }) => uncaught)).toEqual([]);
-      expect(totals["in the value"]).toBeGreaterThan(log.finals.length);
+      expect(totals.shown).toBeGreaterThan(log.finals.length);
       expect(findings.map(({ rule, message }) => `${rule}: ${message}`)).toEqual([]);
     } finally {
       await run.close();
@@ -47,3 +56,61 @@ for (const role of ["guest", "member"] as const)
       await rm(folder, { recursive: true, force: true, maxRetries: 5 });
     }
   });
+
+test.describe("without a keeping server", () => {
+  test.use({
+    tabringOptions: {
+      staticFolder: TEST_PAGES,
+      path: "writes/",
+      keep: false,
+      quorum: { partitions: 16 },
+      timeoutMs: 60_000,
+    },
+  });
+
+  test("an update from an offline browser with two tabs stays unspread, and then joins the others' edits @smoke", async ({
+    tabring,
+  }) => {
+    const [ada, bob] = [await tabring.device("ada"), await tabring.device("bob")];
+    await ada.newTab();
+    await tabring.online();
+    const stores = await Promise.all([...ada.tabs.map((tab) => ada.store(tab)), bob.store()]);
+    const pages = await Promise.all(
+      stores.map((handle) =>
+        handle.evaluateHandle((store) => {
+          const lists = store.bucket<string[]>("lists");
+          const seen = { items: [] as string[], unspread: [] as number[], conflicts: 0 };
+          lists.live("trip").subscribe((items = []) => void (seen.items = items));
+          store.unspread.subscribe((count) => void seen.unspread.push(count));
+          store.on("conflict", () => void seen.conflicts++);
+          return {
+            store,
+            lists,
+            seen,
+            append: (item: string) => lists.update("trip", (items = []) => [...items, item]),
+          };
+        }),
+      ),
+    );
+    const [hers, his] = [pages.slice(0, 2), pages[2]!];
+    const herCounts = () => Promise.all(hers.map((page) => page.evaluate(({ seen }) => seen.unspread.join())));
+
+    await ada.setOffline(true);
+    for (const item of ["b1", "b2", "b3"])
+      await his.evaluate(({ append }, item) => append(item).then(() => undefined), item);
+    expect(await hers[0]!.evaluate(async ({ append }) => (await append("ada")).result.reached)).toBe(false);
+    await expect.poll(herCounts).toEqual(["0,1", "0,1"]);
+    // Her tabs are still linked, so they could have acknowledged each other.
+    for (const page of hers) await expect.poll(() => page.evaluate(({ store }) => store.status.reachable)).toBe(2);
+    await expect.poll(() => hers[1]!.evaluate(({ seen }) => seen.items)).toEqual(["ada"]);
+    expect(await herCounts()).toEqual(["0,1", "0,1"]);
+
+    await ada.setOffline(false);
+    await tabring.converged();
+    for (const page of pages) {
+      await expect.poll(() => page.evaluate(({ seen }) => seen.items.toSorted())).toEqual(["ada", "b1", "b2", "b3"]);
+      expect(await page.evaluate(async ({ lists }) => (await lists.get("trip")).values)).toHaveLength(1);
+      expect(await page.evaluate(({ seen }) => [seen.conflicts, seen.unspread.at(-1)])).toEqual([0, 0]);
+    }
+  });
+});

@@ -9,7 +9,13 @@ import type { Page } from "@playwright/test";
 export interface Link {
   readonly sendMs: number | null;
   readonly receiveMs: number | null;
+  /** If true, data channels to other tabs of the same browser profile are not affected, as on a real computer. */
+  readonly sparesOwnTabs?: boolean;
+  /** If true, WebSockets close at once instead of falling silent, as when the network is switched off. */
+  readonly closesSockets?: boolean;
 }
+
+type Direction = "sendMs" | "receiveMs";
 
 export const HEALTHY: Link = { sendMs: 0, receiveMs: 0 };
 export const SILENT: Link = { sendMs: null, receiveMs: null };
@@ -33,10 +39,11 @@ export function setLink(page: Page, link: Link): Promise<void> {
 /** Sent to the page as text, so it must not refer to anything outside its own body. */
 function install(initial: Link): void {
   let link = (JSON.parse(sessionStorage.getItem("link") ?? "null") as Link | null) ?? initial;
-  const queues = { sendMs: [], receiveMs: [] } as Record<keyof Link, { at: number; pass: () => void }[]>;
-  const timers: Partial<Record<keyof Link, ReturnType<typeof setTimeout>>> = {};
+  const queues = { sendMs: [], receiveMs: [] } as Record<Direction, { at: number; pass: () => void }[]>;
+  const sockets = new Set<WebSocket>();
+  const timers: Partial<Record<Direction, ReturnType<typeof setTimeout>>> = {};
 
-  const drain = (direction: keyof Link): void => {
+  const drain = (direction: Direction): void => {
     const [queue, delayMs] = [queues[direction], link[direction]];
     clearTimeout(timers[direction]);
     if (delayMs === null) return;
@@ -46,28 +53,30 @@ function install(initial: Link): void {
       queue.shift()!.pass();
     }
   };
-  const isClear = (direction: keyof Link): boolean => link[direction] === 0 && queues[direction].length === 0;
-  const delay = (direction: keyof Link, pass: () => void): void => {
+  const isClear = (direction: Direction): boolean => link[direction] === 0 && queues[direction].length === 0;
+  const delay = (direction: Direction, pass: () => void): void => {
     if (queues[direction].push({ at: performance.now(), pass }) === 1) drain(direction);
   };
   window.setLink = (next) => {
     sessionStorage.setItem("link", JSON.stringify((link = next)));
+    if (link.closesSockets === true) for (const socket of sockets) socket.close();
     drain("sendMs");
     drain("receiveMs");
   };
 
   /** Must be called before the store adds its own listener. */
-  const wrap = (connection: WebSocket | RTCDataChannel): void => {
+  const wrap = (connection: WebSocket | RTCDataChannel, isToOwnTab = () => false): void => {
+    const isSpared = (): boolean => link.sparesOwnTabs === true && isToOwnTab();
     const send = connection.send.bind(connection) as (data: unknown) => void;
     const isOpen = (): boolean => connection.readyState === WebSocket.OPEN || connection.readyState === "open";
     connection.send = (data: unknown) => {
-      if (isClear("sendMs")) return send(data);
+      if (isClear("sendMs") || isSpared()) return send(data);
       // The caller may reuse its buffer.
       const copy = data instanceof Uint8Array ? data.slice() : structuredClone(data);
       delay("sendMs", () => void (isOpen() && send(copy)));
     };
     connection.addEventListener("message", (event) => {
-      if (!event.isTrusted || isClear("receiveMs")) return;
+      if (!event.isTrusted || isClear("receiveMs") || isSpared()) return;
       event.stopImmediatePropagation();
       const copy = new MessageEvent("message", { data: (event as MessageEvent<unknown>).data });
       delay("receiveMs", () => void (isOpen() && connection.dispatchEvent(copy)));
@@ -78,12 +87,23 @@ function install(initial: Link): void {
     constructor(url: string | URL, protocols?: string | string[]) {
       super(url, protocols);
       wrap(this);
+      sockets.add(this);
+      this.addEventListener("close", () => sockets.delete(this));
+      if (link.closesSockets === true) this.close();
     }
   };
+  // The tabs of a profile recognize each other's connections by the certificates that they announce.
+  const [tabs, ownFingerprints] = [new BroadcastChannel("bad-link"), new Set<string>()];
+  tabs.addEventListener("message", ({ data }: MessageEvent<string>) => ownFingerprints.add(data));
+  const fingerprintOf = (description: RTCSessionDescription | null): string =>
+    /^a=fingerprint:.+$/m.exec(description?.sdp ?? "")?.[0] ?? "";
   globalThis.RTCPeerConnection = class extends RTCPeerConnection {
     override createDataChannel(label: string, init?: RTCDataChannelInit): RTCDataChannel {
       const channel = super.createDataChannel(label, init);
-      wrap(channel);
+      this.addEventListener("icegatheringstatechange", () => {
+        if (this.localDescription !== null) tabs.postMessage(fingerprintOf(this.localDescription));
+      });
+      wrap(channel, () => ownFingerprints.has(fingerprintOf(this.remoteDescription)));
       return channel;
     }
   };

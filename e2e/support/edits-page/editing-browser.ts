@@ -33,9 +33,9 @@ export class EditingBrowser {
     }
   }
 
-  /** Applies to every socket and data channel of the pages, whichever address they dial. */
+  /** Applies to every socket and data channel that leaves the browser. Its own tabs stay linked. */
   async setLink(link: Link): Promise<void> {
-    await Promise.all([...this.pages].map((page) => setLink(page, link)));
+    await Promise.all([...this.pages].map((page) => setLink(page, { ...link, sparesOwnTabs: true })));
   }
 
   async reload(page: Page): Promise<void> {
@@ -43,10 +43,9 @@ export class EditingBrowser {
     await this.#load(page);
   }
 
-  async killAndStart(): Promise<void> {
+  async kill(): Promise<void> {
     await this.leave();
     await this.process.kill();
-    await this.start();
   }
 
   async leave(pages = [...this.pages]): Promise<void> {
@@ -57,7 +56,7 @@ export class EditingBrowser {
 
   async #load(page: Page): Promise<void> {
     const url = new URL(this.#link);
-    url.search = `device=${this.name}&page=${this.name}${++this.#loads}`;
+    url.search = `hasty&device=${this.name}&page=${this.name}${++this.#loads}`;
     await page.goto(url.href);
     await page.waitForFunction(() => "edits" in window, undefined, { polling: 50, timeout: 120_000 });
     this.pages.add(page);

@@ -1,4 +1,4 @@
-/** A keeping server and three browsers, whose users edit shared lists while faults strike. */
+/** A server and three browsers, whose users edit shared lists while faults strike. */
 
 import { join } from "node:path";
 import { setTimeout as pass } from "node:timers/promises";
@@ -10,7 +10,7 @@ import type { GuestInvite, Invite } from "../../../src/api.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { inviteLink } from "../../../src/open/invite.ts";
 import type { EditLog, Logged } from "../../../src/testing/edits/edit-log.ts";
-import { keysOfRound } from "../../../src/testing/edits/editing-page.ts";
+import { keysOfRound, titleOfRound } from "../../../src/testing/edits/editing-page.ts";
 import { HEALTHY, type Link, SILENT } from "../bad-link.ts";
 import { EditingBrowser } from "./editing-browser.ts";
 
@@ -20,11 +20,27 @@ const ACTS_PER_ROUND = 40;
 const PAUSES_MS = [0, 0, 20, 100, 300, 600];
 const PATIENT = { timeout: 120_000, intervals: [100] };
 
+export interface Setup {
+  readonly role: "guest" | "member";
+  /** If false, the server only introduces the tabs to each other. */
+  readonly keeps: boolean;
+  /** The number of tabs of each browser, by its name. */
+  readonly tabs: Readonly<Record<string, number>>;
+}
+
+type HostState = "linked" | "only sends" | "cut off" | "closed";
+
+interface Ready {
+  readonly port: string;
+  readonly member: Invite;
+  readonly guest?: GuestInvite;
+}
+
 export class EditingRun {
   readonly browsers: EditingBrowser[] = [];
-  /** The times during which a browser received nothing. */
-  readonly cuts: { readonly device: string; readonly from: number; readonly to: number }[] = [];
-  readonly #role: "guest" | "member";
+  readonly #setup: Setup;
+  /** What the faults are doing to the server and to each browser. */
+  readonly #states = new Map<string, HostState>();
   readonly #folder: string;
   readonly #pageAddress: string;
   readonly #prng = Prng.fromNumber(SEED);
@@ -32,15 +48,19 @@ export class EditingRun {
   readonly #keys = new Set<string>();
   readonly #startedAt = Date.now();
   #server: ChildServer | undefined;
-  #ready:
-    | { readonly port: string; readonly node: string; readonly member: Invite; readonly guest: GuestInvite }
-    | undefined;
+  #ready: Ready | undefined;
 
   readonly #faultsOf = (browser: EditingBrowser): Record<string, Fault> => ({
+    ...(!this.#setup.keeps && { offline: ({ hold }) => this.#cut(browser, { ...SILENT, closesSockets: true }, hold) }),
     "silent link": ({ hold }) => this.#cut(browser, SILENT, hold),
     "lost replies and a reload": ({ hold }) =>
       this.#cut(browser, { sendMs: 0, receiveMs: null }, () => hold().then(() => this.#reload(browser))),
-    "killed browser": () => browser.killAndStart(),
+    "killed browser": async () => {
+      await browser.kill();
+      this.#record(browser.name, "closed");
+      this.#record(browser.name, "linked");
+      await browser.start();
+    },
     "lost replies": ({ hold }) => this.#cut(browser, { sendMs: 0, receiveMs: null }, hold),
     reload: () => this.#reload(browser),
     "silent link and a reload": ({ hold }) =>
@@ -55,31 +75,37 @@ export class EditingRun {
   readonly #serverFaults: Record<string, Fault> = {
     pause: async ({ hold }) => {
       this.#server!.process.kill("SIGSTOP");
+      this.#record("server", "cut off");
       await hold();
+      this.#record("server", "linked");
       this.#server!.process.kill("SIGCONT");
     },
     kill: async () => {
       await this.#server!.ended("SIGKILL");
+      this.#record("server", "cut off");
+      this.#record("server", "linked");
       await this.#startServer();
     },
   };
 
-  constructor(role: "guest" | "member", folder: string, pageAddress: string) {
-    this.#role = role;
+  constructor(setup: Setup, folder: string, pageAddress: string) {
+    this.#setup = setup;
     this.#folder = folder;
     this.#pageAddress = pageAddress;
   }
 
   async start(): Promise<void> {
     await this.#startServer();
-    const link = inviteLink(this.#ready![this.#role], this.#pageAddress);
-    for (const [name, tabs] of Object.entries({ A: 2, B: 1, C: 1 }))
+    const link = inviteLink(this.#ready![this.#setup.role]!, this.#pageAddress);
+    for (const [name, tabs] of Object.entries(this.#setup.tabs))
       this.browsers.push(new EditingBrowser(name, join(this.#folder, name), link, tabs));
     await Promise.all(this.browsers.map((browser) => browser.start()));
+    for (const { name } of this.browsers) this.#states.set(name, "linked");
+    this.#record("server", this.#setup.keeps ? "linked" : "closed");
     await this.#drain();
   }
 
-  /** The server and each browser have their own lane of faults. Even in the shortest run, each has two. */
+  /** A keeping server and each browser have their own lane of faults. Even in the shortest run, each has two. */
   async editUnderFaults(durationMs: number): Promise<void> {
     // Links time out only in the longer outages.
     const outagesMs = durationMs < 60_000 ? [2_500] : [1_000, 2_500, 6_000, 15_000];
@@ -97,16 +123,19 @@ export class EditingRun {
       return { target, faults, first: faults.slice(from, from + 2) };
     };
     const browsers = this.browsers.map((browser, i) => lane(browser.name, this.#faultsOf(browser), 2 * i));
-    await runner.run([lane("server", this.#serverFaults, 0), ...browsers], (stop) => [this.#editUntil(stop)]);
+    const servers = this.#setup.keeps ? [lane("server", this.#serverFaults, 0)] : [];
+    await runner.run([...servers, ...browsers], (stop) => [this.#editUntil(stop)]);
   }
 
-  /** Updates each key once more, and reads the result with a store that has no cache. */
+  /** Updates each key once more, lets every page read it, and reads it with a store that has no cache. */
   async finish(): Promise<EditLog> {
     const keys = [...this.#keys];
     await this.#drain();
+    await this.#review(keys);
     for (const key of keys)
       await this.#prng.pick(this.#pages)!.evaluate((key) => window.edits.user.edit(key, "pure", true), key);
     await this.#drain();
+    await this.#review(keys);
     const refusals = await Promise.all(this.#pages.map((page) => page.evaluate(() => window.edits.user.refusals())));
     const { page } = await this.browsers[0]!.process.newTab();
     await page.goto(inviteLink(this.#ready!.member, `${this.#pageAddress}?reader`).href);
@@ -117,7 +146,7 @@ export class EditingRun {
     const events = [...this.#notes, ...this.browsers.flatMap(({ events }) => events)]
       .map((event) => ({ ...event, at: event.at - this.#startedAt }))
       .sort((a, b) => a.at - b.at);
-    return { onlyServer: this.#ready!.node, disallowed: [], events, finals, refusals: refusals.flat() };
+    return { disallowed: [], events, finals, refusals: refusals.flat() };
   }
 
   async close(): Promise<void> {
@@ -132,8 +161,9 @@ export class EditingRun {
   async #editUntil(stop: AbortSignal): Promise<void> {
     const prng = this.#prng;
     for (let acts = 0; !stop.aborted; acts++) {
-      const keys = keysOfRound(Math.floor(acts / ACTS_PER_ROUND));
-      const key = prng.pick(keys)!;
+      const round = Math.floor(acts / ACTS_PER_ROUND);
+      const keys = keysOfRound(round);
+      const key = prng.chance(0.1) ? titleOfRound(round) : prng.pick(keys)!;
       this.#keys.add(key);
       await prng.pick(this.#pages)?.evaluate(
         ({ keys, key }) => {
@@ -147,17 +177,55 @@ export class EditingRun {
   }
 
   async #startServer(): Promise<void> {
-    this.#server = new ChildServer(["--import", "tsx", SERVER, this.#ready?.port ?? "0", join(this.#folder, "server")]);
+    this.#server = new ChildServer([
+      "--import",
+      "tsx",
+      SERVER,
+      this.#ready?.port ?? "0",
+      join(this.#folder, "server"),
+      this.#setup.keeps ? "1" : "0",
+    ]);
     const printed = await this.#server.printed(/Ready: (.*)\n/);
-    this.#ready ??= JSON.parse(printed) as { port: string; readonly node: string; member: Invite; guest: GuestInvite };
+    this.#ready ??= JSON.parse(printed) as Ready;
   }
 
   async #cut(browser: EditingBrowser, link: Link, meanwhile: () => Promise<void>): Promise<void> {
     await browser.setLink(link);
-    const from = Date.now() - this.#startedAt;
+    this.#record(browser.name, link.sendMs === null ? "cut off" : "only sends");
     await meanwhile();
-    this.cuts.push({ device: browser.name, from, to: Date.now() - this.#startedAt });
+    this.#record(browser.name, "linked");
     await browser.setLink(HEALTHY);
+  }
+
+  /**
+   * Tells the judge who can reach whom. A fault is recorded after it has begun and before it starts to end, so that no
+   * message crosses a recorded cut. The judge allows for the time that processes and links need to return.
+   */
+  #record(host: string, state: HostState): void {
+    const { role, keeps } = this.#setup;
+    this.#states.set(host, state);
+    const hostsThatAre = (wanted: HostState) => [...this.#states].flatMap(([name, is]) => (is === wanted ? name : []));
+    const linked = hostsThatAre("linked");
+    const groups = [linked, ...[...hostsThatAre("only sends"), ...hostsThatAre("cut off")].map((name) => [name])]
+      .filter((hosts) => hosts.length > 0)
+      .map((hosts) => ({
+        hosts,
+        nodes: hosts.filter((name) => role === "member" || name === "server"),
+        hasServer: hosts.includes("server"),
+        maySend: hosts.some((name) => this.#states.get(name) !== "cut off"),
+        hasSignaling: !keeps && hosts === linked,
+      }));
+    this.#notes.push({ type: "network", groups, at: Date.now() });
+  }
+
+  /** Waits until all pages read and show the same values, and then logs a read of every key in every page. */
+  async #review(keys: readonly string[]): Promise<void> {
+    for (const key of keys) {
+      const viewsOf = (page: Page) => page.evaluate((key) => window.edits.user.views(key), key);
+      const distinct = async () => [...new Set((await Promise.all(this.#pages.map(viewsOf))).flat().map(String))];
+      await expect.poll(distinct, { ...PATIENT, message: `the pages agree on ${key}` }).toHaveLength(1);
+      await Promise.all(this.#pages.map((page) => page.evaluate((key) => window.edits.user.review(key), key)));
+    }
   }
 
   #reload(browser: EditingBrowser): Promise<void> {
@@ -168,10 +236,16 @@ export class EditingRun {
     const stateOf = (page: Page) =>
       page.evaluate(() => {
         const { store, user } = window.edits;
-        const { state, members, reachable } = store.status;
-        return { state, unreachable: members - reachable, unspread: store.unspread.current, pending: user.pending };
+        const { state, members, reachable, dormant } = store.status;
+        return {
+          state,
+          unreachable: members - reachable,
+          dormant,
+          unspread: store.unspread.current,
+          pending: user.pending,
+        };
       });
-    const settled = this.#pages.map(() => ({ state: "online", unreachable: 0, unspread: 0, pending: 0 }));
+    const settled = this.#pages.map(() => ({ state: "online", unreachable: 0, dormant: 0, unspread: 0, pending: 0 }));
     await expect.poll(() => Promise.all(this.#pages.map(stateOf)), PATIENT).toEqual(settled);
   }
 }

@@ -26,6 +26,7 @@ const edits = {
     page: query.get("page")!,
     device: query.get("device")!,
     bucket,
+    isHasty: query.has("hasty"),
     below: (bound) => Math.floor(Math.random() * bound),
     isOpen: () => isOpen,
     // All browsers of a test share this computer's clock.
@@ -39,6 +40,7 @@ const edits = {
   /** Returns the log as JSON. The user makes no further call, but the store carries on with those in flight. */
   leave(): string {
     isOpen = false;
+    events.push({ type: "closed", page: query.get("page")!, at: Date.now() });
     return JSON.stringify(events);
   },
 };

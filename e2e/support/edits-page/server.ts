@@ -1,16 +1,23 @@
-/** `server.ts PORT FOLDER`: a keeping server that prints invites for members and for guests who edit the lists. */
+/** `server.ts PORT FOLDER [CAPACITY]`: a server that prints invites for members and for guests who edit the lists. */
 
 import { startServer } from "../../../signaling/store-server.ts";
+import type { GuestInvite } from "../../../src/api.ts";
 import { BUCKET } from "../../../src/testing/edits/editing-page.ts";
 
+const capacity = Number(process.argv[4] ?? 1);
 const { store, invite, address } = await startServer({
   port: Number(process.argv[2]),
   dataFolder: process.argv[3]!,
-  capacity: 1,
+  capacity,
   quorum: { partitions: 16 },
 });
-await store.ready();
-await store.setRole("editor", { write: [`${BUCKET}/`] });
-const guest = await store.grant({ role: "editor", expiresMs: 86_400_000 });
-const ready = { port: new URL(address).port, node: store.status.node, member: invite, guest };
+
+async function inviteGuests(): Promise<GuestInvite> {
+  await store.ready();
+  await store.setRole("editor", { write: [`${BUCKET}/`] });
+  return store.grant({ role: "editor", expiresMs: 86_400_000 });
+}
+
+const guest = capacity > 0 ? await inviteGuests() : undefined;
+const ready = { port: new URL(address).port, member: invite, guest };
 process.stdout.write(`Ready: ${JSON.stringify(ready)}\n`);
