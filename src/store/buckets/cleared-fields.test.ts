@@ -13,7 +13,7 @@ const EMPTY: Card = { title: "", n: 0, items: [] };
 
 const READ_THE_FIELD: Record<string, Change> = {
   title: (card, input) => ({ ...card, title: input.value }),
-  sum: (card: Card | undefined = EMPTY, input) => ({ ...card, n: card.n + Number(input.value) }),
+  sum: (card, input) => ({ ...card, n: (card ?? EMPTY).n + Number(input.value) }),
   "sum without a default": (card, input) => ({ ...card, n: card.n + Number(input.value) }),
   spread: (card, input) => ({ ...card, items: [...card.items, input.value] }),
   push: (card, input) => (card.items.push(`item ${input.value}`), card),

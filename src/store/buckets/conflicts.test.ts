@@ -84,7 +84,7 @@ describe.each<Role>(["member", "light client", "guest"])("for a %s", (role) => {
 
   test("updates that run again, equal values, a lost initial value and counters are not announced", async () => {
     const { server, ada, bob, apart, openSister } = await setup(role);
-    const stores = [ada, bob, role === "member" ? server : await openSister()];
+    const stores = [ada, bob, await openSister()];
     const events = stores.map(listen);
     stores.forEach(follow);
     const write = async (store: Store) => {
