@@ -86,7 +86,7 @@ test("in Vite, the tutorial keeps its session and its notes when the page and th
   await press(page, "Join lobby");
   await addTea(page);
   project.edit("main.ts", '"Delete"', '"Remove"');
-  await expect(page.locator("li")).toHaveText(["ada: Tea Remove"]);
+  await expect(page.locator("li")).toHaveText(["ada: Tea Edit Remove"]);
   await expect(page.locator("#status")).toHaveText("Online.");
   await expect(page.locator("#saved")).toHaveText("Saved.");
   const reloaded = page.waitForEvent("load");

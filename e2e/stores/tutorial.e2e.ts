@@ -39,7 +39,7 @@ test.afterEach(stopServer);
 
 const press = (page: Page, name: string) => page.getByRole("button", { name }).first().click();
 const expectNotes = (page: Page, ...notes: string[]) =>
-  expect(page.locator("li")).toHaveText(notes.map((note) => `${note} Delete`));
+  expect(page.locator("li")).toHaveText(notes.map((note) => `${note} Edit Delete`));
 
 async function signIn(page: Page, user: string, password: string): Promise<void> {
   await page.getByLabel("Name").fill(user);

@@ -1,21 +1,24 @@
 import { useEffect, useState } from "react";
 import { parseInvite } from "tabring";
-import { TabringProvider, useBucket, useList, useLive, useStore, useValue } from "tabring/react";
+import { TabringProvider, useList, useLive, useStore, useValue } from "tabring/react";
 import { showFooter } from "../page.ts";
 
 /** Offers the texts that two devices wrote without seeing each other. Saving any text ends the conflict. */
 function Conflict({ id, onChoose }: { id: string; onChoose: (text: string) => void }) {
-  const inspections = useBucket<string>("inspections");
+  const store = useStore();
   const entry = useList<string>("inspections", { prefix: id }).find(({ key }) => key === id);
-  const [texts, setTexts] = useState<readonly string[]>([]);
-  useEffect(() => {
-    if (entry?.conflict) void inspections.get(id).then(({ values }) => setTexts(values));
-  }, [inspections, id, entry]);
-  if (!entry?.conflict) return null;
+  const [hidden, setHidden] = useState<readonly string[]>([]);
+  useEffect(
+    () => store.on("conflict", (event) => event.name === id && setHidden(event.hidden as string[])),
+    [store, id],
+  );
+  // The conflict may have been ended since, on any device.
+  const others = hidden.filter((text) => text !== entry?.value && entry?.values?.includes(text));
+  if (!entry || others.length === 0) return null;
   return (
     <div className="column">
       <small>Changed on two devices. Choose a text, or type one that replaces them all.</small>
-      {texts.map((text, at) => (
+      {[entry.value, ...others].map((text, at) => (
         <button key={at} type="button" onClick={() => onChoose(text)}>
           {text || "(empty)"}
         </button>

@@ -54,10 +54,12 @@ quiz.live("question").subscribe((question = 0) => {
 });
 applause.live("today").subscribe((claps) => (find("output").textContent = String(claps?.total ?? 0)));
 find("#clap").onclick = () => applause.update("today", add(1));
-find("#next").onclick = async () => {
-  const { context } = await quiz.get("question"); // With this context, the update also ends a conflict.
-  await quiz.update("question", (question = 0) => question + 1, { context });
-};
+find("#next").onclick = () => quiz.update("question", (question = 0) => question + 1);
+// If two teachers have gone on without seeing each other, the later question counts. The context ends the conflict.
+store.on("conflict", ({ key, hidden, context }) => {
+  if (isTeacher && key === "quiz/question")
+    void quiz.update("question", (question = 0) => Math.max(question, ...(hidden as number[])), { context });
+});
 find("#teach").setAttribute("href", `?teacher${location.hash}`);
 if (isTeacher) for (const part of ["ul", "#next", "#choices", "#teach"]) find(part).toggleAttribute("hidden");
 

@@ -1,8 +1,10 @@
 import { openStore, parseInvite } from "tabring";
-import { newKey, showFooter } from "../page.ts";
+import { newKey, showError, showFooter } from "../page.ts";
+
+type Todo = { text: string; done: boolean };
 
 const store = await openStore(parseInvite(location.href) ?? { cluster: "todo" });
-const todos = store.bucket<{ text: string; done: boolean }>("todos");
+const todos = store.bucket<Todo>("todos");
 const input = document.querySelector("input")!;
 const list = document.querySelector("ul")!;
 const blank = document.querySelector("template")!.content.querySelector("li")!;
@@ -31,6 +33,12 @@ todos.live().subscribe((entries) => {
     keep!.onclick = () => todos.put(key, value); // Unlike an update, a put replaces all sides of a conflict.
     remove!.onclick = () => todos.delete(key);
   });
+});
+
+// The list cannot mark an item that somebody else has deleted, so the user whose change was hidden is told here.
+store.on("conflict", ({ value, hidden, own }) => {
+  const { text } = hidden[0] as Todo;
+  if (own) showError(`Your change to “${text}” is hidden: another device has ${value ? "changed" : "deleted"} it.`);
 });
 
 showFooter(store);

@@ -41,8 +41,29 @@ export function Status({ children }: { children: ReactNode }) {
       {refused.map((write) => (
         <Refused key={`${write.key} ${write.at}`} write={write} />
       ))}
+      <HiddenChange />
       <WatchContext value={watch}>{children}</WatchContext>
     </main>
+  );
+}
+
+/** The expense's row offers the choice, but the user may be looking at another page. */
+function HiddenChange() {
+  const store = useStore();
+  const [expense, setExpense] = useState<Expense>();
+  useEffect(
+    () =>
+      store.on("conflict", ({ bucket, value, own }) => own && bucket === "expenses" && setExpense(value as Expense)),
+    [store],
+  );
+  if (!expense) return null;
+  return (
+    <section className="card" aria-label="Hidden change">
+      <p role="alert">
+        Another device has also changed <bdi>{expense.title}</bdi>. Choose the right value in the list.
+      </p>
+      <button onClick={() => setExpense(undefined)}>Dismiss</button>
+    </section>
   );
 }
 

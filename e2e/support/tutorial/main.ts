@@ -25,8 +25,17 @@ function showNotes(store: Store) {
     for (const { key, value } of entries) {
       const button = Object.assign(document.createElement("button"), { innerText: "Delete" });
       button.onclick = () => notes.delete(key);
-      $("ul").appendChild(document.createElement("li")).append(`${value.by}: ${value.text} `, button);
+      const edit = Object.assign(document.createElement("button"), { innerText: "Edit" });
+      edit.onclick = async () => {
+        const text = prompt("Note", value.text);
+        if (text) await notes.put(key, { ...value, text });
+      };
+      $("ul").appendChild(document.createElement("li")).append(`${value.by}: ${value.text} `, edit, " ", button);
     }
+  });
+  store.on("conflict", ({ hidden, own }) => {
+    const texts = hidden.map((note) => Note.parse(note).text).join(", ");
+    if (own) $("#error").innerText = `A change on another device has hidden your edit: ${texts}`;
   });
   $("#add").onsubmit = async () => {
     const note = { text: $("#add input").value, by: session!.user };
