@@ -53,6 +53,11 @@ export class DeviceWriter {
     return this.#disk !== undefined;
   }
 
+  /** The number of changes that are waiting or being written. */
+  get backlog(): number {
+    return [...this.#writing].reduce((sum, { size }) => sum + size, this.#changes.size);
+  }
+
   /** Whether the latest value for this name has not been written to disk yet. */
   isPending(name: string): boolean {
     return this.#changes.has(name) || [...this.#writing].some((changes) => changes.has(name));

@@ -141,6 +141,11 @@ export class Device {
     return this.#disk !== undefined;
   }
 
+  /** See `DeviceWriter.backlog`. */
+  get backlog(): number {
+    return this.#writer.backlog;
+  }
+
   /** How much longer to wait for a link. Waits longer without a local answer, because a false "not found" is worse. */
   patienceMs(hasAnswer: boolean): Millis {
     const until = hasAnswer ? this.#openedAt + FIRST_LINK_MS : this.contact.changedAt + UNKNOWN_MS;

@@ -21,6 +21,8 @@ import { dotOf } from "./outbox-row.ts";
 const SAVING_MS: Millis = 1_000;
 /** The longest that a failed call waits for the disk to drop its draft. */
 const WITHDRAWAL_MS: Millis = 250;
+/** The default timeout grows by this much for each change that the page has given to the disk. */
+const ENTRY_MS_MAX: Millis = 250;
 
 export class WaitingCalls {
   readonly #host: RequestHost;
@@ -141,11 +143,22 @@ export class WaitingCalls {
         throw new OperationReusedError(row.operation);
       draft.terms.saw?.(clock);
       if (isRepeat) this.#drafts.end(draft);
-      else await within(host, endOf(host, caller), this.#drafts.queue(draft), "the device's disk", true);
+      else await this.#saved(this.#drafts.queue(draft), caller);
       caller.resolve(putResult(key, this.#local(key, clock)));
     } catch (error) {
       if (error instanceof TimedOutError) caller.reject(error);
       else this.fail(draft, host.closed.aborted ? closedError() : error, caller);
+    }
+  }
+
+  /** A transaction reports no progress, so only its size can tell a slow disk from a stuck one. */
+  async #saved(saving: Promise<void>, caller: Caller): Promise<void> {
+    const [host, endsAt] = [this.#host, endOf(this.#host, caller)];
+    try {
+      await within(host, endsAt, saving, "the device's disk", true);
+    } catch (error) {
+      if (!(error instanceof TimedOutError) || endsAt.limitMs < Infinity) throw error;
+      await within(host, host.now() + this.#device.backlog * ENTRY_MS_MAX, saving, "the device's disk", true);
     }
   }
 

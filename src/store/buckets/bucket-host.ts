@@ -22,6 +22,7 @@ import type { StoreHost } from "../parts.ts";
 import { bucketOptions } from "../call-options.ts";
 import { Conflicts } from "./conflicts.ts";
 import { DeferredSteps } from "./deferred-steps.ts";
+import { DirectWindow } from "./direct-window.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
 import type { GuestBuckets } from "./guest-buckets.ts";
@@ -44,6 +45,7 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   /** The reads of buckets with `offline: "keep"`. */
   readonly kept: DeviceReads;
   readonly sender: Sender;
+  readonly directWindow: DirectWindow;
   readonly drafts: Drafts;
   readonly files: FileDelivery;
   readonly followed: FollowedPrefixes;
@@ -174,6 +176,7 @@ export function bucketHost(
     refusedWrites,
     nextTask,
     deferred,
+    directWindow: new DirectWindow(),
     bulkGate: taskGate(nextTask),
     cluster: () => parts().cluster,
     assertOpen,

@@ -47,7 +47,11 @@ export function writeDirectly<Value>(
 ): Promise<BucketPutResult> {
   const { kind } = call.termsOf(address);
   const work = () => (kind === "put" ? putDirectly : changeDirectly)(steps, call, address, given, sharing);
-  return kind === "update" && lock !== undefined ? steps.host.inTurnOfTabs(lock, given.endsAt, work) : work();
+  const inTurn = () =>
+    kind === "update" && lock !== undefined ? steps.host.inTurnOfTabs(lock, given.endsAt, work) : work();
+  // A bulk call has its own window, a caller's time limit is running, and `offline: "fail"` reports an overload.
+  const mayWait = lock !== undefined && given.endsAt === undefined && steps.offline === "keep";
+  return mayWait ? steps.host.directWindow.run(given.signal, inTurn) : inTurn();
 }
 
 async function putDirectly<Value>(
