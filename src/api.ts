@@ -150,8 +150,8 @@ export interface Store extends AsyncDisposable {
    * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
    * A write counts from its call, and finished writes to one key count once. Unless it sets its own `w`, it stops
    * counting once a keeping server has it or, for a guest or light client, the cluster's only member. Pending writes
-   * are replicated when other nodes become reachable, and with the `cache` option the count survives a reload. Other
-   * tabs of this browser count as nodes; see {@link StoreStatus.oneZone}.
+   * are replicated when other nodes become reachable, and with the `cache` option the count survives a reload. The
+   * quorum must include another device than this browser, if the cluster has one; see {@link StoreStatus.otherDevices}.
    */
   readonly unspread: Live<number>;
   /**

@@ -192,8 +192,9 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
 /** The result of a write to a bucket. */
 export interface BucketPutResult extends PutResult {
   /**
-   * False if the write has not reached its quorum yet. {@link Store.unspread} counts such writes. If a server that
-   * keeps a copy is the only member, its acknowledgement is the quorum, unless the call or the bucket sets `w`.
+   * False if the write has not reached its quorum yet, or if only the tabs of this browser have it although the cluster
+   * has other devices. {@link Store.unspread} counts such writes. If a server that keeps a copy is the only member,
+   * its acknowledgement is the quorum, unless the call or the bucket sets `w`.
    */
   readonly reached: boolean;
   /** True if no node has acknowledged the write. The write is saved in this device's outbox. */

@@ -125,7 +125,10 @@ export interface OpenStoreOptions {
   readonly quorum?: Partial<ClusterParameters>;
   /** This node's share of the tokens relative to other nodes. Defaults to 1. */
   readonly capacity?: number;
-  /** This node's failure domain. By default, all tabs of one browser profile share a zone. */
+  /**
+   * This node's failure domain. By default, all tabs of one browser profile share a zone. The nodes of a zone count as
+   * one device, so a bucket's write is saved once another zone has it.
+   */
   readonly zone?: string;
   /**
    * How this node stores writes that do not specify their own durability.

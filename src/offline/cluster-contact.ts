@@ -140,10 +140,6 @@ export class ClusterContact {
     return this.missesServer || (!this.isLight && this.isLinked && this.state !== "server");
   }
 
-  get isWithoutServer(): boolean {
-    return this.spreadsWithoutServer;
-  }
-
   /** Whether only this device's replicas would get a write, in a cluster that may forget meanwhile. */
   get isLeftBehind(): boolean {
     const { view } = this;

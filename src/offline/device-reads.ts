@@ -58,10 +58,14 @@ export class DeviceReads {
           continue;
         }
       }
-      const { first, report, reached } = got ?? { first: host.self(), report: unanswered(host), reached: false };
+      const { first, report } = got ?? { first: host.self(), report: unanswered(host) };
+      // The tabs of an offline device can form a quorum, but have missed what the others have written.
+      const reached =
+        got?.reached === true && (device.contact.state !== "offline" || device.contact.speaksForCluster(report));
       const overlaid = device.over(key, got?.set ?? EMPTY, reached ? since : undefined, { isAnswered: !!got });
       const { stored } = overlaid;
-      if (got !== undefined) this.#drafts.onRead(key, { stored, reached, report }, waiting);
+      const read = { stored, reached: reached && device.contact.speaksForCluster(report), report };
+      if (got !== undefined) this.#drafts.onRead(key, read, waiting);
       const set = device.outbox.over(key, stored, device.rowsToRead(key));
       const isLocal = got === undefined || overlaid.isCached || !equal(set, stored);
       return { ...host.resultOf(key, { set, first, report }), reached, ...(isLocal && { local: true }) };

@@ -71,12 +71,7 @@ export class Drafts {
 
   /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
   constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
-    this.stale = new (class extends StaleRows {
-      override toConflict(row: Row, stored: DvvSet): Row {
-        onConflict(row.key, stored);
-        return super.toConflict(row, stored);
-      }
-    })(host, device.outbox);
+    this.stale = new StaleRows(host, device.outbox, onConflict);
     this.#host = host;
     this.#device = device;
   }
@@ -149,11 +144,11 @@ export class Drafts {
     });
   }
 
-  /** A member that hears only itself has learned nothing about a key that it does not know. */
+  /** A device that hears only itself has learned nothing about a key that it does not know. */
   isAnswer({ reached, report }: Read): boolean {
-    return (
-      report.answered.some((node) => node !== this.#host.self()) || (reached && !this.#device.contact.missesServer)
-    );
+    const { contact } = this.#device;
+    if (!contact.speaksForCluster(report)) return false;
+    return report.answered.some((node) => node !== this.#host.self()) || (reached && !contact.missesServer);
   }
 
   /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */

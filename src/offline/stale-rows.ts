@@ -50,8 +50,10 @@ export const isCrowded = ({ spared = [] }: Row): boolean => spared.length + 1 >=
 export class StaleRows {
   readonly #host: ReportingHost;
   readonly #outbox: Outbox;
+  readonly #onConflict: (key: Key, stored: DvvSet) => void;
 
-  constructor(host: ReportingHost, outbox: Outbox) {
+  constructor(host: ReportingHost, outbox: Outbox, onConflict: (key: Key, stored: DvvSet) => void) {
+    this.#onConflict = onConflict;
     this.#host = host;
     this.#outbox = outbox;
   }
@@ -69,7 +71,9 @@ export class StaleRows {
   }
 
   /** Turns the entry into a conflict, and returns that. Every tab derives the same version from the entry. */
-  toConflict(row: Row, { siblings }: DvvSet): Row {
+  toConflict(row: Row, stored: DvvSet): Row {
+    const { siblings } = stored;
+    this.#onConflict(row.key, stored);
     const operation = isCommon(row) ? row.operation : (this.#host.ids().common(row.operation) as OperationId);
     const conflict: Row = {
       ...withNewDot({ ...row, write: { ...row.write!, context: [] } }),

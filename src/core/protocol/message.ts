@@ -788,7 +788,7 @@ export interface ClientWrite {
    */
   readonly isPinned?: boolean | undefined;
   /**
-   * With `spared` and `actor`: no node in the writer's zone may coordinate the put; see `key-reservations.ts`. Builds
+   * With `siblingsMax` 1: no node in the writer's zone may coordinate the put; see `key-reservations.ts`. Builds
    * before 0.6.0 ignore this field.
    */
   readonly needsOtherDevice?: true;

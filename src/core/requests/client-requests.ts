@@ -138,7 +138,8 @@ export class ClientRequests {
     this.#accept({
       kind: "client",
       request,
-      what: timed,
+      // Even a put that starts at this node is then coordinated by one of several others.
+      what: what.kind === "put" && what.write.needsOtherDevice ? this.#repeatable(timed) : timed,
       startedAt,
       timeoutMs,
       limitMs: Math.min(limitMs, BACKLOG_MS_MAX),

@@ -23,6 +23,27 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       replace: "limit",
     },
   },
+  "core/requests/key-reservations.ts": {
+    "own-zone-coordinates": {
+      trap: "The second tab of an offline laptop accepts an update, which later hides the others' edits.",
+      bug: "An update is passed to any reachable node.",
+      ...by("update-needs-another-device"),
+      find: " && ![config.zone, zoneOf(from)].includes(zoneOf(node))",
+    },
+    "reservation-is-ignored": {
+      trap: "Two connected devices update a key at once, and one edit is hidden.",
+      bug: "A conditional put does not wait for the reservation of its key.",
+      ...by("updates-cross-between-devices"),
+      find: "isFree && write.needsOtherDevice !== true",
+      replace: "write.needsOtherDevice !== true",
+    },
+    "reservations-deadlock": {
+      trap: "Two connected devices update a key at once, and both calls time out.",
+      bug: "Neither of two puts that wait for each other yields.",
+      ...by("updates-cross-between-devices"),
+      find: "for (const put of waiting.filter(mustYield)) this.#reject(put);",
+    },
+  },
   "core/requests/forwarding.ts": {
     "pinned-put-fails-over": {
       trap: "A tab whose server is silent has its update accepted by a node that lacks the latest value.",

@@ -121,13 +121,29 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "const [latest, rolledBack] = [this.starts.latest, 0]",
     },
   },
+  "offline/departure.ts": {
+    "offline-device-accepts-its-update": {
+      trap: "One update from a tab that was offline hides the others' acknowledged edits.",
+      bug: "An offline device sends its updates to its own replicas.",
+      ...by("devices", "an update runs again if it is made"),
+      find: 'if (contact === "offline") return "wait";',
+      replace: 'if (contact === "offline") return "any-node";',
+    },
+  },
   "offline/cluster-contact.ts": {
+    "tabs-acknowledge-each-other": {
+      trap: 'An offline laptop with two tabs says "Saved."',
+      bug: "Any node counts as another device.",
+      ...by("devices", "no kind of write is saved"),
+      find: "nodes.some((node) => !this.links.isHere(node))",
+      replace: "nodes.length > 0",
+    },
     "client-waits-for-its-own-links": {
       trap: "An outbox never drains behind a firewall.",
       bug: "A light client counts its own links, although its server can reach the quorum.",
       ...by("sender", "gets the quorum for a stored write"),
-      find: "Math.max(this.#reachable, this.presentHolders)",
-      replace: "this.#reachable",
+      find: "Math.max(reachable, this.presentHolders)",
+      replace: "reachable",
     },
   },
 });

@@ -183,6 +183,7 @@ export class ScenarioClients {
     const spared = sparing?.split(",").map((each) => this.#operationNamed(each));
     const write = {
       ...((spared !== undefined || words.includes("conditional")) && { siblingsMax: 1, spared }),
+      ...(words.includes("elsewhere") && { needsOtherDevice: true as const }),
       ...(pin !== undefined && { isPinned: true }),
       value,
       context: put.context,

@@ -2,7 +2,7 @@
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../base/bytes.ts";
-import { COMMON, GUEST_COMMON, halfId, isCommon, newestOf } from "../../values/version-order.ts";
+import { COMMON, GUEST_COMMON, SOLITARY, halfId, isCommon, isSolitary, newestOf } from "../../values/version-order.ts";
 import { type Person, operationPrefix } from "../../core/access/person.ts";
 import type { Millis, OperationId } from "../../core/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../core/replica/dvvset.ts";
@@ -108,6 +108,7 @@ function asNewVersions(key: KeyToRestore, versions: readonly Sibling[]): Sibling
 /** A guest's value keeps its author's prefix, and an initial value its mark, so that other writes still precede it. */
 function newId({ restoredId }: KeyToRestore, version: Sibling): string {
   const [author, id] = [authorOf(version), restoredId(version)];
+  if (isSolitary(version)) return SOLITARY + id.slice(16);
   if (author === undefined) return isCommon(version) ? COMMON + id.slice(16) : id;
   return operationPrefix(author) + (isCommon(version) ? GUEST_COMMON + id.slice(24) : id.slice(16));
 }

@@ -197,7 +197,7 @@ export class Update<Value> implements WriteCall {
     if (versions.seal !== undefined || this.#runs.steps === undefined) return undefined;
     const { era } = host.device.stamps;
     // Tabs that go on without the server pass their changes to each other, and cannot all give them new actors later.
-    if (era?.generation === 0 || host.device.contact.isWithoutServer) return undefined;
+    if (era?.generation === 0 || host.device.contact.spreadsWithoutServer) return undefined;
     const isComplete = reached === true && host.device.contact.hasServersCopy(report!);
     return era === undefined ? { generation: 0, floor: 0 } : { ...BLANK, ...era, isComplete };
   }
