@@ -80,7 +80,7 @@ async function fuzz(seconds, seed) {
 }
 
 function editsInTabs() {
-  return browserTests(["--project=stores", "edits.e2e.ts"], { env: { TABRING_EDIT_SECONDS: "600" }, minutes: 35 });
+  return browserTests(["--project=stores", "edits.e2e.ts"], { env: { TABRING_EDIT_SECONDS: "600" }, minutes: 50 });
 }
 
 function classroom() {
@@ -139,7 +139,7 @@ const STEPS = [
   ["load", "tabs under load", () => browserTests(["--project=load"])],
   ["chaos", "ten minutes of chaos with visitors", () => chaos("--visitors", 10, DAILY_SEED)],
   ["chaos", "ten minutes of chaos with a splitting table", () => chaos("--bank", 10, DAILY_SEED)],
-  ["chaos", "ten minutes of edits by guests, and ten by members", editsInTabs],
+  ["chaos", "ten minutes each of edits by guests, by members, and by tabs alone", editsInTabs],
   ["full", "slow browser tests, and those at full size", classroom],
   ["package", "the package, also from git and with source maps", () => program(["e2e/package/run.ts"], FULL_SIZE)],
   ["package", "the starter behind nginx, with every fault on every server", threeServers],

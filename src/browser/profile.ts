@@ -1,6 +1,7 @@
 /** The profile database, which all tabs of this browser and origin share. */
 
 import { openDB, type DBSchema, type IDBPDatabase } from "idb";
+import { toHex } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { type IdentityHost, assertLocks } from "./page-checks.ts";
 
@@ -39,6 +40,9 @@ export async function profileString(name: string, generate: () => string): Promi
     return text;
   });
 }
+
+export const storedZone = (): Promise<string> =>
+  profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
 
 export const secretName = (cluster: string): string => `secret/${cluster}`;
 

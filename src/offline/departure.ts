@@ -5,7 +5,9 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 
-/** Links go and return one by one, and a reloading tab is briefly absent, so a new situation is trusted only this late. */
+/**
+ * Links go and return one by one, and a reloading tab is briefly absent, so a new situation is trusted only this late.
+ */
 export const SETTLING_MS: Millis = 5_000;
 
 /**

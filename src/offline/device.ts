@@ -315,9 +315,12 @@ export class Device {
   shownOver(key: Key, stored: DvvSet, rows = this.outbox.rowsOf(key)): DvvSet {
     const { outbox } = this;
     const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
-    const hides = update?.spared !== undefined && update.guess === undefined && isStale(update, stored);
-    // Another tab's update in flight lacks this tab's latest ones, and is going to run again instead of conflicting.
-    const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !outbox.holds.isInCall(row));
+    const mayRunAgain = update?.spared !== undefined && update.guess === undefined;
+    const hides = mayRunAgain && isStale(update, stored);
+    // Another tab's update lacks this tab's latest ones while it is in flight, or after it has run again. One of the
+    // two is going to build on the other, so showing it meanwhile would make the value jump back and forth.
+    const isBeside = (row: Row) => outbox.holds.isInCall(row) || (mayRunAgain && !includes(row, update));
+    const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !isBeside(row));
     return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
   }
 

@@ -296,7 +296,9 @@ function timed(host: RequestHost): Timed {
   return { endsAt: endOf(host, {}, CHUNK_TIMEOUT_MS) };
 }
 
-/** Whether a chunk has reached its quorum. Throws if this device's tabs have only stood in for silent ones elsewhere. */
+/**
+ * Whether a chunk has reached its quorum. Throws if this device's tabs have only stood in for silent ones elsewhere.
+ */
 function outcomeOf({ contact }: Device, key: Key, { report }: Acknowledged): boolean {
   if (!contact.countsNodes(key, undefined) && !contact.speaksForCluster(report))
     throw new NotReadyError("No other device has stored a chunk of the file. The file stays on this device.");

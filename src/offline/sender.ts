@@ -1,6 +1,7 @@
 /**
- * The only code that sends outbox entries, whether their calls are waiting or have long resolved. A turn of a key reads it if necessary, plans the page's writes again (`drafts.ts`), sends the
- * next batch (`batches.ts`), and acts on the answer. `lanes.ts` decides when a key gets a turn.
+ * The only code that sends outbox entries, whether their calls are waiting or have long resolved. A turn of a key reads
+ * it if necessary, plans the page's writes again (`drafts.ts`), sends the next batch (`batches.ts`), and acts on the
+ * answer. `lanes.ts` decides when a key gets a turn.
  *
  * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
  * same entry, which is harmless.

@@ -4,8 +4,8 @@ import type { OpenStoreOptions } from "../api.ts";
 import { StorageError } from "../base/errors.ts";
 import { assertLocks } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
+import { storedZone } from "../browser/profile.ts";
 import { SAME_BROWSER } from "../browser/signaling.ts";
-import { profileZone } from "../browser/slots.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
 import { cutKeeperOf } from "../driver/cut-keeper.ts";
 import type { Storage } from "../driver/ports.ts";
@@ -30,7 +30,7 @@ export async function lightParts(
   // Member tabs of this browser must not pass for another device. Opening does not wait for the disk to say which.
   let browserZone: string | undefined;
   if (hasOutbox)
-    profileZone().then(
+    storedZone().then(
       (zone) => (browserZone = zone),
       () => undefined,
     );

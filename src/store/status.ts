@@ -206,7 +206,9 @@ export function statusOf(
   let [state, reason] = stateWithReason();
   if (dormant > 0 && state !== "closed")
     reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
-  if (contact in WHERE_WRITES_ARE && state !== "closed") reason += ` ${WHERE_WRITES_ARE[contact]}`;
+  // Reachable tabs of this browser, and members that are ignored as dormant, would otherwise suggest a second copy.
+  if (contact in WHERE_WRITES_ARE && (!isAlone || dormant > 0) && state !== "closed")
+    reason += ` ${WHERE_WRITES_ARE[contact]}`;
   if (contact === "only-device" && dormant > 0 && state !== "closed")
     reason += " All reachable data is on this device.";
   const { loadError, rtcRefusal, serverRefusal } = parts.transport;

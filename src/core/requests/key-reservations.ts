@@ -12,10 +12,12 @@
  *   checking  The put has reserved the key, and this node reads its own copy.
  *   passed    The put has been forwarded to another device. The reservation ends with the answer.
  *
- * Limits: `requestsMax` puts, each with its timeout. Reservations are not stored, so a restart can lead to siblings.
+ * Limits: `requestsMax` puts, each with its timeout, and the unanswered puts of DOUBTS_MAX keys. Reservations are not
+ * stored, so a restart can lead to siblings.
  */
 
 import { assert } from "../../base/assert.ts";
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { isKeeper, memberOf } from "../membership/membership.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -27,6 +29,12 @@ import type { Replica } from "../replica/replica.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedPut, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { unansweredReport } from "./request-quorum.ts";
+
+const DOUBTS_MAX = 1_024;
+/** A link that stalls for longer is declared down, and its messages are then dropped. */
+const DOUBT_MS: Millis = 10_000;
+
+type Version = Pick<Sibling, "operation" | "dots">;
 
 export interface ReservationActions {
   coordinate(request: RequestId, what: ForwardedPut, timeoutMs: Millis): void;
@@ -55,6 +63,8 @@ export class KeyReservations {
   readonly #puts = new Map<RequestId, Put>();
   /** The puts of each reserved key. The first one holds the reservation. */
   readonly #queues = new Map<Key, readonly Put[]>();
+  /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
+  readonly #doubts = new BoundedMap<Key, Version & { readonly to: NodeId; readonly until: Millis }>(DOUBTS_MAX);
 
   constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
     this.#env = env;
@@ -69,7 +79,7 @@ export class KeyReservations {
   }
 
   get memory(): unknown {
-    return [...this.#puts.values()].map(({ timer: _, ...put }) => put);
+    return [[...this.#puts.values()].map(({ timer: _, ...put }) => put), [...this.#doubts]];
   }
 
   concerns(key: Key): boolean {
@@ -80,11 +90,17 @@ export class KeyReservations {
   takes(request: RequestId, what: ForwardedPut, timeoutMs: Millis): boolean {
     const [{ now, self, timers }, { key, write }] = [this.#env, what];
     if (write.siblingsMax !== 1) return false;
+    const from = this.#clients.senderOf(request) ?? self;
+    if (this.#crossesDoubt(from, what)) {
+      // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
+      this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "overloaded" }, report: undefined });
+      return true;
+    }
     const queue = this.#queues.get(key) ?? [];
     // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
     const isFree = queue.length === 0 || queue[0]!.what.write.operation === write.operation;
     if (isFree && write.needsOtherDevice !== true) return false;
-    const [from, deadline] = [this.#clients.senderOf(request) ?? self, now + timeoutMs];
+    const deadline = now + timeoutMs;
     const timer = timers.replace(undefined, "reservation-timeout", request, deadline);
     const put: Put = { request, what, from, deadline, timer, state: "waiting" };
     this.#puts.set(request, put);
@@ -109,10 +125,12 @@ export class KeyReservations {
     assert(put.state === "passed", "a put is answered before it was passed on");
     const { key, write } = put.what;
     this.#remove(put);
+    const [version, to] = [{ operation: write.operation, dots: [dotOfWrite(write)] }, put.among![0]];
+    if (result.outcome !== "failed" || result.failure.code !== "quorum") this.#doubts.delete(key);
+    else if (to !== undefined) this.#doubts.set(key, { ...version, to, until: this.#env.now + DOUBT_MS });
     // The answer can overtake a large record, so this node's own copy may not show the winner yet.
-    const winner = { operation: write.operation, dots: [dotOfWrite(write)] };
     if (result.outcome === "put")
-      for (const other of this.#queues.get(key) ?? []) if (isRival(winner, other.what.write)) this.#reject(other);
+      for (const other of this.#queues.get(key) ?? []) if (isRival(version, other.what.write)) this.#reject(other);
     this.#advance(key);
   }
 
@@ -123,6 +141,13 @@ export class KeyReservations {
     const report = ring && unansweredReport(self, ring.view, put.what, []);
     this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "quorum" }, report });
     this.#advance(put.what.key);
+  }
+
+  /** Whether the sender may be accepting this node's unanswered put right now. As below, the lower id goes first. */
+  #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
+    const doubt = this.#doubts.get(key);
+    if (doubt?.to !== from || this.#env.now >= doubt.until || write.needsOtherDevice === true) return false;
+    return write.operation > doubt.operation && isRival(doubt, write);
   }
 
   #advance(key: Key): void {
@@ -193,7 +218,7 @@ export class KeyReservations {
 }
 
 /** Whether this version makes the write's condition fail. Under last-write-wins, a write replaces every version. */
-function isRival({ operation, dots }: Pick<Sibling, "operation" | "dots">, write: ClientWrite): boolean {
+function isRival({ operation, dots }: Version, write: ClientWrite): boolean {
   if (write.policy === "last-write-wins" || operation === write.operation) return false;
   return write.spared?.includes(operation) !== true && !dots.every((dot) => covers(write.context, dot));
 }

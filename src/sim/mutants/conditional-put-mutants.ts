@@ -37,6 +37,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "isFree && write.needsOtherDevice !== true",
       replace: "write.needsOtherDevice !== true",
     },
+    "unanswered-put-is-forgotten": {
+      trap: "Two devices update a key while their link stalls, and one edit is hidden.",
+      bug: "A node accepts the rival of a put that is still on its way.",
+      ...by("updates-cross-after-their-timeouts"),
+      find: "this.#crossesDoubt(from, what)",
+      replace: "false",
+    },
     "reservations-deadlock": {
       trap: "Two connected devices update a key at once, and both calls time out.",
       bug: "Neither of two puts that wait for each other yields.",

@@ -121,6 +121,16 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "const [latest, rolledBack] = [this.starts.latest, 0]",
     },
   },
+  "store/buckets/conflicts.ts": {
+    "conflict-is-not-announced": {
+      trap: "An item vanishes from a page, and nothing tells the application.",
+      bug: "The event `conflict` never fires.",
+      caughtBy: ["test"],
+      test: { file: "store/buckets/conflicts.test.ts", title: "a hidden put is announced once" },
+      find: "queueMicrotask(() => this.#tell(listener, reader, key, decided, seen));",
+      replace: "continue;",
+    },
+  },
   "offline/departure.ts": {
     "offline-device-accepts-its-update": {
       trap: "One update from a tab that was offline hides the others' acknowledged edits.",

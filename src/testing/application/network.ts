@@ -76,7 +76,9 @@ export class Network {
   onChange: (() => void) | undefined;
   /** Set if there is no keeping server. */
   room: SignalingRoom | undefined;
-  /** The keeping servers that pages report as their signaling servers. Without them or a room, `seedState` is "none". */
+  /**
+   * The keeping servers that pages report as their signaling servers. Without them or a room, `seedState` is "none".
+   */
   readonly signalingNodes = new Set<NodeId>();
   #lines: Lines<Line> | undefined;
   readonly #issuer: GrantIssuer;

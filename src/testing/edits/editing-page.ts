@@ -74,7 +74,11 @@ export class EditingPage {
   /** Makes one edit or a burst of edits, awaited or not. */
   async act(key: string): Promise<void> {
     const { below, isOpen } = this.#options;
+    const isNew = !this.#habits.has(key);
     this.visit(key);
+    // Listeners are called in a microtask, so no user can act between seeing a cached value and hearing of its
+    // conflict.
+    if (isNew) await Promise.resolve();
     if (this.#habits.get(key) === "get" && below(2) === 0)
       await this.#bucket.get(key).then(
         ({ value, reached }) => this.#show(key, "get", value, reached),

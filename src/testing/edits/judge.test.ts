@@ -31,7 +31,9 @@ const told = (page: string, hidden: Items, own = true): EditEvent => {
 };
 const stored = (id: string, hosts: string): EditEvent[] =>
   hosts.split("").map((host) => ({ type: "stored", host, node: host, key, ids: [id] }));
-/** Each group is the letters of its hosts. "S" is a keeping server, and a leading "-" means that the group is offline. */
+/**
+ * Each group is the letters of its hosts. "S" is a keeping server, and a leading "-" means that the group is offline.
+ */
 const network = (...groups: string[]): EditEvent => ({
   type: "network",
   groups: groups.map((group) => {

@@ -59,7 +59,9 @@ export function* stepsBack(history: KeyHistory): Generator<Found> {
   }
 }
 
-/** Once the cluster is at rest, a page's live value is what it reads, and after the last edit that is the final value. */
+/**
+ * Once the cluster is at rest, a page's live value is what it reads, and after the last edit that is the final value.
+ */
 export function* stale(history: KeyHistory): Generator<Found> {
   const live = new Map<string, Items | undefined>();
   const last = history.edits.find(({ isLast }) => isLast);

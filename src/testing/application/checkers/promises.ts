@@ -52,21 +52,10 @@ function removes(history: History, later: Write, write: Write): boolean {
   // competes with that one, which stays as a conflict.
   if (write.subject.kind === "record" && write.visit.browser === "server 1" && later.verb === "update")
     return isDeleted && storableBases(later).includes(undefined);
-  if (later.verb === "create" || write.subject.merges || !later.visit.isOldBuild) return false;
-  // An update of 0.4.0 ends a conflict in favour of the value that it received. A value from which the write was itself
-  // derived is not in conflict with it, and neither is a guess that the key is empty.
-  return storableBases(later).some((base) => {
-    if (base === undefined) return isDeleted;
-    return !base.includes(write.token) && !isDerivedFrom(write, base);
-  });
+  return false;
 }
 
 /** If the call has not resolved, its page may have ended before it saved the last run. */
 function storableBases({ bases, outcome }: Write): readonly (Tokens | undefined)[] {
   return typeof outcome === "object" && outcome.reached ? bases.slice(-1) : bases;
-}
-
-function isDerivedFrom(write: Write, value: Tokens): boolean {
-  const bases = storableBases(write);
-  return bases.length > 0 && bases.every((base) => base !== undefined && value.every((token) => base.includes(token)));
 }
