@@ -68,7 +68,7 @@ test.describe("without a keeping server", () => {
     },
   });
 
-  test("an update from an offline browser with two tabs stays unspread, and then joins the others' edits @smoke", async ({
+  test("an offline browser's update stays unspread in two tabs, and then joins the others' edits @smoke", async ({
     tabring,
   }) => {
     const [ada, bob] = [await tabring.device("ada"), await tabring.device("bob")];

@@ -317,9 +317,11 @@ export class Device {
     const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
     const mayRunAgain = update?.spared !== undefined && update.guess === undefined;
     const hides = mayRunAgain && isStale(update, stored);
-    // Another tab's update lacks this tab's latest ones while it is in flight, or after it has run again. One of the
-    // two is going to build on the other, so showing it meanwhile would make the value jump back and forth.
-    const isBeside = (row: Row) => outbox.holds.isInCall(row) || (mayRunAgain && !includes(row, update));
+    // Another tab's update that lacks this tab's latest ones, or the stored value, is going to run again or be built
+    // on. Showing it meanwhile would make the value jump back and forth.
+    const isBeside = (row: Row) =>
+      outbox.holds.isInCall(row) ||
+      (mayRunAgain ? !includes(row, update) : outbox.holds.isHeld(row) && isStale(row, stored));
     const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !isBeside(row));
     return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
   }

@@ -150,7 +150,9 @@ export class Lanes {
     [this.#reachable, this.#present, this.#changedAt] = [reachable, present, contact.changedAt];
     this.#contact = contact.state;
     // Hints and repair now spread the writes that only this device's nodes have.
-    const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || outbox.holds.isInCall(row));
+    // Saving another tab's draft with a stamp would bring it back if that tab has just withdrawn it.
+    const isOwnDraft = (row: Row) => row.state === "draft" && outbox.holds.isOwn(row);
+    const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || isOwnDraft(row));
     const hasReplicas = !contact.isLight || contact.links.membersHere > 0;
     const rows = !hasReplicas ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));
     if (rows.length > 0) void this.#parts.requests.stamp(rows);

@@ -17,7 +17,7 @@ import { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
 import type { Drafts } from "../../offline/drafts.ts";
 import { isAbsence, keptGet } from "../../offline/kept-requests.ts";
-import { type Row, isConditional, needsRead } from "../../offline/outbox-row.ts";
+import { type Row, includes, isConditional, needsRead, recordOf } from "../../offline/outbox-row.ts";
 import type { Acknowledged, RequestHost } from "../../offline/request-host.ts";
 import { readableAt } from "../../values/expiry.ts";
 import { type Version, clockWithout, newestOf } from "../../values/version-order.ts";
@@ -168,7 +168,7 @@ export class Conflicts {
     const decided = versions.filter((one) => !undecided.includes(one));
     if (undecided.length > 0) this.#undecided.set(key, true);
     this.#known.set(key, true);
-    const seen = reader.showsNewest ? without(clock, undecided) : clock;
+    const seen = reader.showsNewest ? without(clock, [...undecided, ...this.#stepsOf(key, undecided, decided)]) : clock;
     for (const listener of this.#listeners.keys())
       queueMicrotask(() => this.#tell(listener, reader, key, decided, seen));
     return seen;
@@ -239,6 +239,19 @@ export class Conflicts {
     // The versions that an update spares were hidden before it, and stay so whatever becomes of it.
     const isRival = (one: Version) => shown && !shown.spared?.includes(one.operation as Row["operation"]);
     return versions.filter((one) => one !== newest && one.value !== null && (openRow(one) ?? isRival(one)));
+  }
+
+  /**
+   * The earlier outbox entries that only these versions include. A put that covered one would keep it from running
+   * again.
+   */
+  #stepsOf(key: Key, versions: readonly Version[], others: readonly Version[]): Version[] {
+    const rows = this.#device.outbox.rowsOf(key);
+    const rowsOf = (some: readonly Version[]) =>
+      rows.filter((row) => some.some((one) => one.operation === row.operation));
+    const [own, rest] = [rowsOf(versions), rowsOf(others)];
+    const isIn = (later: readonly Row[], step: Row) => later.some((row) => includes(row, step));
+    return rows.flatMap((step) => (isIn(own, step) && !isIn(rest, step) ? recordOf(step).siblings : []));
   }
 
   /** Each listener gets values of its own, in its own microtask, as in `listeners.ts`. */

@@ -199,7 +199,6 @@ export class Browser {
       random,
       zone: member ? this.plan.name : "light",
       browserZone: () => this.plan.name,
-      browserZone: () => this.plan.name,
       device: this.plan.isScript ? undefined : (page.database = this.#databaseOf(guest?.person ?? "")).connect(page),
       // Pages on plain HTTP have no Web Locks.
       ...(this.plan.hasLocks && { inTurnOfTabs: this.#locks.of(page) }),

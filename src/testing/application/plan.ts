@@ -158,7 +158,8 @@ function keysOf(kind: KindName): KeyPlan[] {
 export function describePlan({ servers, browsers, keys, faults, slowestKbit, forgets }: Plan): string {
   const each = browsers.map(
     ({ name, type, startsOld, hasOneLink, aheadMs, memberTabs = 1 }) =>
-      `${name}=${type}${type === "member" && memberTabs > 1 ? `*${memberTabs}` : ""}${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
+      `${name}=${type}${type === "member" && memberTabs > 1 ? `*${memberTabs}` : ""}` +
+      `${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;

@@ -50,7 +50,10 @@ export function describeEvent(event: EditEvent, list = (items: Items) => `[${ite
     case "threw":
       return `  ${event.id} throws on no value`;
     case "conflict":
-      return `  ${event.page} is told that ${list(event.value ?? [])} hides ${event.hidden.map(list).join(" and ")}${event.own ? ", its own" : ""}`;
+      return (
+        `  ${event.page} is told that ${list(event.value ?? [])} hides ` +
+        `${event.hidden.map(list).join(" and ")}${event.own ? ", its own" : ""}`
+      );
     case "closed":
       return `  ${event.page} has ended`;
     case "network":
