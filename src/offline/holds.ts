@@ -4,6 +4,9 @@
  *
  * A held entry names its page, and that page renews one lease for all its entries. Closing the store ends the
  * lease. If the tab crashes or freezes, the lease runs out and the other tabs take the entries over.
+ *
+ * The timers of a hidden tab may fire only once a minute, but it still receives messages. So before a tab takes over a
+ * queued update, whose function would be lost, it asks the holders to renew their leases.
  */
 
 import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
@@ -16,6 +19,9 @@ import type { Row } from "./outbox-row.ts";
 export const HELD_MS_MAX: Millis = 5_000;
 const RENEW_MS: Millis = 2_000;
 export const LEASE = "lease/";
+/** Announced like the end of a lease, so that older tabs ignore it. */
+const ROLL_CALL = `${LEASE}roll-call`;
+const ROLL_CALL_MS: Millis = 500;
 
 export interface HoldsHost extends Pick<Clock, "wall" | "after"> {
   self(): NodeId;
@@ -27,6 +33,8 @@ export class Holds {
   readonly #own = new Set<Row>();
   /** The end of each other tab's lease, by its name. */
   readonly #leases = new Map<string, Millis>();
+  /** For each holder that has not answered a roll call yet, the end of its time to do so. */
+  readonly #asked = new Map<string, Millis>();
   #name: string | undefined;
   #cancelRenewal: (() => void) | undefined;
 
@@ -61,7 +69,9 @@ export class Holds {
     if (this.#own.has(row)) return 0;
     // Entries of 0.3.0 have a time of their own instead of a lease.
     const until = row.holder === undefined ? row.heldUntil : this.#leases.get(row.holder);
-    const leftMs = (until ?? 0) - this.#host.wall();
+    const wall = this.#host.wall();
+    const mayBeHidden = until !== undefined && until <= wall && row.state === "queued" && row.spared !== undefined;
+    const leftMs = (mayBeHidden ? this.#ask(row.holder!) : (until ?? 0)) - wall;
     return leftMs > HELD_MS_MAX ? 0 : Math.max(0, leftMs);
   }
 
@@ -87,16 +97,31 @@ export class Holds {
     const ended: string[] = [];
     for (const [name, until] of entries) {
       if (!name.startsWith(LEASE)) continue;
+      if (name === ROLL_CALL) this.#answer();
       const holder = name.slice(LEASE.length);
       if (holder === this.#name && this.#cancelRenewal !== undefined) continue;
+      const isFormerPage = holder.startsWith(this.#host.self());
+      this.#asked.delete(holder);
       if (until === undefined) ended.push(holder);
-      else if (!holder.startsWith(this.#host.self()) && (until as Millis) > this.#host.wall())
-        this.#leases.set(holder, until as Millis);
-      // The tab has crashed, so nobody else would delete its lease.
-      else this.#writer.set(name, {});
+      else if (!isFormerPage) this.#leases.set(holder, until as Millis);
+      // If the tab has crashed, nobody else would delete its lease.
+      if (until !== undefined && (isFormerPage || (until as Millis) <= this.#host.wall())) this.#writer.set(name, {});
     }
     for (const holder of ended) this.#leases.delete(holder);
     return ended;
+  }
+
+  /** Returns the time by which the holder has to answer. */
+  #ask(holder: string): Millis {
+    if (!this.#asked.has(holder)) {
+      this.#asked.set(holder, this.#host.wall() + ROLL_CALL_MS);
+      this.#writer.announce([[ROLL_CALL, undefined]]);
+    }
+    return this.#asked.get(holder)!;
+  }
+
+  #answer(): void {
+    if (this.#own.size > 0) this.#writer.announce([[LEASE + this.name, this.#host.wall() + HELD_MS_MAX]]);
   }
 
   #renew(): void {
