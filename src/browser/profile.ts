@@ -1,11 +1,11 @@
 /** The profile database, which all tabs of this browser and origin share. */
 
 import { openDB, type DBSchema, type IDBPDatabase } from "idb";
-import { toHex } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { type IdentityHost, assertLocks } from "./page-checks.ts";
 
 const PROFILE_DATABASE = "tabring/profile";
+const READ_AGAIN_MS = 5_000;
 
 interface ProfileSchema extends DBSchema {
   profile: { key: string; value: string };
@@ -41,8 +41,28 @@ export async function profileString(name: string, generate: () => string): Promi
   });
 }
 
-export const storedZone = (): Promise<string> =>
-  profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
+/**
+ * For a light client: returns a function that tells the zone of this browser's member tabs, as far as it is known.
+ * Asking starts a read, because a member may open later. It creates no database, since a guest must leave no trace.
+ */
+export function zoneOfMemberTabs(): (onKnown: () => void) => string | undefined {
+  let zone: string | undefined;
+  let readAt = -Infinity;
+  const read = async (): Promise<void> => {
+    readAt = performance.now();
+    if ((await indexedDB.databases()).some(({ name }) => name === PROFILE_DATABASE))
+      zone = await withProfile((database) => database.get("profile", "zone"));
+  };
+  return (onKnown) => {
+    // Without access to its storage, the browser has no member tabs either.
+    if (zone === undefined && performance.now() - readAt >= READ_AGAIN_MS)
+      read().then(
+        () => zone && onKnown(),
+        () => undefined,
+      );
+    return zone;
+  };
+}
 
 export const secretName = (cluster: string): string => `secret/${cluster}`;
 

@@ -4,12 +4,13 @@
  */
 
 import { deleteDB } from "idb";
+import { toHex } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
 import { deadline, pageClock } from "./page-clock.ts";
-import { withProfile, storedZone, secretName } from "./profile.ts";
+import { withProfile, profileString, secretName } from "./profile.ts";
 import { heldHere } from "./held-locks.ts";
 
 export const SLOTS_MAX = 256;
@@ -75,7 +76,7 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
 export async function profileZone(options: IdentityHost = {}): Promise<string> {
   usable(options);
   try {
-    return await storedZone();
+    return await profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
   } catch (error) {
     throw new StorageError(
       `Could not read this browser profile's id from IndexedDB (${String(error)}). Nothing was lost. ` +

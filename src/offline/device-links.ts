@@ -72,7 +72,9 @@ export class DeviceLinks {
   isHere(node: NodeId): boolean {
     const [{ view }, { zone, browserZone }] = [this.#host.driver(), this.#host.parts()];
     const member = view && memberOf(view, node);
-    return member !== undefined && member.zone === (browserZone?.() ?? zone) && !isKeeper(member);
+    return (
+      member !== undefined && !isKeeper(member) && member.zone === (browserZone?.(this.#host.statusChanged) ?? zone)
+    );
   }
 
   /** Gathers the facts again. */
@@ -132,7 +134,7 @@ export class DeviceLinks {
     if (seed !== undefined && seed.reachability !== "up") return undefined;
     return (transport.running ?? transport.present ?? []).filter((node) => {
       const member = memberOf(view, node);
-      if (node === self || this.isHere(node) || member?.capacity === 0) return false;
+      if (node === self || member?.capacity === 0 || this.isHere(node)) return false;
       // A frozen tab and a stranger keep their sockets too. The server's node would have told of a running member.
       return (member !== undefined && !isDormant(member)) || (seed === undefined && mayBeMember(node));
     });

@@ -12,7 +12,7 @@ export interface NodeHost {
     readonly reapAfterMs?: Millis | undefined;
     readonly clock: Clock;
     readonly zone: string;
-    readonly browserZone?: (() => string | undefined) | undefined;
+    readonly browserZone?: ((onKnown: () => void) => string | undefined) | undefined;
     readonly transport: {
       readonly seedState?: string | undefined;
       readonly seedNode?: NodeId | undefined;

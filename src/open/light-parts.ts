@@ -4,7 +4,7 @@ import type { OpenStoreOptions } from "../api.ts";
 import { StorageError } from "../base/errors.ts";
 import { assertLocks } from "../browser/page-checks.ts";
 import { pageClock } from "../browser/page-clock.ts";
-import { storedZone } from "../browser/profile.ts";
+import { zoneOfMemberTabs } from "../browser/profile.ts";
 import { SAME_BROWSER } from "../browser/signaling.ts";
 import { inTurnOfTabs } from "../browser/turn-of-tabs.ts";
 import { cutKeeperOf } from "../driver/cut-keeper.ts";
@@ -22,25 +22,17 @@ export const NO_DISK: Storage = {
 
 export async function lightParts(
   options: Pick<OpenStoreOptions, "cluster" | "seeds" | "quorum" | "merges" | "quietAfterMs">,
-  hasOutbox = false,
 ): Promise<Omit<StoreParts, "node" | "transport">> {
   const { cluster, seeds, quorum: expects, merges, quietAfterMs } = options;
   // The tabs of one browser discover each other through Web Locks.
   if (seeds.includes(SAME_BROWSER)) await assertLocks();
-  // Member tabs of this browser must not pass for another device. Opening does not wait for the disk to say which.
-  let browserZone: string | undefined;
-  if (hasOutbox)
-    storedZone().then(
-      (zone) => (browserZone = zone),
-      () => undefined,
-    );
   return {
     cluster,
     storage: NO_DISK,
     clock: pageClock,
     random,
     zone: "light",
-    browserZone: () => browserZone,
+    browserZone: zoneOfMemberTabs(),
     expects,
     merges,
     quietAfterMs,

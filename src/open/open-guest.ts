@@ -110,7 +110,7 @@ async function opening(options: GuestStoreOptions, guest: Guest): Promise<Openin
   const { self, guest: credentials } = guest.newNode(random);
   const link = { self, guest: { ...credentials, proofCode: { proofOfGuest } } };
   const parts = {
-    ...(await lightParts(options, cache)),
+    ...(await lightParts(options)),
     node: link.self,
     guest,
     invite: { cluster, secret: "", seeds, ...(grant && { grant }), ...(seal && { seal }) },

@@ -197,7 +197,7 @@ function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Prom
 async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
   const node = lightId(toHex(random(16)));
   const parts: StoreParts = {
-    ...(await lightParts(options, options.cache === true)),
+    ...(await lightParts(options)),
     node,
     invite: inviteOf(options),
     [options.cache === true ? "device" : "unusedDevice"]: new DeviceDatabase(options.cluster),

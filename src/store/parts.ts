@@ -126,7 +126,7 @@ export interface StoreParts extends Configured {
   readonly random: (bytes: number) => Uint8Array;
   readonly zone: string;
   /** For a light client: the zone of the member tabs in its browser, once that is known. */
-  readonly browserZone?: (() => string | undefined) | undefined;
+  readonly browserZone?: ((onKnown: () => void) => string | undefined) | undefined;
   /** Runs a light client, which does not use the storage. */
   readonly light?: boolean | undefined;
   /** See `DriverOptions`. */
