@@ -33,7 +33,8 @@ export function isInDoubt(events: readonly EditEvent[], { id, page }: Call, tooO
       if (event.id === id && event.reached) return false;
       if (event.id === id) stage = "resolved";
       if (event.reached) isBehind = isUnaware = false;
-      else isBehind ||= stage === "not called" && tooOld.has(event.id);
+      // A put that the member's own node has answered does not hold up the next request.
+      else isBehind ||= stage === "not called" && event.answered.length === 0 && tooOld.has(event.id);
     }
     mayBeSent ||= stage !== "not called" && isLinked && !isBehind;
     if (mayBeSent && isUnaware) return true;
