@@ -47,7 +47,7 @@ test("a put still times out on a disk that is stuck", async () => {
 test("the burst of a store without an outbox succeeds on a slow replica", async () => {
   const cluster = await OfflineCluster.of(1);
   const { store } = await cluster.light(null);
-  const { commit } = MemoryStorage.prototype;
+  const commit = Reflect.get(MemoryStorage.prototype, "commit");
   const slow = vi.spyOn(MemoryStorage.prototype, "commit").mockImplementation(async function (
     this: MemoryStorage,
     ...given

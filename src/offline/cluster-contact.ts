@@ -185,6 +185,7 @@ export class ClusterContact {
     const [{ links }, arbiter] = [this, this.arbiterOf(key)];
     if (arbiter.isPinned || (this.isLight && links.membersHere === 0)) return arbiter;
     // A replica on this device makes the first check without a round trip over the network.
+    // All tabs choose the same one, which thereby orders their updates.
     const near = this.reachableHoldersOf(key).find((node) => links.isHere(node));
     return { node: this.state === "server" ? arbiter.node : (near ?? arbiter.node), needsOtherDevice: true };
   }
@@ -216,7 +217,12 @@ export class ClusterContact {
     return w !== undefined || (this.view !== undefined && writersOf(this.view, key, w) === 1);
   }
 
-  /** The acknowledgements to ask for, so that a healthy cluster completes the write with one request. */
+  /** Whether this device's tabs could complete the write's quorum before another device has replied. */
+  mayOutrunOthers(key: Key, w: number | undefined): boolean {
+    return this.links.reachableHere > 1 && this.isLinked && this.state !== "only-device" && !this.countsNodes(key, w);
+  }
+
+  /** A quorum that includes another device, even if its coordinator ignores `ClientWrite.spansDevices`. */
   writersAsked(key: Key, w: number | undefined): number {
     return Math.max(this.writersOf(key, w), this.countsNodes(key, w) ? 0 : this.repliesBeyondDevice(key));
   }

@@ -123,6 +123,16 @@ test.each([0, 1])("no kind of write is saved until it has left the laptop (%i se
   expect([await bob.setAside(), cluster.stores[laptop[0]!]!.unspread.current]).toEqual([[], 0]);
 });
 
+test.each([0, 1])(
+  "a frozen tab does not keep its browser's writes from being reached (%i servers)",
+  async (servers) => {
+    const { cluster, laptop, ada } = await room({ servers, devices: 2 - servers });
+    cluster.cut(laptop.slice(1));
+    const results = await Promise.all(KEYS.map((key) => lists(ada).put(key, [])));
+    expect([results.every(({ reached }) => reached), await reachedOf(appendAll(ada, "ada"))]).toEqual([true, [true]]);
+  },
+);
+
 test("raw puts and explicit quorums count the tabs of an offline laptop", async () => {
   const { cluster, laptop, ada } = await room({});
   cluster.cut(laptop);

@@ -113,7 +113,7 @@ export function keptPut(
   const attempt = async (endsAt: Deadline, missed: QuorumError | undefined) => {
     const timed = { ...options, endsAt };
     if (missed === undefined) return host.send(key, write, timed);
-    const fewer = { ...write, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0) };
+    const fewer = { ...write, spansDevices: undefined, w: 1, pw: 0, dw: Math.min(1, write.dw ?? 0) };
     if (missed.answered.length === 0 || write.actor !== undefined)
       return host.send(key, fewer, timed).catch((error: unknown) => {
         throw isRisky && error instanceof TooManySiblingsError ? missed : error;

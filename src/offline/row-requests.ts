@@ -96,11 +96,13 @@ export class RowRequests {
         ? contact.arbiterOf(key)
         : undefined;
     const { node: prefer = plan?.prefer, ...route } = arbiter ?? {};
+    const w = isStored(last) ? contact.writersAsked(key, last.w) : contact.writersOf(key, last.w);
     const lost = rows.flatMap((row) => row.lost ?? []);
     const write: ClientWrite = {
       ...last.write!,
       context: withWitnesses(last.write!.context, lost, personIn(host.self())),
-      ...{ operation, at, w: contact.writersAsked(key, last.w), pw, dw, since: stampOf(last) },
+      ...{ operation, at, w, pw, dw, since: stampOf(last) },
+      ...(contact.mayOutrunOthers(key, last.w) && { spansDevices: true }),
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
       policy: plan === undefined ? "siblings" : plan.policy,
       ...(isConditional && { siblingsMax: 1, spared, ...route }),

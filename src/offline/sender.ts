@@ -48,7 +48,7 @@ import {
   isStored,
   needsRead,
 } from "./outbox-row.ts";
-import type { Timed } from "./request-host.ts";
+import type { ReadOptions, Timed } from "./request-host.ts";
 import { RowRequests } from "./row-requests.ts";
 import { isCrowded } from "./stale-rows.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
@@ -234,8 +234,14 @@ export class Sender {
   async #read(key: Key, isPatient: boolean, readsAll = false): Promise<Read> {
     const [device, drafts] = [this.#device, this.#drafts];
     const [since, waiting] = [device.cache.tick, drafts.of(key)];
-    const options = { ...this.#retriesOf(key), ...device.contact.readersAsked(key, readsAll) };
-    const { set, report, ...got } = await keptGet(this.#host, key, options, !isPatient);
+    const get = (quorum: ReadOptions | undefined) =>
+      keptGet(this.#host, key, { ...this.#retriesOf(key), ...quorum }, !isPatient);
+    let got = await get(readsAll ? device.contact.readersAsked(key, true) : undefined);
+    // A larger quorum from the start would wait for a tab of this browser that has frozen.
+    const larger =
+      got.reached && !device.contact.speaksForCluster(got.report) && device.contact.readersAsked(key, false);
+    if (larger) got = await get(larger);
+    const { set, report } = got;
     const reached = got.reached && device.contact.speaksForCluster(report);
     const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
     drafts.onRead(key, read, waiting);

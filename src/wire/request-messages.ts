@@ -271,7 +271,7 @@ const siblingsMax: Field<number | undefined, ClientWrite> = {
   },
 };
 
-const writeFields = struct<Omit<ClientWrite, "isPinned" | "needsOtherDevice">>({
+const writeFields = struct<Omit<ClientWrite, "isPinned" | "needsOtherDevice" | "spansDevices">>({
   value,
   context: clock,
   operation: operationId,
@@ -289,20 +289,31 @@ const writeFields = struct<Omit<ClientWrite, "isPinned" | "needsOtherDevice">>({
   spared: fromForm(6, optional("whether siblings are spared", spared), undefined),
 });
 
-/** `needsOtherDevice` travels as a last spared id that no version has, so a node of 0.5.0 can read the put. */
-const OTHER_DEVICE = "0de71ce00de71ce00de71ce00de71ce0" as OperationId;
+/** These flags travel as last spared ids that no version has, so a node of 0.5.0 can read the put. */
+const FLAGS = [
+  ["needsOtherDevice", "0de71ce00de71ce00de71ce00de71ce0" as OperationId],
+  ["spansDevices", "0de71ce00de71ce00de71ce00de71ce1" as OperationId],
+] as const;
 
 const clientWrite: Field<ClientWrite> = {
   write(encoder, write, form, whole) {
-    const isMarked = form >= 6 && write.needsOtherDevice === true;
-    const marked = isMarked ? { ...write, spared: [...(write.spared ?? []), OTHER_DEVICE] } : write;
-    writeFields.write(encoder, marked, form, whole);
+    const ids = form < 6 ? [] : FLAGS.flatMap(([flag, id]) => (write[flag] === true ? id : []));
+    writeFields.write(
+      encoder,
+      ids.length > 0 ? { ...write, spared: [...(write.spared ?? []), ...ids] } : write,
+      form,
+      whole,
+    );
   },
-  read(decoder, form, whole) {
-    const write = writeFields.read(decoder, form, whole);
-    if (write.spared?.at(-1) !== OTHER_DEVICE) return write;
-    return { ...write, spared: write.spared.slice(0, -1), needsOtherDevice: true };
-  },
+  read: (decoder, form, whole) =>
+    FLAGS.reduceRight<ClientWrite>(
+      (write, [flag, id]) => {
+        if (write.spared?.at(-1) !== id) return write;
+        const rest = write.spared.slice(0, -1);
+        return { ...write, spared: rest.length > 0 || write.siblingsMax === 1 ? rest : undefined, [flag]: true };
+      },
+      writeFields.read(decoder, form, whole),
+    ),
 };
 
 export const coordinatePut = message<CoordinatePut>("coordinate-put", {

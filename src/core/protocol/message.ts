@@ -793,6 +793,11 @@ export interface ClientWrite {
    */
   readonly needsOtherDevice?: true;
   /**
+   * The coordinator does not answer with the acknowledgements of one browser's tabs while a node elsewhere may still
+   * reply. Builds before 0.6.0 ignore this field.
+   */
+  readonly spansDevices?: true | undefined;
+  /**
    * Since protocol 5, with `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
    * that another write with the same operation id is not taken for this one.
    */

@@ -143,11 +143,11 @@ export class KeyReservations {
     this.#advance(put.what.key);
   }
 
-  /** Whether the sender may be accepting this node's unanswered put right now. As below, the lower id goes first. */
+  /** Whether the sender may be accepting this node's unanswered put right now. */
   #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
     const doubt = this.#doubts.get(key);
-    if (doubt?.to !== from || this.#env.now >= doubt.until || write.needsOtherDevice === true) return false;
-    return write.operation > doubt.operation && isRival(doubt, write);
+    if (doubt === undefined || this.#env.now >= doubt.until) return false;
+    return this.#losesTo(doubt, doubt.to, from, write) && isRival(doubt, write);
   }
 
   #advance(key: Key): void {
@@ -155,8 +155,7 @@ export class KeyReservations {
     while (first()?.state === "waiting") this.#begin(first()!);
     const [holder, ...waiting] = this.#queues.get(key) ?? [];
     // Two nodes that have passed their puts to each other would both wait. The lower operation id goes first.
-    const mustYield = ({ from, what: { write } }: Put) =>
-      from === holder!.among![0] && write.needsOtherDevice !== true && write.operation > holder!.what.write.operation;
+    const mustYield = ({ from, what }: Put) => this.#losesTo(holder!.what.write, holder!.among![0], from, what.write);
     for (const put of waiting.filter(mustYield)) this.#reject(put);
   }
 
@@ -188,13 +187,24 @@ export class KeyReservations {
     // Without a named dot, two coordinators would create two versions.
     if (write.needsOtherDevice !== true || write.actor === undefined) return undefined;
     if (ring === undefined || isKeeper(config)) return undefined;
-    // A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members.
-    const zoneOf = (node: NodeId) => memberOf(ring.view, node)?.zone ?? config.zone;
-    const isFit = (node: NodeId) => this.#env.reachable(node) && ![config.zone, zoneOf(from)].includes(zoneOf(node));
+    const excluded = [config.zone, this.#zoneOf(from)];
+    const isFit = (node: NodeId) => this.#env.reachable(node) && !excluded.includes(this.#zoneOf(node));
     const { counted, joining, fallbacks } = ring.listOf(key);
-    if (zoneOf(from) === config.zone) return [...counted, ...joining, ...fallbacks].filter(isFit);
-    // The put has already left its writer's device, so a second check is made only if a holder can make it.
-    return counted.some(isFit) ? counted.filter(isFit) : undefined;
+    // Only a holder can test the condition, so no fallback stands in for one that is merely slow.
+    if (counted.some(isFit)) return counted.filter(isFit);
+    return this.#zoneOf(from) === config.zone ? [...joining, ...fallbacks].filter(isFit) : undefined;
+  }
+
+  /** A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members. */
+  #zoneOf(node: NodeId): string {
+    const { ring, config } = this.#env;
+    return (ring && memberOf(ring.view, node)?.zone) ?? config.zone;
+  }
+
+  /** Whether the write comes from the device to which this node has passed its own put, and loses the tie. */
+  #losesTo(own: Pick<Version, "operation">, to: NodeId | undefined, from: NodeId, write: ClientWrite): boolean {
+    if (to === undefined || write.needsOtherDevice === true) return false;
+    return this.#zoneOf(from) === this.#zoneOf(to) && write.operation > own.operation;
   }
 
   #reject(put: Put): void {

@@ -18,6 +18,7 @@ import { type Clock, type Dot, type DvvSet, counterOf, joinClocks } from "../rep
 import { horizonOf } from "../forgetting/horizon.ts";
 import { BusyNodes, isOverload, isQueue } from "../load/busy-nodes.ts";
 import { BACKLOG_MS_MAX, hasMoved, isInTransit } from "../load/silence.ts";
+import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import type { Hedging } from "./hedging.ts";
@@ -565,7 +566,7 @@ export class PutCoordinator {
     if (!put.answered && put.tally.outcome() === "unreachable") put.tally.lower(Math.min(put.w, put.counted.size));
     const outcome = bothOf(bothOf(this.#outcomeOf(put), put.owners.outcome()), put.strict.outcome());
     if (!put.answered) {
-      if (outcome === "met") {
+      if (outcome === "met" && !this.#awaitsOtherDevice(put)) {
         assert(put.answeredBy.size >= Math.min(put.w, put.counted.size), "a put succeeded on fewer than W nodes");
         put.answered = true;
         const clock = contextAfter(put.write, put.set, put.dot);
@@ -578,6 +579,15 @@ export class PutCoordinator {
       }
     }
     if (put.answered && put.tally.complete()) this.#end(put);
+  }
+
+  /** See `ClientWrite.spansDevices`. A larger W would also wait for a tab that has frozen. */
+  #awaitsOtherDevice({ write, answeredBy, sent, counted, ownInFlight }: Put): boolean {
+    const { ring, self } = this.#env;
+    if (write.spansDevices !== true || ring === undefined) return false;
+    const zonesOf = (nodes: readonly NodeId[]) => new Set(nodes.map((node) => memberOf(ring.view, node)?.zone)).size;
+    const awaited = [...sent.values()].flatMap(({ node, owner }) => (counted.has(owner) ? node : []));
+    return zonesOf([...answeredBy]) === 1 && zonesOf([...answeredBy, ...awaited, ...(ownInFlight ? [self] : [])]) > 1;
   }
 
   /**

@@ -28,7 +28,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       trap: "The second tab of an offline laptop accepts an update, which later hides the others' edits.",
       bug: "An update is passed to any reachable node.",
       ...by("update-needs-another-device"),
-      find: " && ![config.zone, zoneOf(from)].includes(zoneOf(node))",
+      find: " && !excluded.includes(this.#zoneOf(node))",
     },
     "reservation-is-ignored": {
       trap: "Two connected devices update a key at once, and one edit is hidden.",

@@ -136,8 +136,8 @@ async function write<Value>(
   let clock: typeof write.context | undefined = write.context;
   try {
     if (offline === "keep") {
-      const w = contact.writersAsked(key, write.w);
-      const answer = await keptPut(host, key, w > contact.writersOf(key, write.w) ? { ...write, w } : write, asked);
+      const sent = contact.mayOutrunOthers(key, write.w) ? { ...write, spansDevices: true as const } : write;
+      const answer = await keptPut(host, key, sent, asked);
       clock = answer.clock;
       const row = rowOf(key, { ...BLANK, ...write, actor: undefined }, host.device.outbox.nextOrder());
       return putResult(key, host.sender.requests.acknowledged(row, write, answer, answer.reached));
