@@ -59,11 +59,12 @@ test.each([[[3, 4]], [[1, 3]]])("an offline update runs again if the nodes %j ar
 });
 
 test("a put keeps all updates of another tab that its live value has hidden", async () => {
-  const { cluster, ada, stored, heal } = await sharedList({ role: "member", follows: false });
+  const { cluster, ada, bob, stored, heal } = await sharedList({ role: "member", follows: false });
   const second = await cluster.add({ sameBrowserAs: 1 });
   await lists(second).get("a");
   cluster.cut([1, 4]);
   await cluster.pass(10_000);
+  await append(bob, "bob");
   await Promise.all([append(second, "one"), append(second, "two")]);
   await cluster.pass(1_000);
   await lists(ada).put("a", ["put"]);
