@@ -159,6 +159,7 @@ export class Batches {
   #kindOf(row: Row, first: Row): EntryKind {
     const device = this.#device;
     const { contact } = device;
+    if (row.state === "kept" && row.awaitsServer && contact.servers.length > 0) return "spread";
     if (isStored(row)) return contact.countsNodes(row.key, row.w) ? "write" : "stored";
     if (device.keepsFromReplica(row.write) || contact.sharesUnsentWrites) return "perishable";
     if (row.spared !== undefined) return device.outbox.holds.isInCall(first) ? "update" : "late-update";

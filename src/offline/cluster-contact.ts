@@ -149,6 +149,12 @@ export class ClusterContact {
     return members.length > 1 && !members.some((one) => isKeeper(one) && one.node === this.#host.parts().node);
   }
 
+  /** Whether a keeping server may forget before it hears of a write that these nodes have acknowledged. */
+  mayForgetWithout(answered: readonly NodeId[]): boolean {
+    if (this.isLight || this.state === "server" || horizonOf(this.view) === undefined) return false;
+    return this.servers.length > 0 && !this.servers.some((server) => answered.includes(server));
+  }
+
   /**
    * Whether the tabs of this offline device would pass a write to each other's replicas. Each of them would then take
    * it for a version that the cluster may have deleted, and set it aside (`core/forgetting/verdict.ts`).
@@ -184,6 +190,8 @@ export class ClusterContact {
   arbiterElsewhere(key: Key): { readonly node: NodeId } & Pick<ClientWrite, "isPinned" | "needsOtherDevice"> {
     const [{ links }, arbiter] = [this, this.arbiterOf(key)];
     if (arbiter.isPinned || (this.isLight && links.membersHere === 0)) return arbiter;
+    // The link to the server has broken since the decision. The request fails, and the sender decides again.
+    if (links.facts!.servers === 1 && links.count() === "settling") return { node: this.servers[0]!, isPinned: true };
     // A replica on this device makes the first check without a round trip over the network.
     // All tabs choose the same one, which thereby orders their updates.
     const near = this.reachableHoldersOf(key).find((node) => links.isHere(node));

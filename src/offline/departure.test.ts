@@ -27,17 +27,17 @@ test.each<[Partial<ContactFacts>, Contact]>([
   expect(contactOf({ ...STEADY, ...facts })).toBe(contact);
 });
 
-const KINDS = ["write", "perishable", "guess", "update", "late-update", "stored"] as const;
+const KINDS = ["write", "perishable", "guess", "update", "late-update", "stored", "spread"] as const;
 const DEPARTURES = `
-  unlinked     wait      wait  wait      wait          wait          wait
-  only-device  any-node  wait  any-node  any-node      any-node      any-node
-  offline      any-node  wait  wait      wait          wait          wait
-  alone        any-node  wait  any-node  own-device    own-device    wait
-  settling     any-node  wait  any-node  wait          wait          any-node
-  returning    any-node  wait  any-node  read-all      wait          any-node
-  relayed      any-node  wait  any-node  read-peers    read-peers    any-node
-  peers        any-node  wait  any-node  other-device  read-all      any-node
-  server       any-node  wait  any-node  other-device  other-device  any-node`;
+  unlinked     wait      wait  wait      wait          wait          wait      wait
+  only-device  any-node  wait  any-node  any-node      any-node      any-node  wait
+  offline      any-node  wait  wait      wait          wait          wait      wait
+  alone        any-node  wait  any-node  own-device    own-device    wait      wait
+  settling     any-node  wait  any-node  wait          wait          any-node  wait
+  returning    any-node  wait  any-node  read-all      wait          any-node  wait
+  relayed      any-node  wait  any-node  read-peers    read-peers    any-node  wait
+  peers        any-node  wait  any-node  other-device  read-all      any-node  wait
+  server       any-node  wait  any-node  other-device  other-device  any-node  any-node`;
 
 test.each(
   DEPARTURES.trim()

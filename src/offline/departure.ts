@@ -76,8 +76,9 @@ export function contactOf(facts: ContactFacts): Contact {
  * - "update": its function, which cannot run again once any node has accepted its result.
  * - "late-update": the same, after its call has resolved. The device may have missed many writes since.
  * - "stored": a node has it, and it only lacks acknowledgements.
+ * - "spread": several devices have it, and it only lacks a keeping server.
  */
-export type EntryKind = "write" | "perishable" | "guess" | "update" | "late-update" | "stored";
+export type EntryKind = "write" | "perishable" | "guess" | "update" | "late-update" | "stored" | "spread";
 
 /**
  * - "wait": the entry stays in the outbox until the contact changes.
@@ -91,6 +92,7 @@ export type Departure = "wait" | "any-node" | "own-device" | "other-device" | "r
 
 export function departureOf(contact: Contact, kind: EntryKind): Departure {
   if (contact === "unlinked" || kind === "perishable") return "wait";
+  if (kind === "spread") return contact === "server" ? "any-node" : "wait";
   if (contact === "only-device" || kind === "write") return "any-node";
   if (contact === "offline") return "wait";
   if (kind === "guess") return "any-node";

@@ -133,6 +133,23 @@ test.each([0, 1])(
   },
 );
 
+test.each([false, true])(
+  "what two devices share without the server arrives or is reported (purge: %s)",
+  async (purges) => {
+    const { cluster, ada, heal } = await room({ servers: 1, tabs: 1, devices: 2 });
+    const server = cluster.stores[0]!;
+    cluster.cut([0]);
+    await cluster.pass(60_000);
+    expect([(await lists(ada).put("new", ["ada"])).reached, ada.unspread.current]).toEqual([true, 0]);
+    if (purges) await server.purge();
+    await heal();
+    expect(ada.refusedWrites.current.map(({ value }) => value)).toEqual(purges ? [["ada"]] : []);
+    await ada.refusedWrites.current[0]?.retry();
+    await cluster.pass(5_000);
+    expect((await lists(server).get("new")).values).toEqual([["ada"]]);
+  },
+);
+
 test("raw puts and explicit quorums count the tabs of an offline laptop", async () => {
   const { cluster, laptop, ada } = await room({});
   cluster.cut(laptop);

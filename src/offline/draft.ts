@@ -120,6 +120,8 @@ export class Draft {
   isRead = false;
   /** True once a request for the key has met silence, so that a reply may show writes from long after the call. */
   isLate = false;
+  /** True if a node has rejected the write although another may have stored it. */
+  isInDoubt = false;
   /** True if an earlier plan was withdrawn, which the disk may still have. */
   wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */

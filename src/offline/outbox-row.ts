@@ -41,7 +41,8 @@ export const ROW = "outbox";
  * - "draft": its call is waiting, and may still fail.
  * - "queued": only this device has it, and its call has resolved.
  * - "stored": a node has it, but no quorum does.
- * - "kept": the same, but that node is a keeping server, so the entry is no longer counted.
+ * - "kept": the same, but that node is a keeping server, so the entry is no longer counted. Nor is one that
+ *   `awaitsServer`.
  * - "refused": it is neither shown nor sent until the application retries it.
  */
 export type RowState = "draft" | "queued" | "stored" | "kept" | "refused";
@@ -51,7 +52,7 @@ export const NEXT_STATES: Readonly<Record<RowState, readonly RowState[]>> = {
   draft: ["queued", "stored", "kept", "refused"],
   queued: ["stored", "kept", "refused"],
   stored: ["kept", "refused", "queued"],
-  kept: ["stored"],
+  kept: ["stored", "refused", "queued"],
   refused: ["queued", "stored", "kept"],
 };
 
@@ -114,6 +115,11 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   };
   /** Set if a restored server has lost the write (`lost-writes.ts`): the entries of its clock that the server lacks. */
   readonly lost?: Clock;
+  /**
+   * Set if tabs have acknowledged the write without a keeping server, in a cluster that forgets. Their copies may be
+   * set aside when they return, so the entry stays until it can be delivered or reported.
+   */
+  readonly awaitsServer?: true;
   /** Set if a guest wrote the entry. */
   readonly origin?: Origin;
   /** Set once members have refused the entry. */

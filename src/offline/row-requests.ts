@@ -145,7 +145,9 @@ export class RowRequests {
       this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached, result.siblings);
     }
     this.#stampedAt.delete(sent);
-    if (reached) outbox.settle({ ...sent, clock });
+    if (reached && isOwnDot && outbox.has(sent) && contact.mayForgetWithout(answered))
+      outbox.track({ ...asStored(sent), state: "kept", awaitsServer: true });
+    else if (reached) outbox.settle({ ...sent, clock });
     else if (!isStored(sent) && (sent.write === undefined || outbox.has(sent))) {
       const stored = isOwnDot ? asStored(sent) : asStored({ ...sent, clock }, false);
       const state = contact.isOnServer(key, sent, answered) ? "kept" : "stored";
@@ -181,7 +183,7 @@ export class RowRequests {
     const { outbox } = this.#device;
     if (!outbox.rowsOf(row.key).includes(row)) return false;
     // A keeping server had the write, so it has been replaced or deleted.
-    if (row.state === "kept") outbox.remove(row);
+    if (row.state === "kept" && !row.awaitsServer) outbox.remove(row);
     // The only attempt had actors that have become too old; see `Outbox.restamp`.
     else if (row.since === UNSENT && hasBirthBelow(row.write, Infinity)) outbox.amend(row, { ...row });
     // Later edits of a Yjs document depend on this piece. Applying it twice is harmless, and it cannot bring a deleted

@@ -312,6 +312,10 @@ export class Sender {
       this.lanes.onStall(lane, isSilence);
       return this.#release(key);
     }
+    // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
+    const { stamps, contact } = this.#device;
+    for (const draft of sent?.drafts ?? [])
+      draft.isInDoubt ||= stamps.isInDoubt(key, sent!.last.operation) || contact.state !== "server";
     // A node has said no, so the drafts may change again.
     for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
     if (sent === undefined) {

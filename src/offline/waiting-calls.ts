@@ -4,7 +4,7 @@
  */
 
 import type { BucketPutResult } from "../api.ts";
-import { NotReadyError, OperationReusedError, TimedOutError } from "../base/errors.ts";
+import { NotReadyError, OperationReusedError, TimedOutError, UnrepeatableUpdateError } from "../base/errors.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { isSameValue } from "../core/replica/deadline.ts";
 import { type Clock, covers, equal } from "../core/replica/dvvset.ts";
@@ -98,6 +98,8 @@ export class WaitingCalls {
 
   /** Ends a call that has planned no write. */
   endUnwritten(draft: Draft): void {
+    if (draft.isInDoubt && draft.failure?.error instanceof UnrepeatableUpdateError)
+      return this.fail(draft, new UnrepeatableUpdateError(draft.key, true));
     if (draft.failure !== undefined) return this.fail(draft, draft.failure.error);
     const { set, stored, read } = draft.base!;
     const isLocal = read === undefined || !equal(set, stored);
