@@ -176,7 +176,11 @@ export class KeyReservations {
     put.state = "passed";
     // From here on, forwarding times the put, and extends its time on a slow link.
     this.#env.timers.stop(put.timer);
-    const { needsOtherDevice: _, ...write } = put.what.write;
+    const { needsOtherDevice: _, ...checked } = put.what.write;
+    // A fallback has no copy to test the condition against, so it is asked to look for a holder in turn.
+    const holders = this.#env.listOf(put.what.key)?.counted ?? [];
+    const isFirstCheck = this.#zoneOf(put.from) === this.#env.config.zone;
+    const write = isFirstCheck && !put.among!.some((node) => holders.includes(node)) ? put.what.write : checked;
     // With HOPS_MAX, the coordinator cannot hand the put back to the writer's device.
     this.#node.forward(put.request, { ...put.what, write }, { among: put.among, hops: HOPS_MAX }, this.#leftMs(put));
   }
@@ -187,9 +191,9 @@ export class KeyReservations {
     // Without a named dot, two coordinators would create two versions.
     if (write.needsOtherDevice !== true || write.actor === undefined) return undefined;
     if (ring === undefined || isKeeper(config)) return undefined;
-    const excluded = [config.zone, this.#zoneOf(from)];
-    const isFit = (node: NodeId) => this.#env.reachable(node) && !excluded.includes(this.#zoneOf(node));
     const { counted, joining, fallbacks } = ring.listOf(key);
+    const excluded = [this.#zoneOf(from), ...(counted.includes(this.#env.self) ? [config.zone] : [])];
+    const isFit = (node: NodeId) => this.#env.reachable(node) && !excluded.includes(this.#zoneOf(node));
     // Only a holder can test the condition, so no fallback stands in for one that is merely slow.
     if (counted.some(isFit)) return counted.filter(isFit);
     return this.#zoneOf(from) === config.zone ? [...joining, ...fallbacks].filter(isFit) : undefined;
