@@ -77,7 +77,10 @@ export class Holds {
 
   add(row: Row): void {
     this.#own.add(row);
-    if (this.#cancelRenewal === undefined) this.#renew();
+    if (this.#cancelRenewal !== undefined) return;
+    this.#renew();
+    // Another tab may read the entry from the disk before the commit is announced, and take it for a closed page's.
+    this.#announceLease();
   }
 
   delete(row: Row): void {
@@ -97,7 +100,7 @@ export class Holds {
     const ended: string[] = [];
     for (const [name, until] of entries) {
       if (!name.startsWith(LEASE)) continue;
-      if (name === ROLL_CALL) this.#answer();
+      if (name === ROLL_CALL) this.#announceLease();
       const holder = name.slice(LEASE.length);
       if (holder === this.#name && this.#cancelRenewal !== undefined) continue;
       const isFormerPage = holder.startsWith(this.#host.self());
@@ -120,7 +123,7 @@ export class Holds {
     return this.#asked.get(holder)!;
   }
 
-  #answer(): void {
+  #announceLease(): void {
     if (this.#own.size > 0) this.#writer.announce([[LEASE + this.name, this.#host.wall() + HELD_MS_MAX]]);
   }
 
