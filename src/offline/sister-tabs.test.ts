@@ -15,7 +15,7 @@ async function laptopAndOthers(old: readonly number[] = []) {
     ...{ now: () => clock.now(), wall: () => clock.wall() },
     after: (ms: number, work: () => void) => clock.after(timers.isThrottled && ms >= 2_000 ? 60_000 : ms, work),
   };
-  cluster.buildOf = (n) => (old.includes(n) ? version6 : undefined);
+  cluster.buildOf = (n) => (old.includes(n) ? (version6 as never) : undefined);
   cluster.partsOf = (n) =>
     n > 2 ? {} : { zone: "laptop", device: device.disk(), clock: n === 2 ? hiddenClock : clock };
   for (const n of [1, 2, 3, 4]) await cluster.open(n);
