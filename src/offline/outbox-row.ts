@@ -31,7 +31,7 @@ import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import { birthOf } from "../reconcile/actor-ages.ts";
 import type { OwnSteps } from "../reconcile/redating.ts";
 import { MEMBER_IDS } from "../values/operation-ids.ts";
-import { SOLITARY, clockWithout, halfId, isCommon, isSolitary, unseenBy } from "../values/version-order.ts";
+import { SOLITARY, clockWithout, halfId, isCommon, isSolitary, newestOf, unseenBy } from "../values/version-order.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
@@ -285,6 +285,16 @@ function rivalsOf(row: Row, stored: DvvSet): Sibling[] {
 export function isStale(row: Row, stored: DvvSet): boolean {
   if ((row.spared === undefined && row.guess === undefined) || covers(stored.clock, dotOf(row))) return false;
   return rivalsOf(row, stored).some(({ value }) => value !== null || row.guess === undefined);
+}
+
+/**
+ * How to show an update whose function is gone. If it has missed the stored value, it is going to become a conflict
+ * below that value, and must not hide it until then.
+ */
+export function belowRival(row: Row, stored: DvvSet): Row {
+  if (!isStale(row, stored)) return row;
+  const newest = newestOf(stored.siblings);
+  return rivalsOf(row, stored).includes(newest) ? { ...row, at: Math.min(row.at, newest.at - 1) } : row;
 }
 
 export function withoutRivals(stored: DvvSet, row: Row): DvvSet {

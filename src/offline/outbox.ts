@@ -30,6 +30,7 @@ import {
   type SavedRow,
   UNSENT,
   asStored,
+  belowRival,
   fileRowsPrefix,
   fromDisk,
   includes,
@@ -142,9 +143,10 @@ export class Outbox {
     if (rows.length === 0) return set;
     // Successive drafts cover each other, so going backwards skips nearly all of them.
     const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
+    const shownAs = (row: Row) => recordOf(row.spared && !this.holds.isHeld(row) ? belowRival(row, set) : row);
     return sync(
       set,
-      rows.reduceRight((merged, row) => (isIn(merged, row) ? merged : sync(merged, recordOf(row))), EMPTY),
+      rows.reduceRight((merged, row) => (isIn(merged, row) ? merged : sync(merged, shownAs(row))), EMPTY),
     );
   }
 

@@ -76,3 +76,15 @@ test("a put keeps all updates of another tab that its live value has hidden", as
   await heal();
   expect((await stored()).values.flat()).toEqual(expect.arrayContaining(["one", "two"]));
 });
+
+test("a closed tab's stale update does not hide a newer value in another tab", async () => {
+  const { cluster, ada, bob } = await sharedList({ role: "member" });
+  const second = await cluster.add({ sameBrowserAs: 1 });
+  await lists(second).get("a");
+  await append(bob, "bob");
+  await cluster.pass(1_000);
+  cluster.cut([1, 4]);
+  await Promise.allSettled([append(second, "stale"), second.close()]);
+  await cluster.pass(100);
+  expect(lists(ada).live().current[0]).toMatchObject({ value: ["bread", "bob"], conflict: true });
+});
