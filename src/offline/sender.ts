@@ -326,7 +326,11 @@ export class Sender {
     else if (loanIn(error) === undefined) {
       const isInvalid = error instanceof AccessError && error.reason === "invalid";
       const isWaiting = sent.draft?.caller !== undefined;
-      if (isInvalid && this.#batches.order.hasOvertaken(sent.last)) {
+      // An update that leaves no sibling always fits. Tabs keep rejecting it only while their views of the ring differ,
+      // so that this device's reads miss the version that they have.
+      const isUninformed =
+        error instanceof TooManySiblingsError && sent.last.spared?.length === 0 && contact.state !== "server";
+      if (isUninformed || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
         this.#batches.backOff(sent.last);
         return this.#release(key);
       }
