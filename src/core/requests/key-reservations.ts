@@ -21,7 +21,7 @@ import { BoundedMap } from "../../base/bounded-map.ts";
 import { isKeeper, memberOf } from "../membership/membership.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientResult, ClientWrite } from "../protocol/message.ts";
+import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
 import type { Timer } from "../protocol/timers.ts";
 import { type Sibling, covers } from "../replica/dvvset.ts";
 import { dotOfWrite } from "../replica/operation-dots.ts";
@@ -64,7 +64,9 @@ export class KeyReservations {
   /** The puts of each reserved key. The first one holds the reservation. */
   readonly #queues = new Map<Key, readonly Put[]>();
   /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
-  readonly #doubts = new BoundedMap<Key, Version & { readonly to: NodeId; readonly until: Millis }>(DOUBTS_MAX);
+  readonly #doubts = new BoundedMap<Key, Version & { readonly among: readonly NodeId[]; readonly until: Millis }>(
+    DOUBTS_MAX,
+  );
 
   constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
     this.#env = env;
@@ -91,14 +93,10 @@ export class KeyReservations {
     const [{ now, self, timers }, { key, write }] = [this.#env, what];
     if (write.siblingsMax !== 1) return false;
     const from = this.#clients.senderOf(request) ?? self;
-    if (this.#crossesDoubt(from, what)) {
-      // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
-      this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "overloaded" }, report: undefined });
-      return true;
-    }
     const queue = this.#queues.get(key) ?? [];
     // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
-    const isFree = queue.length === 0 || queue[0]!.what.write.operation === write.operation;
+    const isFree =
+      queue.length === 0 ? !this.#crossesDoubt(from, what) : queue[0]!.what.write.operation === write.operation;
     if (isFree && write.needsOtherDevice !== true) return false;
     const deadline = now + timeoutMs;
     const timer = timers.replace(undefined, "reservation-timeout", request, deadline);
@@ -125,9 +123,9 @@ export class KeyReservations {
     assert(put.state === "passed", "a put is answered before it was passed on");
     const { key, write } = put.what;
     this.#remove(put);
-    const [version, to] = [{ operation: write.operation, dots: [dotOfWrite(write)] }, put.among![0]];
+    const [version, among] = [{ operation: write.operation, dots: [dotOfWrite(write)] }, put.among!];
     if (result.outcome !== "failed" || result.failure.code !== "quorum") this.#doubts.delete(key);
-    else if (to !== undefined) this.#doubts.set(key, { ...version, to, until: this.#env.now + DOUBT_MS });
+    else if (among.length > 0) this.#doubts.set(key, { ...version, among, until: this.#env.now + DOUBT_MS });
     // The answer can overtake a large record, so this node's own copy may not show the winner yet.
     if (result.outcome === "put")
       for (const other of this.#queues.get(key) ?? []) if (isRival(version, other.what.write)) this.#reject(other);
@@ -147,7 +145,8 @@ export class KeyReservations {
   #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
     const doubt = this.#doubts.get(key);
     if (doubt === undefined || this.#env.now >= doubt.until) return false;
-    return this.#losesTo(doubt, doubt.to, from, write) && isRival(doubt, write);
+    // After a failover, any of the nodes may have the put.
+    return doubt.among.some((to) => this.#losesTo(doubt, to, from, write)) && isRival(doubt, write);
   }
 
   #advance(key: Key): void {
@@ -161,6 +160,8 @@ export class KeyReservations {
 
   #begin(put: Put): void {
     const { request, what } = put;
+    // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
+    if (this.#crossesDoubt(put.from, what)) return this.#reject(put, { code: "overloaded" });
     put.among = this.#coordinatorsOf(put);
     if (put.among === undefined) {
       this.#remove(put);
@@ -211,9 +212,8 @@ export class KeyReservations {
     return this.#zoneOf(from) === this.#zoneOf(to) && write.operation > own.operation;
   }
 
-  #reject(put: Put): void {
+  #reject(put: Put, failure: RequestFailure = { code: "too-many-siblings", siblings: 1 }): void {
     this.#remove(put);
-    const failure = { code: "too-many-siblings", siblings: 1 } as const;
     this.#clients.onAnswer(put.request, { outcome: "failed", failure, report: undefined });
   }
 
