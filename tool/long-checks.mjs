@@ -185,6 +185,7 @@ const TIMED_STEPS = [
   ["application", "simulator, an application", timedSeeds("application"), 1, 10],
   ["application", "simulator, edits of shared lists", timedSeeds("edits"), 1, 10],
   ["application", "simulator, edits by member tabs", timedSeeds("edits,members"), 1, 10],
+  ["application", "simulator, frequent edits and lost replies", timedSeeds("edits,busy"), 1, 10],
   ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],
   ["lines", "simulator, an application on slow lines", timedSeeds("application,lines"), 1, 10],
   ["tables", "simulator, restores and splits", timedSeeds("restores,splits"), 1, 10],

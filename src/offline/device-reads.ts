@@ -58,7 +58,7 @@ export class DeviceReads {
           continue;
         }
       }
-      const { first, report } = got ?? { first: host.self(), report: unanswered(host) };
+      const [first, report] = got ? [got.first, device.reportOf(key, got)] : [host.self(), unanswered(host)];
       // The tabs of an offline device can form a quorum, but have missed what the others have written.
       const reached =
         got?.reached === true && (device.contact.state !== "offline" || device.contact.speaksForCluster(report));

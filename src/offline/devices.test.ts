@@ -67,6 +67,51 @@ describe.each([
   });
 });
 
+describe.each([3_000, 5_000])("an update whose reply is lost for %i ms, beside a put of another tab,", (ms) => {
+  /** Another device stores Ada's update. Her own replicas then reject its repetition, because they have the put. */
+  async function loseReply(putKnowsBob: boolean) {
+    const { cluster, laptop, ada, bob, sister, heal } = await room({});
+    const readAll = (store: Store) => Promise.all(KEYS.map((key) => lists(store).get(key)));
+    await readAll(sister);
+    await appendAll(bob, "bob");
+    await cluster.pass(100);
+    if (putKnowsBob) await readAll(sister);
+    lists(ada)
+      .live()
+      .subscribe(() => undefined);
+    await cluster.pass(1_000);
+    const others = cluster.stores.filter((_, index) => !laptop.includes(index));
+    for (const { faults } of others) faults.mute([ada.status.node, sister.status.node]);
+    const updating = appendAll(ada, "ada");
+    await cluster.pass(200);
+    cluster.cut(laptop);
+    for (const key of KEYS) void lists(sister).put(key, ["put"]);
+    await cluster.pass(200);
+    const finish = async () => {
+      await cluster.pass(ms);
+      for (const { faults } of others) faults.heal();
+      await Promise.all([heal(), updating]);
+      expect(ada.unspread.current).toBe(0);
+      return (await readAll(bob)).map(({ values }) => values);
+    };
+    return { bob, finish };
+  }
+
+  test("does not erase the value that the put has hidden", async () => {
+    const { finish } = await loseReply(false);
+    for (const values of await finish()) expect(values.flat()).toEqual(expect.arrayContaining(["bob", "ada", "put"]));
+  });
+
+  test("does not run again on a value that includes it", async () => {
+    const { bob, finish } = await loseReply(true);
+    const [, all] = await Promise.all([appendAll(bob, "later"), finish()]);
+    for (const values of all) {
+      expect(values.flat()).toEqual(expect.arrayContaining(["ada", "later", "put"]));
+      expect(values).toEqual(values.map((items) => [...new Set(items)]));
+    }
+  });
+});
+
 test.each([0, 1])("the update of a closed page ranks below the others' edits (%i servers)", async (servers) => {
   const { cluster, laptop, ada, bob, heal } = await room({ servers });
   cluster.cut(laptop);

@@ -4,7 +4,7 @@ import type { BucketPutResult, PutOptions } from "../api.ts";
 import { fail } from "../base/assert.ts";
 import type { Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../core/protocol/message.ts";
-import type { Clock, DvvSet } from "../core/replica/dvvset.ts";
+import type { Clock, Dot, DvvSet } from "../core/replica/dvvset.ts";
 import type { Deadline } from "../driver/time-limit.ts";
 import type { Conditions, Row } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
@@ -70,6 +70,17 @@ export interface Terms {
   readonly isCallersId?: boolean | undefined;
   /** Called with the versions that the page knows through this write. */
   readonly saw?: ((clock: Clock) => void) | undefined;
+  /** Returns a function that makes the call's present result its result again, after further plans. */
+  readonly checkpoint?: () => () => void;
+}
+
+/** A result of an update that one node has rejected, although another may have stored it. */
+export interface Doubt {
+  /** The dot of the request, which is that of a later entry if the result was sent in a batch. */
+  readonly dot: Dot;
+  readonly row: Row;
+  readonly plan: Draft["plan"];
+  readonly restore: (() => void) | undefined;
 }
 
 /** How long a caller waits. */
@@ -122,6 +133,8 @@ export class Draft {
   isLate = false;
   /** True if a node has rejected the write although another may have stored it. */
   isInDoubt = false;
+  /** The results that this applies to, oldest first. Only updates of plain values have them. */
+  doubts: readonly Doubt[] = [];
   /** True if an earlier plan was withdrawn, which the disk may still have. */
   wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */

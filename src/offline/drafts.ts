@@ -4,6 +4,10 @@
  *
  * A second result takes the next dot of the first one's actor, so it supersedes the first wherever that has got to.
  * Therefore, a record whose clock covers the dot of an entry includes that entry's change.
+ *
+ * Without a single server, one node can reject a result that another has stored. Two rules keep that from losing or
+ * repeating a change. A second result does not supersede a first one that may hold the only copy of a hidden value
+ * (`#superseding`). And once a record shows that an earlier result was stored, the draft returns to it (`#restore`).
  */
 
 import { OperationReusedError } from "../base/errors.ts";
@@ -20,9 +24,10 @@ import {
   joinClocks,
   sync,
 } from "../core/replica/dvvset.ts";
+import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Base, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
+import { type Base, type Doubt, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
 import { HELD_MS_MAX } from "./holds.ts";
 import {
   CLEARS_NOTHING,
@@ -144,6 +149,19 @@ export class Drafts {
     });
   }
 
+  /** A node has rejected `sent`, which includes these drafts, but another node may have stored it. */
+  onDoubt(included: readonly Draft[], sent: Row): void {
+    const members = new Set(included);
+    for (const draft of this.of(sent.key)) {
+      const { row, plan, terms, doubts } = draft;
+      draft.isInDoubt ||= members.has(draft);
+      // The request supersedes the earlier results of later drafts without including their changes.
+      if (!members.has(draft)) draft.doubts = doubts.filter(({ dot }) => !covers(sent.clock, dot));
+      else if (row?.spared !== undefined)
+        draft.doubts = [...doubts, { dot: dotOf(sent), row, plan, restore: terms.checkpoint?.() }];
+    }
+  }
+
   /** A device that hears only itself has learned nothing about a key that it does not know. */
   isAnswer({ reached, report }: Read): boolean {
     const { contact } = this.#device;
@@ -158,15 +176,19 @@ export class Drafts {
     this.#learn(key, chain, read);
     outbox.together(() => {
       const open = this.#openDrafts(key, chain);
+      for (const draft of open) if (this.#restore(draft, chain.stored)) open.delete(draft);
       this.#yieldToQueued(key, open);
       const guesses = [...open].flatMap(({ row }) =>
         row?.state === "queued" && row.guess === "change" && !row.spared ? row : [],
       );
       const conflicts = new Map<Row, Row>();
+      // An unanswered update keeps its old base. Planning on it would take the newer edits off the page again.
+      const isStuck = chain.drafts.some(({ state, row }) => state === "sent" && row?.spared !== undefined);
       let previous: Draft | undefined;
       for (const draft of chain.drafts) {
         // Queued writes are planned again before they are sent.
-        const canWait = isOffline && draft.base?.stored === chain.stored && draft.row?.state === "queued";
+        const isFutile = (isOffline && draft.base?.stored === chain.stored) || (isStuck && !!draft.row?.spared);
+        const canWait = isFutile && draft.row?.state === "queued";
         if (!canWait && open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
           const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read, isLate: draft.isLate };
           if (!this.#plan(draft, base)) this.#giveUp(draft, guesses, conflicts);
@@ -218,6 +240,22 @@ export class Drafts {
       return terms.kind !== "update" || !finals.some((later) => covers(later.clock, dotOf(row)) && binds(later));
     };
     return new Set(unsent.filter(isOpen));
+  }
+
+  /** Gives the draft back an earlier result, if the record includes that. Sending it again gets the missing answer. */
+  #restore(draft: Draft, { clock }: DvvSet): boolean {
+    // A higher counter may belong to the second result of an earlier draft, which lacks this draft's change.
+    const doubt = draft.doubts.findLast(({ dot }) => counterOf(clock, dot.actor) === dot.counter);
+    if (doubt === undefined || draft.isTaken) return false;
+    const [{ outbox }, former] = [this.#device, draft.row];
+    const row = { ...doubt.row, order: draft.order };
+    if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued", heldUntil: undefined });
+    else outbox.hold({ ...row, state: "draft", heldUntil: this.#host.wall() + HELD_MS_MAX }, former);
+    draft.failure?.uncount();
+    draft.failure = undefined;
+    draft.plan = doubt.plan;
+    doubt.restore?.();
+    return true;
   }
 
   /** Moves waiting updates behind those that another tab has queued meanwhile, so that they build on each other. */
@@ -310,7 +348,7 @@ export class Drafts {
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
     const dotted = isRepeat
       ? { ...write, ...twin.write, at: twin.at }
-      : this.#withDot(key, { ...write, context: this.#superseding(draft, context) }, order);
+      : this.#withDot(key, { ...write, context: this.#superseding(draft, context, base) }, order);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
     // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
     // the same ones. Before the first link, any actor may turn out to be old.
@@ -399,12 +437,18 @@ export class Drafts {
   }
 
   /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */
-  #superseding({ key, row, plan, order }: Draft, context: Clock): Clock {
+  #superseding({ key, row, plan, order, doubts }: Draft, context: Clock, { set }: Base): Clock {
     if (row === undefined || covers(context, dotOf(row))) return context;
     const { actor } = dotOf(row);
     // A dot covers all earlier dots of its actor. If the write no longer includes the one that the draft was built on,
     // it must take a new actor instead.
     if (counterOf(context, actor) < counterOf(plan!.context, actor)) return context;
+    // A concurrent put has hidden the value that an earlier result was built on. Where that result was stored, it has
+    // replaced the value, so superseding it would erase the value too.
+    const hidden = unseenBy(context, set.siblings);
+    const hasReplacedHidden = ({ dot, row: sent }: Doubt) =>
+      dot.actor === actor && unseenBy(sent.clock, hidden).length < hidden.length;
+    if (doubts.some(hasReplacedHidden)) return context;
     const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
     if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
     return later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);

@@ -241,7 +241,7 @@ export class Sender {
     const larger =
       got.reached && !device.contact.speaksForCluster(got.report) && device.contact.readersAsked(key, false);
     if (larger) got = await get(larger);
-    const { set, report } = got;
+    const [{ set }, report] = [got, device.reportOf(key, got)];
     const reached = got.reached && device.contact.speaksForCluster(report);
     const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
     drafts.onRead(key, read, waiting);
@@ -314,8 +314,8 @@ export class Sender {
     }
     // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
     const { stamps, contact } = this.#device;
-    for (const draft of sent?.drafts ?? [])
-      draft.isInDoubt ||= stamps.isInDoubt(key, sent!.last.operation) || contact.state !== "server";
+    if (sent !== undefined && (stamps.isInDoubt(key, sent.last.operation) || contact.state !== "server"))
+      this.#drafts.onDoubt(sent.drafts, sent.last);
     // A node has said no, so the drafts may change again.
     for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
     if (sent === undefined) {

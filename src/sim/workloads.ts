@@ -3,10 +3,10 @@
 import { Prng } from "../base/prng.ts";
 
 /**
- * The last five run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * The last six run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
- * keeping server. "servers" runs alone.
+ * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone.
  */
 export const WORKLOADS = [
   "buckets",
@@ -20,6 +20,7 @@ export const WORKLOADS = [
   "forgetting",
   "edits",
   "members",
+  "busy",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -61,10 +62,11 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
     if (names.every((name) => name === "mixed")) return "mixed";
     throw new Error('"mixed" chooses the workloads of each seed, so it cannot be combined with another workload');
   }
-  if (names.includes("edits") && names.some((name) => name !== "edits" && name !== "members"))
-    throw new Error('"edits" is a part of "application", and cannot be combined except with "members"');
-  if (names.includes("members") && !names.includes("edits"))
-    throw new Error('"members" is a variant of "edits"; use --workload edits,members');
+  if (names.includes("edits") && names.some((name) => !["edits", "members", "busy"].includes(name)))
+    throw new Error('"edits" is a part of "application", and cannot be combined except with "members" or "busy"');
+  for (const variant of ["members", "busy"])
+    if (names.includes(variant) && !names.includes("edits"))
+      throw new Error(`"${variant}" is a variant of "edits"; use --workload edits,${variant}`);
   if (names.includes("servers") && names.some((name) => name !== "servers"))
     throw new Error('"servers" has a cluster of its own, and cannot be combined with another workload');
   const variants = new Set(names.filter((name) => name !== "application"));

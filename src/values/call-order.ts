@@ -7,7 +7,8 @@
 
 import type { Millis } from "../core/protocol/identifiers.ts";
 import type { RequestReport } from "../core/protocol/message.ts";
-import type { Version } from "./version-order.ts";
+import type { DvvSet } from "../core/replica/dvvset.ts";
+import { type Version, unseenBy } from "./version-order.ts";
 
 /** Browsers round the wall clock and the monotonic clock, so they can disagree about a duration by this much. */
 export const ROUNDING_MS: Millis = 4;
@@ -23,6 +24,19 @@ export function onOwnClock(report: RequestReport, askedAt: Millis, answeredAt: M
     return { operation, ageMs, arrivedAt: Math.min(answeredAt - ageMs, isBehind ? Infinity : arrivedAt) };
   });
   return ages ? { ...report, ages } : report;
+}
+
+/**
+ * Adds arrival times for the versions that the device has, but the reply of a quorum lacks. A pushed change can
+ * overtake a read, and would otherwise be dated by its writer's clock. The device had them all by `cachedAt`.
+ */
+export function withOvertakers(report: RequestReport, reply: DvvSet, cached: DvvSet, cachedAt: Millis): RequestReport {
+  const ages = unseenBy(reply.clock, cached.siblings).map(({ operation }) => ({
+    operation,
+    ageMs: 0,
+    arrivedAt: cachedAt,
+  }));
+  return ages.length === 0 ? report : { ...report, ages: [...(report.ages ?? []), ...ages] };
 }
 
 /**

@@ -197,7 +197,11 @@ export class KeyReservations {
     const isFit = (node: NodeId) => this.#env.reachable(node) && !excluded.includes(this.#zoneOf(node));
     // Only a holder can test the condition, so no fallback stands in for one that is merely slow.
     if (counted.some(isFit)) return counted.filter(isFit);
-    return this.#zoneOf(from) === config.zone ? [...joining, ...fallbacks].filter(isFit) : undefined;
+    if (this.#zoneOf(from) === config.zone) return [...joining, ...fallbacks].filter(isFit);
+    // Only this device's holders are left. One of them may have reserved the key for a put that a fallback is storing.
+    const isSister = (node: NodeId) => node !== this.#env.self && this.#zoneOf(node) === config.zone;
+    const sisters = counted.filter((node) => isSister(node) && this.#env.reachable(node));
+    return sisters.length > 0 ? sisters : undefined;
   }
 
   /** A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members. */

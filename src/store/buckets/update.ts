@@ -90,6 +90,10 @@ export class Update<Value> implements WriteCall {
         return isLastWins || runs.wantsRead?.() === true ? "always" : "if-unsure";
       },
       replacesShown: change[CHANGE_REMOVES] === true || change[CHANGE_REPLACES_SHOWN] === true,
+      checkpoint: () => {
+        const last = this.#last;
+        return () => void (this.#last = last);
+      },
     };
   }
 

@@ -21,7 +21,7 @@ import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
 import { Editors } from "./editors.ts";
 import { endSeed, meet } from "./ending.ts";
-import { DEVICE_FAULTS, FAULTS, upgrade } from "./faults.ts";
+import { DEVICE_FAULTS, FAULTS, loseReplies, upgrade } from "./faults.ts";
 import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
 import {
@@ -32,6 +32,7 @@ import {
   keyOf,
   samplePlan,
   skewMsOf,
+  withBusyUsers,
   withDevices,
   withForgetting,
   withOnlyMembers,
@@ -45,6 +46,7 @@ import { World } from "./world.ts";
 
 /** Short pauses let a fault strike in the middle of a write, and long ones let links time out. */
 const PAUSES_MS = [0, 0, 1, 3, 10, 30, 30, 100, 200, 200, 500, 1_500, 4_000];
+const BUSY_PAUSES_MS = [0, 20, 100, 300, 600];
 /** The ring continues without a member that it misses for this long. */
 const DORMANT_MS = 25_000;
 const FILE_READ_MS = 250;
@@ -73,12 +75,14 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
       ? withForgetting(prng.fork(), usual, without)
       : usual;
   const typed = workloads.includes("members") ? withOnlyMembers(varied) : varied;
-  const setup = workloads.includes("edits") ? editSetupOf(seed) : "as in application";
+  const isBusy = workloads.includes("busy");
+  const setup = isBusy ? "tabs alone" : workloads.includes("edits") ? editSetupOf(seed) : "as in application";
   const deviceFaults = Object.keys(DEVICE_FAULTS).filter((name) => !without.includes(name));
   // Without a server, "edits" and "edits,members" would otherwise run the same seeds.
   if (setup === "tabs alone" && workloads.includes("members")) prng.fork();
-  const plan =
+  const placed =
     setup === "as in application" ? typed : withDevices(prng.fork(), typed, setup === "tabs and server", deviceFaults);
+  const plan = isBusy ? withBusyUsers(placed) : placed;
   // The pages of all seeds share this module, and a seed that runs twice generates the same actors again.
   for (const { actors } of [CURRENT, PREVIOUS]) actors.forget();
   const clock = new SeedClock();
@@ -128,6 +132,7 @@ async function run(world: World, editors: Editors, seed: number, without: readon
   const step = (browser: Browser): unknown => {
     const app = prng.pick(browser.apps);
     if (browser.isOld && prng.chance(0.1)) return upgrade(world, browser);
+    if (plan.isBusy === true) return prng.chance(0.06) && loseReplies(world, browser);
     if (prng.chance(0.35)) return prng.pick(faults)?.(world, browser);
     if (plan.hasDevices === true && browser.pages.length === 0 && prng.chance(0.7)) return browser.openMembers();
     if (browser.pages.length === 0) return browser.open();
@@ -142,8 +147,8 @@ async function run(world: World, editors: Editors, seed: number, without: readon
     if (!without.includes("edits")) editors.step(browser, browsers, onlyEdits ? 0.5 : 0.2);
     if (outages.length > 0 && prng.chance(0.03))
       await interruptServer(world, prng.pick(outages)!, () => editors.step(prng.pick(browsers)!, browsers, 1));
-    const isLong = browser.plan.type === "member" && prng.chance(0.06);
-    await clock.pass(isLong ? DORMANT_MS : prng.pick(PAUSES_MS)!);
+    const isLong = browser.plan.type === "member" && plan.isBusy !== true && prng.chance(0.06);
+    await clock.pass(isLong ? DORMANT_MS : prng.pick(plan.isBusy === true ? BUSY_PAUSES_MS : PAUSES_MS)!);
     if (isLong && (world.servers[0]?.store.status.dormant ?? 0) > 0) history.reached("member is dormant");
     for (const app of browsers.flatMap(({ apps }) => apps)) app.checkUnspread();
     history.throwIfFailed();

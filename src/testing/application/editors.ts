@@ -9,7 +9,7 @@ import type { Application } from "./application.ts";
 import type { Browser } from "./browser.ts";
 import { drain } from "./ending.ts";
 import { floorIn } from "./forgetting.ts";
-import { groupsOf } from "./groups.ts";
+import { groupsOf, islandsOf } from "./groups.ts";
 import type { World } from "./world.ts";
 
 const ACTS_PER_ROUND = 16;
@@ -52,7 +52,10 @@ export class Editors {
     network.onChange = () => {
       const groups = groupsOf(this.#world, browsers);
       const text = JSON.stringify(groups);
-      if (text !== before) this.#append({ type: "network", groups });
+      if (text === before) return;
+      const islands = islandsOf(this.#world, browsers);
+      if (islands !== undefined) this.#append({ type: "network", groups: islands });
+      this.#append({ type: "network", groups });
       before = text;
     };
     network.onChange();

@@ -61,6 +61,18 @@ function toggleSilence({ prng, network, history }: World, { line, plan, isOnline
   network.setSilence(line, silence);
 }
 
+/** A silence in which requests time out, but links mostly do not. */
+export function loseReplies({ prng, network, history, clock }: World, { line, plan, isOnline }: Browser): void {
+  if (!isOnline) return;
+  const silence = prng.pick(["incoming", "incoming", "both"] as const)!;
+  history.note(`${plan.name} ${silence === "both" ? "loses its link silently" : "no longer receives"}`);
+  network.setSilence(line, silence);
+  clock.after(prng.pick([1_000, 2_500, 4_000, 6_000])!, () => {
+    history.note(`${plan.name} is online again`);
+    network.setSilence(line, "none");
+  });
+}
+
 function changeSpeed(world: World, browser: Browser): void {
   const [{ prng, history }, { line, plan }] = [world, browser];
   if (world.plan.slowestKbit !== undefined) return changeLine(world, browser);

@@ -30,3 +30,19 @@ export function groupsOf({ machines, servers, network }: World, browsers: readon
     };
   });
 }
+
+/**
+ * The link between two computers can outlast a silence that has ended all their other links. Until those are dialed
+ * again, the cluster is partitioned although every line works. Returns the sides if two have several computers.
+ */
+export function islandsOf(world: World, browsers: readonly Browser[]): Group[] | undefined {
+  if (world.servers.length > 0) return undefined;
+  let islands = browsers.filter(({ line }) => line.silence === "none").map((browser) => [browser]);
+  for (const { line, ends } of world.network.transports.values())
+    for (const { other } of ends.values()) {
+      const joined = islands.filter((island) => island.some((it) => it.line === line || it.line === other.owner.line));
+      if (other.isOpen && joined.length > 1) islands = [...islands.filter((it) => !joined.includes(it)), joined.flat()];
+    }
+  if (islands.filter((island) => island.length > 1).length < 2) return undefined;
+  return islands.flatMap((island) => groupsOf(world, island));
+}

@@ -47,6 +47,8 @@ export interface Plan {
   readonly onlyEdits?: boolean;
   /** True if every tab of a member's browser is a member, and if faults also strike whole devices. */
   readonly hasDevices?: boolean;
+  /** True in the workload "edits,busy". */
+  readonly isBusy?: boolean;
   /** With the workload "lines": the lowest rate of any line, in kbit. */
   readonly slowestKbit?: number | undefined;
   /** How the floor rises: through the shortest `forgetAfterMs` and purges, or through purges alone. */
@@ -136,6 +138,11 @@ export function withDevices(prng: Prng, plan: Plan, hasServer: boolean, faults: 
     faults: [...plan.faults, ...faults.filter(() => prng.chance(0.6))],
     hasDevices: true,
   };
+}
+
+/** Users edit several times a second, and the only faults are brief silences, so that many updates are in doubt. */
+export function withBusyUsers(plan: Plan): Plan {
+  return { ...plan, isBusy: true, faults: [], steps: 3 * plan.steps };
 }
 
 export function keyOf(kind: KindName, name: string, first?: Verb, verbs = KINDS[kind].verbs): KeyPlan {

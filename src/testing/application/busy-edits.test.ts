@@ -1,0 +1,13 @@
+/** Seeds of the workload "edits,busy" that depend on a race of a few milliseconds. */
+
+import { expect, test } from "vitest";
+import { runOrder } from "./application-seed.ts";
+
+test.each([
+  ["a put spares a change from a slow clock that has overtaken its read", 7],
+  ["the holders of one device order two updates while a fallback stores the first", 45],
+  ["a page keeps showing newer edits while its own update is unanswered", 1167],
+])("%s", { timeout: 60_000 }, async (_, seed) => {
+  const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "busy"] }, twice: false });
+  expect(outcome.failure).toBeUndefined();
+});
