@@ -30,7 +30,14 @@ function hasConcurrentWrite(history: KeyHistory, put: Edit): boolean {
   const rivals = [...history.editsIn(history.final.value), ...originsOf(history)];
   // Having a put is not enough: one that is stuck on a silent link can arrive after another tab has replaced it.
   const replaces = (rival: Edit) => !isUpdate(rival) && mustReplace(rival, put) && precedes(put, rival);
-  return rivals.some((rival) => !rival.isLast && !mustReplace(put, rival) && !replaces(rival));
+  const isConcurrent = (rival: Edit) => !rival.isLast && !mustReplace(put, rival) && !replaces(rival);
+  // The write that has hidden the put may have been replaced since, by a page that knew of the conflict.
+  const hiders = history.events.flatMap((event) =>
+    event.type === "conflict" && event.hidden.some((items) => items.at(-1) === put.id)
+      ? history.editsIn(event.value).filter(({ kind }) => kind === "put")
+      : [],
+  );
+  return [...rivals, ...hiders].some(isConcurrent);
 }
 
 /** The put that the final value begins with, or else the deletes that can have emptied the key before it. */
