@@ -195,6 +195,26 @@ test.each([false, true])(
   },
 );
 
+test.each([
+  { ms: 0, tab: { cache: false }, options: {} },
+  { ms: 10_000, tab: { cache: false }, options: {} },
+  { ms: 10_000, tab: { light: true }, options: {} },
+  { ms: 10_000, tab: {}, options: { offline: "fail" } as const },
+])("an offline update without an outbox ranks below the others' edits: %j", async ({ ms, tab, options }) => {
+  const { cluster, laptop, bob, heal } = await room({});
+  const direct = (await cluster.add({ ...tab, sameBrowserAs: 0 })).bucket<string[]>("lists", options);
+  const append = (item: string) => direct.update("a", (items) => [...items!, item]);
+  await append("online");
+  cluster.cut([...laptop, cluster.stores.length - 1]);
+  await cluster.pass(ms);
+  await Promise.all([appendAll(bob, "bob"), cluster.pass(100).then(() => append("ada"))]);
+  await append("again");
+  await heal();
+  const { value, values } = await lists(bob).get("a");
+  expect(value).toEqual(["start", "online", "bob"]);
+  expect(values).toContainEqual(["start", "online", "ada", "again"]);
+});
+
 test("raw puts and explicit quorums count the tabs of an offline laptop", async () => {
   const { cluster, laptop, ada } = await room({});
   cluster.cut(laptop);

@@ -31,7 +31,7 @@ import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import { birthOf } from "../reconcile/actor-ages.ts";
 import type { OwnSteps } from "../reconcile/redating.ts";
 import { MEMBER_IDS } from "../values/operation-ids.ts";
-import { SOLITARY, clockWithout, halfId, isCommon, isSolitary, newestOf, unseenBy } from "../values/version-order.ts";
+import { SOLITARY, clockWithout, halfId, newestOf, solitaryIdOf, unseenBy } from "../values/version-order.ts";
 import type { DeviceFile } from "./device-files.ts";
 
 /** The names of all entries on the device's disk start with this. */
@@ -199,15 +199,14 @@ export function withNewDot(row: Row): Row {
 }
 
 /**
- * The update under an id that ranks it below the edits that it may have missed. Undefined if it has to keep its id: a
- * node may have it already, its caller has named it, or it has to outrank a version that it spares.
+ * The update under an id that ranks it below the edits that it may have missed. Undefined if it has to keep its id, for
+ * example because a node may have it already, or because its caller has named it.
  */
 export function asSolitary(row: Row): Row | undefined {
-  const isLow = (operation: OperationId) => isCommon({ operation }) || isSolitary({ operation });
   // A guest's ids have to start with its person.
   const isNamed = row.origin !== undefined || row.operation.startsWith(MEMBER_IDS.intentMark, SOLITARY.length);
-  if (row.since !== UNSENT || isNamed || isLow(row.operation) || row.spared?.every(isLow) !== true) return undefined;
-  return { ...row, operation: (SOLITARY + halfId(row.operation)) as OperationId };
+  const operation = row.since !== UNSENT || isNamed ? undefined : solitaryIdOf(row.operation, row.spared);
+  return operation && { ...row, operation };
 }
 
 /** The entry once a node has stored its write. */

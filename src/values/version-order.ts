@@ -3,6 +3,7 @@
 import type { ReadSibling } from "../api.ts";
 import { toHex, utf8Encode } from "../base/bytes.ts";
 import { md5Of } from "../base/md5.ts";
+import type { OperationId } from "../core/protocol/identifiers.ts";
 import { type Clock, type Sibling, covers } from "../core/replica/dvvset.ts";
 
 export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt" | "author"> &
@@ -22,10 +23,16 @@ export function isCommon({ operation }: Pick<Version, "operation">): boolean {
   return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
 }
 
-/** The start of the id of an update that its own device has accepted while all other devices were closed. */
+/** The start of the id of an update that its own device has accepted without reaching another device. */
 export const SOLITARY = "50117a4700000000";
 
 export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY);
+
+/** Undefined if the update already ranks low, or has to outrank one of the versions that it spares. */
+export function solitaryIdOf(id: string, spared: readonly string[] | undefined): OperationId | undefined {
+  const isLow = (operation: string) => isCommon({ operation }) || isSolitary({ operation });
+  return isLow(id) || spared?.every(isLow) !== true ? undefined : ((SOLITARY + halfId(id)) as OperationId);
+}
 
 /** Whether this is an expired value, or the tombstone that a reader has put in its place. */
 export function isExpiry({ value, expiresAt, operation }: Version): boolean {

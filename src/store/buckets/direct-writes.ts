@@ -13,9 +13,10 @@ import { rowOf } from "../../offline/outbox-row.ts";
 import { putResult } from "../../offline/waiting-calls.ts";
 import { expiring } from "../../values/expiry.ts";
 import { writtenAt } from "../../values/call-order.ts";
+import { solitaryIdOf } from "../../values/version-order.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { keptPut, pause } from "../../offline/kept-requests.ts";
-import type { WriteOptions } from "../../offline/request-host.ts";
+import type { ReadOptions, WriteOptions } from "../../offline/request-host.ts";
 import type { Given } from "./seen-versions.ts";
 import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, unwritten } from "./write-call.ts";
 
@@ -85,7 +86,7 @@ async function changeDirectly<Value>(
   const { host } = steps;
   for (let tries = 1; ; tries++) {
     const timed = steps.timed(given);
-    const got = await steps.look(address, steps.offline === "keep" ? steps.halved(timed) : timed);
+    const { got, isSolitary } = await lookBeforeChange(steps, call, address, timed);
     const asked = { ...BLANK, ...timed, isChecked: got.reached && !host.device.contact.missesServer };
     const earlier = call.earlier?.(address, got);
     if (earlier !== undefined) return "options" in earlier ? write(steps, address, earlier, asked) : earlier;
@@ -101,7 +102,9 @@ async function changeDirectly<Value>(
       tries < CHANGES_MAX && (options.conditions?.spared !== undefined || call.termsOf(address).kind === "create");
     // A put that is rejected would waste the lent actor.
     const first = (hasCondition(own) ? undefined : await call.borrow?.(address, got, asked)) ?? own;
-    const plan = sharing?.combine(first, got) ?? first;
+    const shared = sharing?.combine(first, got) ?? first;
+    const operation = isSolitary && solitaryIdOf(shared.options.operation, shared.options.conditions?.spared);
+    const plan = operation ? { ...shared, options: { ...shared.options, operation } } : shared;
     const isConditional = hasCondition(plan);
     const writing = showing(host, address, plan, () => write(steps, address, plan, asked, isConditional, got));
     try {
@@ -113,6 +116,28 @@ async function changeDirectly<Value>(
     if (ms >= (given.endsAt?.leftMs ?? Infinity)) throw new TimedOutError("other devices to stop writing the key");
     await pause(host, ms);
   }
+}
+
+/**
+ * Without an outbox, an update cannot wait for another device. `isSolitary` means that none could be read, so the
+ * result has to rank below the edits that it may have missed. A quorum or an operation id of the caller prevents that.
+ */
+async function lookBeforeChange<Value>(steps: BucketSteps<Value>, call: WriteCall, address: Key, asked: WriteOptions) {
+  const [{ host, quorums, versions }, isKept] = [steps, steps.offline === "keep"];
+  const { contact } = host.device;
+  const look = (quorum?: ReadOptions) => steps.look(address, { ...(isKept ? steps.halved(asked) : asked), ...quorum });
+  let got = await look();
+  const isNamed = asked.operation !== undefined || host.guest() !== undefined;
+  const isRanked = versions.showsNewest && call.termsOf(address).kind === "update" && !isNamed;
+  if (!isRanked || contact.hasOtherDevice(got.report.answered)) return { got, isSolitary: false };
+  const { r, w } = { ...quorums, ...(asked as typeof quorums) };
+  if (r !== undefined || contact.countsNodes(address, w)) return { got, isSolitary: false };
+  // The tabs of this browser reply first, so only a larger quorum shows whether the link has silently died.
+  const larger = isKept && got.reached && contact.readersAsked(address, false);
+  if (larger) got = await look(larger);
+  // With a default read quorum of 1, this node's own reply says nothing about its links.
+  const hasTriedOthers = contact.isIsolated || !got.reached || got.report.answered.length > 1;
+  return { got, isSolitary: hasTriedOthers && !contact.hasOtherDevice(got.report.answered) };
 }
 
 async function write<Value>(
