@@ -104,6 +104,22 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
     await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(0);
   });
 
+  await test.step("a user is told when a delete has hidden the change that she made before a reload", async () => {
+    await add(ada, "eggs");
+    await expectItems(all, [...texts, "eggs"]);
+    await tabring.partition([desktop]);
+    await cy.getByLabel("eggs").click();
+    await expect.poll(() => desktop.evaluate((store) => store.unspread.current)).toBe(1);
+    await cy.reload();
+    await expect(cy.getByLabel("eggs")).toBeChecked();
+    await ada.getByLabel("Delete").last().click();
+    await expectItems([ada, bob, phone], texts);
+    await tabring.heal();
+    await expect(cy.getByRole("alert")).toHaveText("Your change to “eggs” is hidden: another device has deleted it.");
+    await expectItems(all, texts);
+    await expect(ada.getByRole("alert")).toHaveText("");
+  });
+
   await test.step("a reload keeps the items and adds no member", async () => {
     await bob.reload();
     await expectItems([bob], texts);

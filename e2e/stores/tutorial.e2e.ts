@@ -14,6 +14,16 @@ const FOLDER = "e2e/support/tutorial";
 
 let server: ChildProcess | undefined;
 
+async function buildPage(): Promise<void> {
+  await build({
+    root: join(ROOT, FOLDER),
+    configFile: false,
+    logLevel: "error",
+    resolve: { alias: { tabring: join(ROOT, "src/index.ts") } },
+    build: { outDir: test.info().outputPath("dist") },
+  });
+}
+
 /** Resolves with the address that the server prints. */
 async function startServer(port: string): Promise<URL> {
   const child = spawn(process.execPath, ["--import", "tsx", join(ROOT, FOLDER, "server.ts")], {
@@ -61,13 +71,7 @@ test("the tutorial shows every file of its application in full", () => {
 test("two users of the tutorial's application share a group, within its role and its check @smoke", async ({
   browser,
 }) => {
-  await build({
-    root: join(ROOT, FOLDER),
-    configFile: false,
-    logLevel: "error",
-    resolve: { alias: { tabring: join(ROOT, "src/index.ts") } },
-    build: { outDir: test.info().outputPath("dist") },
-  });
+  await buildPage();
   const { href, port } = await startServer("0");
   await using ada = await browser.newPage();
   await using bob = await browser.newPage();
@@ -118,4 +122,28 @@ test("two users of the tutorial's application share a group, within its role and
   await expectNotes(ada);
   await expect(ada.getByLabel("Password")).toBeVisible();
   expect(await (await ada.request.post(`${href}grant`)).json()).toBeNull();
+});
+
+test("the tutorial's application tells a user that another device has hidden her edit", async ({ browser }) => {
+  await buildPage();
+  const { href, port } = await startServer("0");
+  await using laptop = await browser.newPage();
+  await using phone = await browser.newPage();
+  for (const page of [laptop, phone]) {
+    await page.goto(href);
+    await signIn(page, "ada", "engine");
+    await expect(page.locator("#status")).toHaveText("Online.");
+  }
+  await press(laptop, "Join lobby");
+  await add(laptop, "Tea");
+  await expectNotes(phone, "ada: Tea");
+
+  await stopServer();
+  for (const [text, page] of Object.entries({ "Green tea": laptop, "Mint tea": phone })) {
+    await Promise.all([page.waitForEvent("dialog").then((dialog) => dialog.accept(text)), press(page, "Edit")]);
+    await expectNotes(page, `ada: ${text}`);
+  }
+  await startServer(port);
+  await expect(laptop.getByRole("alert")).toHaveText("A change on another device has hidden your edit: Green tea");
+  for (const page of [laptop, phone]) await expectNotes(page, "ada: Mint tea");
 });
