@@ -117,7 +117,7 @@ test("todo: items are pushed, and survive a partition, a reload and the end of a
     await tabring.heal();
     await expect(cy.getByRole("alert")).toHaveText("Your change to “eggs” is hidden: another device has deleted it.");
     await expectItems(all, texts);
-    await expect(ada.getByRole("alert")).toHaveText("");
+    await expect(ada.getByRole("alert")).toBeHidden();
   });
 
   await test.step("a reload keeps the items and adds no member", async () => {
