@@ -68,7 +68,7 @@ import { Replica } from "./replica/replica.ts";
 import { ClientRequests } from "./requests/client-requests.ts";
 import { Eligibility } from "./requests/eligibility.ts";
 import type { ForwardedRequest } from "./requests/forwarded-request.ts";
-import { Forwarding } from "./requests/forwarding.ts";
+import { Forwarding, type ForwardingClients } from "./requests/forwarding.ts";
 import { KeyReservations } from "./requests/key-reservations.ts";
 import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
@@ -333,9 +333,9 @@ export class NodeParts {
         this.forwarding.start(request, what, plan, timeoutMs);
       },
     });
-    const forwardingClients: Pick<ClientRequests, "onAnswer" | "onProgress"> = {
-      onAnswer: (request, result) => {
-        this.reservations.onAnswer(request, result);
+    const forwardingClients: ForwardingClients = {
+      onAnswer: (request, result, isPartial = false) => {
+        this.reservations.onAnswer(request, result, isPartial);
         this.requests.onAnswer(request, result);
       },
       onProgress: (request) => this.requests.onProgress(request),

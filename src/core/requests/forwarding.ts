@@ -89,13 +89,16 @@ const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
 const isSoleLoan = (what: ForwardedRequest): what is ForwardedPut =>
   what.kind === "put" && what.write.lendAbove !== undefined && needsAfter(what.write);
 
-type Clients = Pick<ClientRequests, "onAnswer" | "onProgress">;
+export interface ForwardingClients extends Pick<ClientRequests, "onProgress"> {
+  /** `isPartial` means that another coordinator was sent the request too, and has not answered. */
+  onAnswer(request: RequestId, result: ClientResult, isPartial?: boolean): void;
+}
 
 export class Forwarding {
   readonly #env: Environment;
   readonly #hedging: Hedging;
   readonly #busy: BusyNodes;
-  readonly #clients: Clients;
+  readonly #clients: ForwardingClients;
   readonly #node: ForwardingActions;
   readonly #isLight: boolean;
   readonly #requests = new Map<RequestId, Forwarded>();
@@ -103,7 +106,13 @@ export class Forwarding {
   /** The latest large puts whose values were sent, oldest first. */
   readonly #largePuts = new Set<OperationId>();
 
-  constructor(env: Environment, hedging: Hedging, clients: Clients, actions: ForwardingActions, isLight = false) {
+  constructor(
+    env: Environment,
+    hedging: Hedging,
+    clients: ForwardingClients,
+    actions: ForwardingActions,
+    isLight = false,
+  ) {
     this.#env = env;
     this.#hedging = hedging;
     this.#busy = new BusyNodes(env.config);
@@ -197,7 +206,7 @@ export class Forwarding {
       this.#next(forwarded);
     } else {
       this.#end(forwarded);
-      this.#clients.onAnswer(forwarded.request, result);
+      this.#clients.onAnswer(forwarded.request, result, forwarded.unanswered > 0);
     }
   }
 

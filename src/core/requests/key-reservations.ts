@@ -33,8 +33,18 @@ import { unansweredReport } from "./request-quorum.ts";
 const DOUBTS_MAX = 1_024;
 /** A link that stalls for longer is declared down, and its messages are then dropped. */
 const DOUBT_MS: Millis = 10_000;
+/** Once a stalled link works again, a node that has accepted a put needs at most about this long to replicate it. */
+const GRACE_MS: Millis = 1_000;
 
 type Version = Pick<Sibling, "operation" | "dots">;
+
+/** A put that was passed on, and that one of the nodes in `among` may still accept. */
+interface Doubt extends Version {
+  readonly among: readonly NodeId[];
+  readonly until: Millis;
+  /** When the first rival that wins the tie has arrived. */
+  rivalAt?: Millis;
+}
 
 export interface ReservationActions {
   coordinate(request: RequestId, what: ForwardedPut, timeoutMs: Millis): void;
@@ -64,9 +74,7 @@ export class KeyReservations {
   /** The puts of each reserved key. The first one holds the reservation. */
   readonly #queues = new Map<Key, readonly Put[]>();
   /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
-  readonly #doubts = new BoundedMap<Key, Version & { readonly among: readonly NodeId[]; readonly until: Millis }>(
-    DOUBTS_MAX,
-  );
+  readonly #doubts = new BoundedMap<Key, Doubt>(DOUBTS_MAX);
 
   constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
     this.#env = env;
@@ -116,16 +124,22 @@ export class KeyReservations {
     this.#advance(key);
   }
 
-  /** A request that this node has forwarded has ended. */
-  onAnswer(request: RequestId, result: ClientResult): void {
+  /** A request that this node has forwarded has ended. `isPartial` means that another coordinator has not answered. */
+  onAnswer(request: RequestId, result: ClientResult, isPartial: boolean): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
     assert(put.state === "passed", "a put is answered before it was passed on");
     const { key, write } = put.what;
     this.#remove(put);
     const [version, among] = [{ operation: write.operation, dots: [dotOfWrite(write)] }, put.among!];
-    if (result.outcome !== "failed" || result.failure.code !== "quorum") this.#doubts.delete(key);
-    else if (among.length > 0) this.#doubts.set(key, { ...version, among, until: this.#env.now + DOUBT_MS });
+    const own = { ...version, among, until: this.#env.now + DOUBT_MS };
+    const doubt = isPartial ? own : this.#doubts.get(key);
+    if (result.outcome === "failed" && result.failure.code === "quorum") {
+      if (among.length > 0) this.#doubts.set(key, own);
+    } else if (result.outcome === "failed" && doubt !== undefined && doubt.among.length > 1) {
+      // After a failover, one node's rejection does not show what the others have done with their copies.
+      this.#doubts.set(key, { ...doubt, until: Math.min(doubt.until, this.#env.now + GRACE_MS) });
+    } else this.#doubts.delete(key);
     // The answer can overtake a large record, so this node's own copy may not show the winner yet.
     if (result.outcome === "put")
       for (const other of this.#queues.get(key) ?? []) if (isRival(version, other.what.write)) this.#reject(other);
@@ -141,12 +155,15 @@ export class KeyReservations {
     this.#advance(put.what.key);
   }
 
-  /** Whether the sender may be accepting this node's unanswered put right now. */
+  /** Whether the sender, or another node, may be accepting this node's unanswered put right now. */
   #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
-    const doubt = this.#doubts.get(key);
-    if (doubt === undefined || this.#env.now >= doubt.until) return false;
-    // After a failover, any of the nodes may have the put.
-    return doubt.among.some((to) => this.#losesTo(doubt, to, from, write)) && isRival(doubt, write);
+    const [{ now }, doubt] = [this.#env, this.#doubts.get(key)];
+    if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
+    if (!doubt.among.some((to) => this.#comesFrom(to, from, write))) return false;
+    if (write.operation > doubt.operation) return true;
+    // The sender rejects this node's put, which loses the tie. But after a failover, a node without a reservation may
+    // accept it, so its record gets time to arrive. A later acceptance is superseded when the update runs again.
+    return doubt.among.length > 1 && now < (doubt.rivalAt ??= now) + GRACE_MS;
   }
 
   #advance(key: Key): void {
@@ -154,7 +171,8 @@ export class KeyReservations {
     while (first()?.state === "waiting") this.#begin(first()!);
     const [holder, ...waiting] = this.#queues.get(key) ?? [];
     // Two nodes that have passed their puts to each other would both wait. The lower operation id goes first.
-    const mustYield = ({ from, what }: Put) => this.#losesTo(holder!.what.write, holder!.among![0], from, what.write);
+    const mustYield = ({ from, what: { write } }: Put) =>
+      this.#comesFrom(holder!.among![0], from, write) && write.operation > holder!.what.write.operation;
     for (const put of waiting.filter(mustYield)) this.#reject(put);
   }
 
@@ -210,10 +228,9 @@ export class KeyReservations {
     return (ring && memberOf(ring.view, node)?.zone) ?? config.zone;
   }
 
-  /** Whether the write comes from the device to which this node has passed its own put, and loses the tie. */
-  #losesTo(own: Pick<Version, "operation">, to: NodeId | undefined, from: NodeId, write: ClientWrite): boolean {
-    if (to === undefined || write.needsOtherDevice === true) return false;
-    return this.#zoneOf(from) === this.#zoneOf(to) && write.operation > own.operation;
+  /** Whether the write has had its first check on the device to which this node has passed its own put. */
+  #comesFrom(to: NodeId | undefined, from: NodeId, write: ClientWrite): boolean {
+    return to !== undefined && write.needsOtherDevice !== true && this.#zoneOf(from) === this.#zoneOf(to);
   }
 
   #reject(put: Put, failure: RequestFailure = { code: "too-many-siblings", siblings: 1 }): void {

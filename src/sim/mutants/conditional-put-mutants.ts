@@ -44,6 +44,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "this.#crossesDoubt(from, what)",
       replace: "false",
     },
+    "one-rejection-ends-the-doubt": {
+      trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
+      bug: "After a failover, one coordinator's rejection counts for all that were sent the put.",
+      ...by("updates-cross-beside-a-second-tab"),
+      find: "isPartial ? own : this.#doubts.get(key)",
+      replace: "this.#doubts.get(key)",
+    },
     "reservations-deadlock": {
       trap: "Two connected devices update a key at once, and both calls time out.",
       bug: "Neither of two puts that wait for each other yields.",
