@@ -105,7 +105,7 @@ export class KeyReservations {
     // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
     const isFree =
       queue.length === 0 ? !this.#crossesDoubt(from, what) : queue[0]!.what.write.operation === write.operation;
-    if (isFree && write.needsOtherDevice !== true) return false;
+    if (isFree && write.needsOtherDevice !== true && this.#orderingTabOf(from, what) === undefined) return false;
     const deadline = now + timeoutMs;
     const timer = timers.replace(undefined, "reservation-timeout", request, deadline);
     const put: Put = { request, what, from, deadline, timer, state: "waiting" };
@@ -205,11 +205,14 @@ export class KeyReservations {
   }
 
   /** Undefined if this node coordinates the put itself. */
-  #coordinatorsOf({ from, what: { key, write } }: Put): NodeId[] | undefined {
-    const { ring, config } = this.#env;
+  #coordinatorsOf({ from, what }: Put): NodeId[] | undefined {
+    const [{ ring, config }, { key, write }] = [this.#env, what];
+    if (write.needsOtherDevice !== true) {
+      const tab = this.#orderingTabOf(from, what);
+      return tab && [tab];
+    }
     // Without a named dot, two coordinators would create two versions.
-    if (write.needsOtherDevice !== true || write.actor === undefined) return undefined;
-    if (ring === undefined || isKeeper(config)) return undefined;
+    if (write.actor === undefined || ring === undefined || isKeeper(config)) return undefined;
     const { counted, joining, fallbacks } = ring.listOf(key);
     const excluded = [this.#zoneOf(from), ...(counted.includes(this.#env.self) ? [config.zone] : [])];
     const isFit = (node: NodeId) => this.#env.reachable(node) && !excluded.includes(this.#zoneOf(node));
@@ -222,15 +225,31 @@ export class KeyReservations {
     return sisters.length > 0 ? sisters : undefined;
   }
 
+  /**
+   * A device's updates reserve their key at its first holder. Another device may lack a link to that tab, so its put is
+   * passed there. Undefined if the put needs no such detour.
+   */
+  #orderingTabOf(from: NodeId, { key, write }: ForwardedPut): NodeId | undefined {
+    const { self, config } = this.#env;
+    if (write.actor === undefined || this.#zoneOf(from) === config.zone) return undefined;
+    const isHere = (node: NodeId) => node === self || (this.#zoneOf(node) === config.zone && this.#env.reachable(node));
+    const holders = this.#env.listOf(key)?.counted.filter(isHere) ?? [];
+    return holders.indexOf(self) > 0 ? holders[0] : undefined;
+  }
+
   /** A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members. */
   #zoneOf(node: NodeId): string {
     const { ring, config } = this.#env;
     return (ring && memberOf(ring.view, node)?.zone) ?? config.zone;
   }
 
-  /** Whether the write has had its first check on the device to which this node has passed its own put. */
+  /** Whether the write may have had its first check on the device to which this node has passed its own put. */
   #comesFrom(to: NodeId | undefined, from: NodeId, write: ClientWrite): boolean {
-    return to !== undefined && write.needsOtherDevice !== true && this.#zoneOf(from) === this.#zoneOf(to);
+    const { ring, self, config } = this.#env;
+    if (to === undefined || write.needsOtherDevice === true) return false;
+    // A put that another tab of this device has passed on does not say where it came from.
+    const isRelayed = from !== self && ring !== undefined && memberOf(ring.view, from)?.zone === config.zone;
+    return isRelayed || this.#zoneOf(from) === this.#zoneOf(to);
   }
 
   #reject(put: Put, failure: RequestFailure = { code: "too-many-siblings", siblings: 1 }): void {

@@ -51,6 +51,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "isPartial ? own : this.#doubts.get(key)",
       replace: "this.#doubts.get(key)",
     },
+    "second-tab-bypasses-reservation": {
+      trap: "A phone that lacks a link to one tab of a laptop updates a key along with it, and one edit is hidden.",
+      bug: "Any holder of a device accepts another device's update.",
+      ...by("update-reaches-only-a-second-tab"),
+      find: "holders.indexOf(self) > 0 ? holders[0] : undefined",
+      replace: "undefined",
+    },
     "reservations-deadlock": {
       trap: "Two connected devices update a key at once, and both calls time out.",
       bug: "Neither of two puts that wait for each other yields.",
