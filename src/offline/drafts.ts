@@ -24,6 +24,7 @@ import {
   joinClocks,
   sync,
 } from "../core/replica/dvvset.ts";
+import { dotOfWrite } from "../core/replica/operation-dots.ts";
 import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
@@ -346,9 +347,7 @@ export class Drafts {
       if (twin?.state !== "draft") draft.displaced = twin;
     }
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
-    const dotted = isRepeat
-      ? { ...write, ...twin.write, at: twin.at }
-      : this.#withDot(key, { ...write, context: this.#superseding(draft, context, base) }, order);
+    const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
     // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
     // the same ones. Before the first link, any actor may turn out to be old.
@@ -424,6 +423,17 @@ export class Drafts {
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };
+  }
+
+  /** Returns a result of the draft with a dot that supersedes the earlier results. */
+  #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
+    const { key, order, doubts } = draft;
+    const context = this.#superseding(draft, write.context, base);
+    const next = this.#withDot(key, { ...write, context }, order);
+    if (context === write.context || !doubts.some(({ dot }) => dot.actor === next.actor)) return next;
+    // Another tab that leaves this result in place lowers its context to the dot before. That dot stays unused, because
+    // `#restore` would take an earlier result's dot in the record for proof that the result was stored.
+    return this.#withDot(key, { ...write, context: joinClocks(context, [dotOfWrite(next)]) }, order);
   }
 
   /** Returns the write with a dot from this store's actors. */
