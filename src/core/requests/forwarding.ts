@@ -194,11 +194,13 @@ export class Forwarding {
       if (!this.#ask(forwarded, from, true)) this.#next(forwarded);
       return;
     }
+    // The node that reserves a key has asked for a later attempt. Another node would bypass its reservations.
+    const isReserving = forwarded.what.kind === "put" && forwarded.what.write.needsOtherDevice === true;
     const retry =
       result.outcome === "failed" &&
       (result.failure.code === "not-ready" ||
         result.failure.code === "storage" ||
-        result.failure.code === "overloaded" ||
+        (result.failure.code === "overloaded" && !(isReserving && forwarded.unanswered === 0)) ||
         isUnchecked(result.failure));
     if (retry && forwarded.pinnedTo === undefined) {
       if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSole(forwarded);

@@ -75,6 +75,8 @@ export class KeyReservations {
   readonly #queues = new Map<Key, readonly Put[]>();
   /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
   readonly #doubts = new BoundedMap<Key, Doubt>(DOUBTS_MAX);
+  /** The first and the last of the recent puts for which no other holder was reachable. */
+  #alone = { since: 0, lastAt: -Infinity };
 
   constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
     this.#env = env;
@@ -89,7 +91,7 @@ export class KeyReservations {
   }
 
   get memory(): unknown {
-    return [[...this.#puts.values()].map(({ timer: _, ...put }) => put), [...this.#doubts]];
+    return [[...this.#puts.values()].map(({ timer: _, ...put }) => put), [...this.#doubts], this.#alone];
   }
 
   concerns(key: Key): boolean {
@@ -105,7 +107,8 @@ export class KeyReservations {
     // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
     const isFree =
       queue.length === 0 ? !this.#crossesDoubt(from, what) : queue[0]!.what.write.operation === write.operation;
-    if (isFree && write.needsOtherDevice !== true && this.#orderingTabOf(from, what) === undefined) return false;
+    const isRightNode = () => this.#orderingTabOf(from, what) === undefined && !this.#isFormerHolder(from, what);
+    if (isFree && write.needsOtherDevice !== true && isRightNode()) return false;
     const deadline = now + timeoutMs;
     const timer = timers.replace(undefined, "reservation-timeout", request, deadline);
     const put: Put = { request, what, from, deadline, timer, state: "waiting" };
@@ -179,9 +182,11 @@ export class KeyReservations {
   #begin(put: Put): void {
     const { request, what } = put;
     // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
-    if (this.#crossesDoubt(put.from, what)) return this.#reject(put, { code: "overloaded" });
+    if (this.#crossesDoubt(put.from, what) || this.#isFormerHolder(put.from, what))
+      return this.#reject(put, { code: "overloaded" });
     put.among = this.#coordinatorsOf(put);
     if (put.among === undefined) {
+      if (this.#awaitsHolders(put)) return this.#reject(put, { code: "overloaded" });
       this.#remove(put);
       return this.#node.coordinate(request, what, this.#leftMs(put));
     }
@@ -235,6 +240,28 @@ export class KeyReservations {
     const isHere = (node: NodeId) => node === self || (this.#zoneOf(node) === config.zone && this.#env.reachable(node));
     const holders = this.#env.listOf(key)?.counted.filter(isHere) ?? [];
     return holders.indexOf(self) > 0 ? holders[0] : undefined;
+  }
+
+  /**
+   * Whether this node would be the only one to check a put, because it has no link to the other holders. If its own
+   * link has just returned, its copy is stale, so those links get time to follow.
+   */
+  #awaitsHolders({ what: { key, write } }: Put): boolean {
+    const { now, self, config } = this.#env;
+    if (write.needsOtherDevice !== true || isKeeper(config)) return false;
+    const others = this.#env.listOf(key)?.counted.filter((node) => node !== self) ?? [];
+    if (others.length === 0 || others.some((node) => this.#env.reachable(node))) return false;
+    const since = now - this.#alone.lastAt < DOUBT_MS ? this.#alone.since : now;
+    this.#alone = { since, lastAt: now };
+    return now < since + GRACE_MS;
+  }
+
+  /** Whether the put's sender takes this node for a holder, although only another node can test the condition now. */
+  #isFormerHolder(from: NodeId, { key, write }: ForwardedPut): boolean {
+    const [{ self, config }, zone] = [this.#env, this.#zoneOf(from)];
+    if (write.needsOtherDevice === true || write.actor === undefined || zone === config.zone) return false;
+    const holders = this.#env.listOf(key)?.counted ?? [];
+    return !holders.includes(self) && holders.some((node) => this.#env.reachable(node) && this.#zoneOf(node) !== zone);
   }
 
   /** A light client has no zone. It sets `needsOtherDevice` only if it shares a browser with members. */

@@ -7,6 +7,9 @@ test.each([
   ["a put spares a change from a slow clock that has overtaken its read", 7],
   ["the holders of one device order two updates while a fallback stores the first", 45],
   ["a page keeps showing newer edits while its own update is unanswered", 1167],
+  ["a put of another tab does not erase an update that it has not shown", 30126],
+  ["a holder whose link has just returned does not accept an update alone", 30158],
+  ["a node that stops holding a key while an update waits does not accept it", 30231],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
   const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "busy"] }, twice: false });
   expect(outcome.failure).toBeUndefined();
