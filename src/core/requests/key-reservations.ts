@@ -12,7 +12,7 @@
  *   checking  The put has reserved the key, and this node reads its own copy.
  *   passed    The put has been forwarded to another device. The reservation ends with the answer.
  *
- * Limits: `requestsMax` puts, each with its timeout, and the unanswered puts of DOUBTS_MAX keys. Reservations are not
+ * Limits: `requestsMax` puts, each with its timeout, and the latest puts of DOUBTS_MAX keys. Reservations are not
  * stored, so a restart can lead to siblings.
  */
 
@@ -75,6 +75,8 @@ export class KeyReservations {
   readonly #queues = new Map<Key, readonly Put[]>();
   /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
   readonly #doubts = new BoundedMap<Key, Doubt>(DOUBTS_MAX);
+  /** For each key, the last put that another node has accepted. That node may lack a link to replicate it here. */
+  readonly #winners = new BoundedMap<Key, Version & { readonly until: Millis }>(DOUBTS_MAX);
   /** The first and the last of the recent puts for which no other holder was reachable. */
   #alone = { since: 0, lastAt: -Infinity };
 
@@ -91,7 +93,11 @@ export class KeyReservations {
   }
 
   get memory(): unknown {
-    return [[...this.#puts.values()].map(({ timer: _, ...put }) => put), [...this.#doubts], this.#alone];
+    return [
+      [...this.#puts.values()].map(({ timer: _, ...put }) => put),
+      [...this.#doubts, ...this.#winners],
+      this.#alone,
+    ];
   }
 
   concerns(key: Key): boolean {
@@ -143,6 +149,7 @@ export class KeyReservations {
       // After a failover, one node's rejection does not show what the others have done with their copies.
       this.#doubts.set(key, { ...doubt, until: Math.min(doubt.until, this.#env.now + GRACE_MS) });
     } else this.#doubts.delete(key);
+    if (result.outcome === "put") this.#winners.set(key, own);
     // The answer can overtake a large record, so this node's own copy may not show the winner yet.
     if (result.outcome === "put")
       for (const other of this.#queues.get(key) ?? []) if (isRival(version, other.what.write)) this.#reject(other);
@@ -186,6 +193,8 @@ export class KeyReservations {
       return this.#reject(put, { code: "overloaded" });
     put.among = this.#coordinatorsOf(put);
     if (put.among === undefined) {
+      const winner = this.#winners.get(what.key);
+      if (winner !== undefined && this.#env.now < winner.until && isRival(winner, what.write)) return this.#reject(put);
       if (this.#awaitsHolders(put)) return this.#reject(put, { code: "overloaded" });
       this.#remove(put);
       return this.#node.coordinate(request, what, this.#leftMs(put));
