@@ -1,4 +1,4 @@
-/** Seeds of the workload "edits,busy" that depend on a race of a few milliseconds. */
+/** Seeds of the workloads "edits" and "edits,busy" that depend on a race of a few milliseconds. */
 
 import { expect, test } from "vitest";
 import { runOrder } from "./application-seed.ts";
@@ -12,5 +12,10 @@ test.each([
   ["a node that stops holding a key while an update waits does not accept it", 30231],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
   const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "busy"] }, twice: false });
+  expect(outcome.failure).toBeUndefined();
+});
+
+test("a holder without a copy of the update that it has passed on rejects a rival", { timeout: 60_000 }, async () => {
+  const { outcome } = await runOrder({ seed: 490, options: { workloads: ["edits"] }, twice: false });
   expect(outcome.failure).toBeUndefined();
 });
