@@ -64,6 +64,20 @@ export class DeviceLinks {
     this.#cancelReview = this.#host.parts().clock.after(REVIEW_MS, review);
   }
 
+  /**
+   * Whether no other device is reachable, although some may be running. This does not wait for the contact "alone" if
+   * the signaling server lists nobody at all, because a tab that opens alone would take seconds to show its lists.
+   */
+  get missesDevices(): boolean {
+    if (this.contact !== "offline") return false;
+    return this.facts!.servers > 0 || this.#desertedAt === undefined || this.listsOthers !== false;
+  }
+
+  /** Whether the signaling server lists another device, or is being dialed on a line that may only be slow. */
+  get expectsOthers(): boolean {
+    return this.listsOthers ?? this.#host.parts().transport.isDialing === true;
+  }
+
   stop(): void {
     this.#cancelReview?.();
   }
@@ -117,6 +131,20 @@ export class DeviceLinks {
     if (this.#contact === "alone" && contact === "offline") this.#host.statusChanged();
     [this.#view, this.#countedAt] = [view, now];
     return (this.#contact = contact);
+  }
+
+  /**
+   * Whether the signaling server lists a node that may be a member of another device, dormant or not. Undefined if the
+   * server does not answer.
+   */
+  get listsOthers(): boolean | undefined {
+    const { node: self, transport } = this.#host.parts();
+    const { view } = this.#host.driver();
+    const isOther = (node: NodeId): boolean =>
+      node !== self && mayBeMember(node) && !this.isHere(node) && (view && memberOf(view, node))?.capacity !== 0;
+    return transport.seedState === "connecting"
+      ? undefined
+      : (transport.running ?? transport.present ?? []).some(isOther);
   }
 
   /** The members of other devices that the signaling server lists. Undefined if it does not answer. */

@@ -15,6 +15,7 @@ export interface NodeHost {
     readonly browserZone?: ((onKnown: () => void) => string | undefined) | undefined;
     readonly transport: {
       readonly seedState?: string | undefined;
+      readonly isDialing?: boolean | undefined;
       readonly seedNode?: NodeId | undefined;
       readonly present?: readonly NodeId[];
       readonly running?: readonly NodeId[];

@@ -47,6 +47,8 @@ export interface Followed {
   readonly waits: boolean;
   /** True if at least one member, possibly this node, has sent everything it has. */
   readonly answered: boolean;
+  /** True on a member if only the tabs of its own device have sent everything that they have. */
+  readonly lacksOtherDevice?: boolean | undefined;
   /** True if members needed for a complete result run an older build that does not support following. */
   readonly older: boolean;
   /** Keys beyond this one are not followed, even if earlier updates had some. Undefined if there is no such bound. */

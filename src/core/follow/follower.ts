@@ -80,6 +80,18 @@ export interface FollowerActions {
   readonly own?: OwnReplica;
 }
 
+/** The caller gets an update when one of these changes. */
+const TOLD_FIELDS = [
+  "complete",
+  "waits",
+  "answered",
+  "lacksOtherDevice",
+  "older",
+  "limited",
+  "until",
+  "listing",
+  "progressAt",
+] as const;
 const NO_PARTITIONS: readonly Partition[] = [];
 
 export class Follower {
@@ -735,9 +747,7 @@ export class Follower {
     if (state.complete) following.unconfirmed.clear();
     const { told, news } = following;
     const isUnchanged =
-      (["complete", "waits", "answered", "older", "limited", "until", "listing", "progressAt"] as const).every(
-        (name) => told?.[name] === state[name],
-      ) && told?.unreached?.join() === state.unreached?.join();
+      TOLD_FIELDS.every((name) => told?.[name] === state[name]) && told?.unreached?.join() === state.unreached?.join();
     const unloads = following.isUnloaded === false && news.size <= BATCH_RECORDS_MAX && !this.#isListing(following);
     if (news.size === 0 && isUnchanged && !unloads) return;
     const records = following.takeNews(BATCH_RECORDS_MAX);

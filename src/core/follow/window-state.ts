@@ -1,11 +1,11 @@
 /** Tells from the replies of a window's sources whether it is complete, and if not, whether waiting may help. */
 
-import { presentMembers } from "../membership/membership.ts";
+import { isKeeper, memberOf, presentMembers } from "../membership/membership.ts";
 import type { Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Coverage } from "./coverage.ts";
 import { partitionsOf } from "./follow-sources.ts";
-import type { Following, State } from "./following.ts";
+import type { Following, Source, State } from "./following.ts";
 
 /** How long a source may be silent. It doubles each time it expires, because a disk may really be that slow. */
 export const REPLY_TIMEOUT_MS: Millis = 5_000;
@@ -52,7 +52,16 @@ export function stateOf(env: Surroundings, following: Following, coverage: Cover
     older = !isAsking && unreached.some((node) => env.reachable(node) && isOlder(node));
   }
   const answered = all.some(({ log, serves: served }) => (log ?? served) !== undefined);
-  if (complete) return { complete, waits: false, answered, older: false };
+  if (complete) {
+    const zone = memberOf(ring.view, self)?.zone;
+    // A source that can never serve the window is not awaited.
+    const isHeardElsewhere = ([node, source]: [NodeId, Source]): boolean => {
+      const member = (source.serves !== undefined || source.isFull || isOlder(node)) && memberOf(ring.view, node);
+      return typeof member === "object" && (member.zone !== zone || isKeeper(member));
+    };
+    const lacksOtherDevice = coverage !== undefined && ![...sources].some(isHeardElsewhere);
+    return { complete, waits: false, answered, older: false, ...(lacksOtherDevice && { lacksOtherDevice }) };
+  }
   if (isWaiting) return { complete, waits: true, answered, older };
   return { complete, waits: false, answered, older, unreached, limited: all.some(({ isFull }) => isFull) };
 }

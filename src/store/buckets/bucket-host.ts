@@ -205,7 +205,7 @@ export function bucketHost(
       files.onStatus();
       reviewCache();
       void conflicts.readDue();
-      followed.review();
+      followed.onStatus();
     },
     followed,
     files,

@@ -9,7 +9,6 @@
  * Members with an older build cannot be followed. If such members are needed, the keys are polled every POLL_MS.
  */
 
-import type { Live } from "../../api.ts";
 import { OverloadedError } from "../../base/errors.ts";
 import { type Followed, type WantedKeys, contains, isBeyond } from "../../core/follow/followed.ts";
 import type { Generation } from "../../core/forgetting/horizon.ts";
@@ -30,9 +29,12 @@ import type { CompleteSince, Device, Overlaid } from "../../offline/device.ts";
 import { UNSENT } from "../../offline/outbox-row.ts";
 import { type RequestHost, isAbsence, pause } from "../../offline/kept-requests.ts";
 import type { Version } from "../../values/version-order.ts";
+import { ShownState, type State } from "./shown-state.ts";
 
 const LINGER_MS: Millis = 3_000;
 const POLL_MS: Millis = 1_000;
+/** No event tells that the signaling server has answered, so a window that waits for a link checks this often. */
+const LINK_POLL_MS: Millis = 100;
 const AGAIN_MS: Millis = 250;
 /** The retry interval for keys that were rejected because too many keys are being followed. */
 const LIMITED_MS: Millis = 5_000;
@@ -43,9 +45,7 @@ const OWN_MS: Millis = 15_000;
 /** Timers stop while a device sleeps, so expiry times are checked against the wall clock at least this often. */
 const DEADLINES_MS: Millis = 10_000;
 
-export type State = Live<unknown>["state"];
-
-export interface FollowHost extends Pick<RequestHost, "after" | "wall" | "closed" | "guest"> {
+export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" | "closed" | "guest"> {
   follow(wanted: WantedKeys, signal: AbortSignal, cached: Followed["records"]): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
@@ -82,6 +82,7 @@ interface Listing {
 
 export class FollowedKeys {
   readonly shown = new Map<Key, Shown>();
+  /** What the follower has reported. Users see `shownState`. */
   state: State = "loading";
   /** False until some member, which may be this node, has replied. */
   hasAnswers = false;
@@ -121,6 +122,8 @@ export class FollowedKeys {
   #wasLive = false;
   /** The generation in which the records were listed. Undefined until there are any. */
   #generation: Generation | undefined;
+  readonly #shownState: ShownState;
+  #reported: Pick<Followed, "waits" | "lacksOtherDevice"> = { waits: true };
   #older = false;
   #isPolling = false;
 
@@ -131,8 +134,32 @@ export class FollowedKeys {
     this.isOneKey = wanted.isOneKey;
     this.#stop.signal.addEventListener("abort", stopped);
     this.refusal = refusal;
+    this.#shownState = new ShownState(host.device, wanted);
     if (host.closed.aborted || refusal !== undefined) this.state = "offline";
     else void this.#follow();
+  }
+
+  get shownState(): State {
+    return this.#isOver ? "offline" : this.#shownState.value;
+  }
+
+  /** Whether waiting cannot change the state. */
+  get #isOver(): boolean {
+    return this.refusal !== undefined || this.#stop.signal.aborted || this.#host.closed.aborted;
+  }
+
+  /** Tells the watchers if the device's contact with other devices has changed `shownState`. */
+  reviewState(): void {
+    const before = this.shownState;
+    this.#updateShownState();
+    if (this.shownState !== before) this.#show([]);
+  }
+
+  #updateShownState(): void {
+    if (this.#isOver) return;
+    const { state } = this;
+    this.#shownState.update({ ...this.#reported, state, isEmpty: this.shown.size === 0 }, this.#host.now());
+    if (this.shownState === "loading" && state !== "loading") this.#arm("link", LINK_POLL_MS, () => this.reviewState());
   }
 
   has(key: string): boolean {
@@ -320,6 +347,8 @@ export class FollowedKeys {
       if (held !== undefined && waits) continue;
       this.#older = older;
       this.hasAnswers ||= answered;
+      // The state stays "live" while the follower waits for a new source, which has not contributed yet.
+      this.#reported = { waits, lacksOtherDevice: (waits ? this.#reported : followed).lacksOtherDevice };
       this.#isFresh = !isSettled || (this.#isFresh && records.length === 0);
       isSettled ||= !waits;
       const becomesLimited = limited && !this.isLimited;
@@ -332,6 +361,7 @@ export class FollowedKeys {
         if (this.#omitsDeleted) void this.#findDeletes(listing.since, attempt);
       } else
         this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline", [], waits);
+      this.reviewState();
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
       held = undefined;
       if (becomesLimited) this.#show([]);
@@ -459,6 +489,7 @@ export class FollowedKeys {
     let next = Infinity;
     for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
     if (next < Infinity) this.#arm("expiry", Math.max(0, Math.min(next - wall, DEADLINES_MS)), () => this.expire());
+    this.#updateShownState();
     for (const watcher of [...this.#watchers]) watcher(changed);
   }
 
@@ -492,7 +523,11 @@ export class FollowedKeys {
     this.#host.onRead(address, set);
   }
 
-  #arm(name: "linger" | "loading" | "cut-off" | "widening" | "expiry", ms: Millis, callback: () => void): void {
+  #arm(
+    name: "linger" | "loading" | "cut-off" | "widening" | "expiry" | "link",
+    ms: Millis,
+    callback: () => void,
+  ): void {
     this.#timers.get(name)?.();
     if (!this.#stop.signal.aborted && !this.#host.closed.aborted)
       this.#timers.set(name, this.#host.after(ms, callback));

@@ -5,8 +5,9 @@ import { composed } from "../../base/spellings.ts";
 import { type WantedKeys, nameOf } from "../../core/follow/followed.ts";
 import type { Key } from "../../core/protocol/identifiers.ts";
 import { reportAside } from "../../values/live.ts";
-import { type FollowHost, FollowedKeys, type Shown, type State, type Stored } from "./followed-keys.ts";
+import { type FollowHost, FollowedKeys, type Shown, type Stored } from "./followed-keys.ts";
 import type { KeyForms } from "./key-forms.ts";
+import type { State } from "./shown-state.ts";
 import type { Version } from "../../values/version-order.ts";
 
 /** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
@@ -74,6 +75,11 @@ export class FollowedPrefixes {
     return keys;
   }
 
+  onStatus(): void {
+    this.review();
+    for (const keys of [...this.#all.values()]) keys.reviewState();
+  }
+
   /** Applies a guest's current rights and limit to all windows. */
   review(): void {
     const guest = this.#host.guest();
@@ -125,7 +131,7 @@ export class FollowedPrefixes {
       for (const form of all) for (const keys of windows) if (keys.shown.has(form)) return keys.shown.get(form);
       return undefined;
     };
-    const state = () => watched.windows.find((keys) => keys.state !== "live")?.state ?? "live";
+    const state = () => watched.windows.find((keys) => keys.shownState !== "live")?.shownState ?? "live";
     const snapshot = () => [shown(), state(), watched.refusal];
     const watched = this.watch(
       all.map((prefix) => ({ prefix, isOneKey: true })),

@@ -55,13 +55,13 @@ export class ListedKeys {
   }
 
   get state(): Live<unknown>["state"] {
-    const states = this.windows.map(({ state }) => state);
+    const states = this.windows.map(({ shownState }) => shownState);
     return (["loading", "offline"] as const).find((state) => states.includes(state)) ?? "live";
   }
 
   /** False while keys are being fetched. */
   get isSettled(): boolean {
-    return this.windows.every(({ state, isWidening }) => state !== "loading" && !isWidening);
+    return this.windows.every(({ shownState, isWidening }) => shownState !== "loading" && !isWidening);
   }
 
   get unreached(): NodeId[] {
