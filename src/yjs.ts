@@ -13,7 +13,8 @@ import { callAside } from "./driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
 import type { DocumentDeletedError } from "./bindings/yjs/deletion.ts";
 import type { OrphanedUpdates } from "./bindings/yjs/orphans.ts";
-import { PendingChanges } from "./bindings/yjs/pending-changes.ts";
+import { isLinked } from "./bindings/is-linked.ts";
+import { PendingChanges, storeClosedError } from "./bindings/yjs/pending-changes.ts";
 import { NAME } from "./bindings/yjs/pieces.ts";
 import { ProviderEmitter, type ProviderEvents, type ProviderStatus } from "./bindings/yjs/provider-events.ts";
 import { reportUnexpected } from "./bindings/yjs/retries.ts";
@@ -50,6 +51,9 @@ export interface ProviderOptions {
   readonly onError?: ((error: AccessError) => void) | undefined;
 }
 
+/** The providers of each `Y.Doc` that have stopped, but still count its edits as unsaved. */
+const stopped = new WeakMap<Y.Doc, Set<TabringProvider>>();
+
 /** What exists only between `connect` and `disconnect`. */
 interface Connection {
   readonly awareness: SharedAwareness;
@@ -73,6 +77,7 @@ interface Connection {
  *
  * Limits:
  * - A page holds two copies of the document, plus its stored pieces. A subdocument needs its own provider.
+ * - Each provider of a guest takes one of its role's `follows`. Beyond that limit, it reports an error and waits.
  * - Compaction leaves about one tombstone per session or 8 KiB of updates. Until it runs, content can be stored twice.
  *   If a page closes during a save, some parts of a large piece may stay unused.
  * - If a restored server has lost a change, a page that still has it saves it again. Otherwise the changes that depend
@@ -97,16 +102,22 @@ export class TabringProvider {
   /** The document's name in the store. */
   readonly name: string;
   /**
-   * Resolves when the document has first loaded everything that the reachable nodes have. Rejects with a
-   * `NotReadyError` if the provider is destroyed or its store closes first, with an `AccessError` if a guest is
-   * refused, and with a `DocumentDeletedError` if this device's copy turns out to be deleted.
+   * Resolves when the document has first loaded everything that the reachable nodes have. If this device lacks the
+   * document, the provider waits up to 30 seconds for a link that is being made. Offline, the promise resolves with what
+   * the device has, so **treat an empty document as new only if `isSynced` is true**.
+   *
+   * Rejects with a `NotReadyError` if the provider is destroyed or its store closes first, with an `AccessError` if a
+   * guest is refused, and with a `DocumentDeletedError` if this device's copy turns out to be deleted.
    *
    * In y-websocket, `synced` is a boolean. That boolean is `isSynced` here.
    */
   readonly synced: Promise<void>;
   /** Like `synced`, but resolves with the provider, as in y-indexeddb. */
   readonly whenSynced: Promise<this>;
-  /** The number of this page's changes that have not reached a quorum of nodes yet. */
+  /**
+   * The number of this page's changes that have not reached a quorum of nodes yet. It includes the edits that are made
+   * while the provider is disconnected, or after its store has closed.
+   */
   readonly unspread: Live<number>;
   readonly #store: Store;
   readonly #host: ExtensionHost;
@@ -117,7 +128,9 @@ export class TabringProvider {
   readonly #ended = new AbortController();
   #firstLoad!: { readonly resolve: () => void; readonly reject: (error: unknown) => void };
   #connection: Connection | undefined;
-  #isDestroyed = false;
+  /** A provider whose store has closed is "abandoned". It saves nothing, but reports the edits that follow. */
+  #state: "open" | "abandoned" | "destroyed" = "open";
+  #hasReportedClosing = false;
   /** Whether the update that this provider is applying may release updates that waited for it. */
   #mayRelease = false;
 
@@ -168,7 +181,9 @@ export class TabringProvider {
     if (doc.store.clients.size > 0) this.#pending.add(Y.encodeStateAsUpdate(doc), "import");
     doc.on("update", this.#onUpdate);
     doc.on("destroy", this.destroy);
-    host.over.addEventListener("abort", this.destroy, { signal: ended });
+    host.over.addEventListener("abort", () => this.#stop("abandoned"), { signal: ended });
+    // This provider saves what its predecessors could not.
+    for (const other of stopped.get(doc) ?? []) if (other.name === this.name) other.destroy();
     try {
       if (connect !== false) this.connect();
     } catch (error) {
@@ -266,7 +281,7 @@ export class TabringProvider {
     this.#stored.assertExists();
     this.#assertUsable();
     const [store, host, { name }] = [this.#store, this.#host, this];
-    const awareness = new SharedAwareness(store, `$yjs/${name}`, this.awareness, this);
+    const awareness = SharedAwareness.join(this.awareness, { store, host, room: `$yjs/${name}`, origin: this });
     const channel = new UpdateChannel(store, host, {
       name,
       generation: () => this.#stored.generation,
@@ -309,15 +324,16 @@ export class TabringProvider {
     connection.closed.abort(new NotReadyError("The provider was disconnected."));
     connection.channel.close();
     this.#pending.pause();
-    connection.awareness.stop();
+    connection.awareness.leave(this);
     if (!this.shouldConnect) this.#events.announce("disconnected", false);
   };
 
   /**
    * Resolves when all changes so far are stored on at least one node or, offline, in the outbox. Without this call, a
    * change goes to the device's disk at once, and to the nodes at most five times per second. Rejects with a
-   * `NotReadyError` if the store closes first or changes wait for `connect()`, with an `AccessError` while the document
-   * has changes that this guest may not save, and with a `DocumentDeletedError` if the document was deleted.
+   * `NotReadyError` if changes wait for `connect()`, were made after `destroy()`, or have not reached a quorum when the
+   * store has closed. Rejects with an `AccessError` while the document has changes that this guest may not save, and with
+   * a `DocumentDeletedError` if the document was deleted.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -355,7 +371,10 @@ export class TabringProvider {
   /**
    * Stops the provider. Changes that were made while it was connected are still saved as long as the store is open.
    * Edits that wait for `connect()` are not, which `connection-error` reports. This method is called automatically when
-   * the document is destroyed or the store closes. Calling it again has no effect.
+   * the document is destroyed. Calling it again has no effect.
+   *
+   * The provider also stops when its store closes, for example after a sign-out in another tab. Until this method is
+   * called, it then counts further edits in `unspread`, and reports the first of them with `connection-error`.
    *
    * ```ts
    * import * as Y from "yjs";
@@ -363,25 +382,43 @@ export class TabringProvider {
    * new TabringProvider(store, "meeting", new Y.Doc()).destroy();
    * ```
    */
-  readonly destroy = (): void => {
-    if (this.#isDestroyed) return;
-    this.#isDestroyed = true;
-    this.doc.off("update", this.#onUpdate);
-    this.doc.off("destroy", this.destroy);
+  readonly destroy = (): void => this.#stop("destroyed");
+
+  #stop(state: "abandoned" | "destroyed"): void {
+    const [before, { doc }] = [this.#state, this];
+    if (before === "destroyed") return;
+    this.#state = state;
+    if (state === "abandoned") stopped.set(doc, (stopped.get(doc) ?? new Set()).add(this));
+    else {
+      stopped.get(doc)?.delete(this);
+      doc.off("update", this.#onUpdate);
+      doc.off("destroy", this.destroy);
+      this.#pending.noteLastChange();
+    }
+    if (before !== "open") return;
     this.#firstLoad.reject(closedError());
     this.disconnect();
     this.#ended.abort();
-    if (this.#pending.hasHeldEdits && this.#stored.deleted === undefined)
+    if (state === "abandoned") void this.#pending.settled().then(() => this.#reportClosing());
+    else if (this.#pending.hasHeldEdits && this.#stored.deleted === undefined)
       this.#report(
         new NotReadyError(
           "The provider was destroyed while it was disconnected, so the edits since then were not saved. They are " +
             "still in the Y.Doc. Create a new provider for it to save them.",
         ),
       );
-  };
+  }
+
+  /** Edits that were saved before the store closed are in its outbox, unless a sign-out has deleted that. */
+  #reportClosing(): void {
+    const isAtRisk = this.#store.status.signedOut === true ? this.unspread.current > 0 : this.#pending.hasHeldEdits;
+    if (!isAtRisk || this.#hasReportedClosing || this.#state !== "abandoned" || this.#stored.deleted) return;
+    this.#hasReportedClosing = true;
+    this.#report(storeClosedError(this.#store));
+  }
 
   #assertUsable(): void {
-    if (this.#isDestroyed || this.#host.over.aborted) throw closedError();
+    if (this.#state !== "open" || this.#host.over.aborted) throw closedError();
     const refusal = this.#host.guest()?.refusal("read-document", this.name);
     if (refusal !== undefined) throw refusal;
   }
@@ -400,6 +437,7 @@ export class TabringProvider {
     if (this.#connection !== undefined)
       for (const news of local ? [update] : this.#stored.lacking([update])) this.#connection.channel.send(news);
     this.#pending.add(update, source);
+    if (this.#state === "abandoned") this.#reportClosing();
   };
 
   /** Returns false if the updates were not applied, or if applying a guest's update has failed. */
@@ -416,11 +454,12 @@ export class TabringProvider {
   readonly #announceSoon = (): void =>
     queueMicrotask(() => {
       if (this.#connection === undefined) return;
-      const { state, role, members, reachable } = this.#store.status;
-      const isLinked = role === "light" ? reachable > 0 : members === 1 || reachable > 1;
-      const isServed = state !== "starting" && state !== "waiting" && state !== "closed";
-      const mayRead = this.#host.guest()?.refusal("read-document", this.name) === undefined;
-      this.#events.announce(isLinked && isServed && mayRead ? "connected" : "connecting", this.#stored.isCurrent);
+      const { status } = this.#store;
+      const isServed = status.state !== "starting" && status.state !== "waiting" && status.state !== "closed";
+      const mayRead = this.#host.guest()?.refusal("read-document", this.name) === undefined && !this.#stored.isRefused;
+      // A list is complete a moment before the status says that the other devices have closed.
+      const isConnected = (isLinked(status) || this.#stored.isCurrent) && isServed && mayRead;
+      this.#events.announce(isConnected ? "connected" : "connecting", this.#stored.isCurrent);
     });
 
   #onDeleted(error: DocumentDeletedError): void {

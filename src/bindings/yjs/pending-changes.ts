@@ -4,7 +4,8 @@
  * In the first two states, a draft (`drafts.ts`) keeps the change on the device.
  *
  * A guest's change can also be refused. Yjs cannot take a change back, and later changes depend on it, so it stays in
- * the page's document as unsaved. If the guest gains the right to edit, the whole document is saved.
+ * the page's document as unsaved. When the guest gains the right to edit, or a limit may have passed, the whole
+ * document is saved.
  */
 
 import * as Y from "yjs";
@@ -24,6 +25,9 @@ import { mergeAll } from "./updates.ts";
 const SAVE_MS: Millis = 200;
 /** How long a page waits for the author of a received change to store it, before the page stores the change itself. */
 const ADOPT_MS: Millis = 3_000;
+/** The pause after a refusal that may pass, such as a full quota. It doubles with each further one. */
+const REFUSED_MS: Millis = 2_000;
+const REFUSED_MS_MAX: Millis = 60_000;
 /** Beyond this number, the held updates of one source are merged into one. */
 const HELD_MAX = 1_024;
 
@@ -66,7 +70,12 @@ export class PendingChanges {
   #cancelAdoption: (() => void) | undefined;
   /** Whether the document has content that was refused, and has not been saved since. */
   #hasRefused = false;
-  #hasReported = false;
+  /** Whether the last save has failed because the guest could not load the document. */
+  #lacksLoad = false;
+  /** The number of saves in a row that were refused. */
+  #refusals = 0;
+  #cancelRetry: (() => void) | undefined;
+  #hasLaterEdits: (() => boolean) | undefined;
   #isCounted = false;
   #uncount: (() => void) | undefined;
 
@@ -111,6 +120,11 @@ export class PendingChanges {
     this.#show();
   }
 
+  /** Called when the provider stops listening to the document, so that `flush` can still tell of later edits. */
+  noteLastChange(): void {
+    this.#hasLaterEdits = watchForEdit(this.#subject.doc);
+  }
+
   /** Saves the changes so far, and holds all later ones until `resume`. */
   pause(): void {
     if (this.#isPaused) return;
@@ -140,15 +154,17 @@ export class PendingChanges {
         if (source === "import") this.#changes.unsaved--;
       }
     if (this.#changes.unsaved === 0) this.drafts.withdrawWaiting();
+    if (this.#lacksLoad && stored.isLoaded) this.#saveSoon();
     this.#show();
   }
 
   async flush(): Promise<void> {
     const { stored, ended } = this.#subject;
-    const isHolding = this.#held.size > 0;
+    const isHolding = this.#held.size > 0 || this.#hasLaterEdits?.() === true;
     // While paused, nobody watches the store, so the updates that were only heard would be stored a second time.
-    await (this.#isPaused && !this.#hasRefused ? this.#saving : this.#enqueue());
+    await (this.#isPaused && !this.#hasRefused && !this.#lacksLoad ? this.#saving : this.#enqueue());
     stored.assertExists();
+    if (this.#host.over.aborted && this.count.current > 0) throw storeClosedError(this.#store);
     if (!isHolding) return;
     throw new NotReadyError(
       `The provider is ${ended.aborted ? "destroyed" : "disconnected"}, so its latest changes were not saved. They ` +
@@ -222,7 +238,9 @@ export class PendingChanges {
   async #save(): Promise<void> {
     const [changes, { stored }] = [this.#changes, this.#subject];
     try {
-      if (this.#needsLoad) await stored.loaded();
+      this.#lacksLoad = this.#needsLoad;
+      if (this.#lacksLoad) await stored.loaded();
+      this.#lacksLoad = false;
       stored.assertExists();
       // A local change may depend on an update that the store lacks, and could never be applied without it.
       const updates = [...stored.lacking([...this.#foreign.keys()]), ...this.#edits.splice(0)];
@@ -274,19 +292,28 @@ export class PendingChanges {
     const reached = await (isWhole
       ? stored.addWhole(Y.encodeStateAsUpdate(doc))
       : this.#twins.add(stored, mergeAll(updates)));
-    this.#hasReported = false;
+    this.#refusals = 0;
     return reached;
   }
 
   #onRefused(error: AccessError): void {
-    this.#hasRefused = true;
-    if (!this.#hasReported) this.#subject.onRefused(error);
-    this.#hasReported = true;
+    // A save that could not load the document has not taken its changes, so they need no save of the whole document.
+    this.#hasRefused ||= !this.#lacksLoad;
+    this.#cancelRetry?.();
+    // The guest is told of new rights, but not when a limit has passed.
+    if (error.reason !== "rights" && error.reason !== "invalid")
+      this.#cancelRetry = this.#host.after(Math.min(REFUSED_MS * 2 ** this.#refusals, REFUSED_MS_MAX), () => {
+        const isDue = this.#hasRefused ? !this.#isPaused : this.#lacksLoad;
+        if (isDue && !this.#host.over.aborted) void this.#enqueue().catch(reportUnexpected);
+      });
+    if (this.#refusals++ === 0) this.#subject.onRefused(error);
   }
 
   #show(): void {
     const changes = this.#changes;
-    if (this.#store.unspread.current === 0 && this.#subject.stored.deleted === undefined) changes.belowQuorum = 0;
+    // A store that closes may empty its outbox without sending it.
+    const isDelivered = () => this.#store.unspread.current === 0 && this.#store.status.state !== "closed";
+    if (changes.belowQuorum > 0 && isDelivered() && this.#subject.stored.deleted === undefined) changes.belowQuorum = 0;
     const held = [...this.#held.values()].reduce((sum, { count }) => sum + count, 0);
     this.count.set(held + changes.unsaved + this.#relayed + changes.saving + changes.belowQuorum);
     this.#countUndrafted(changes.unsaved + changes.saving > 0);
@@ -302,4 +329,22 @@ export class PendingChanges {
     if (isCounted) this.#uncount = this.#host.files().device.outbox.countCall();
     else this.#uncount?.();
   }
+}
+
+export function storeClosedError({ status }: Store): NotReadyError {
+  return new NotReadyError(
+    `The provider's store is closed, so the latest changes of the document are not saved. ${status.reason} The changes ` +
+      "are still in the Y.Doc. To save them, open the store again and create a new provider for that Y.Doc.",
+  );
+}
+
+/** The listener holds no reference to the provider, which the document would otherwise keep in memory. */
+function watchForEdit(doc: Y.Doc): () => boolean {
+  let isEdited = false;
+  const onUpdate = (_: Uint8Array, __: unknown, ___: Y.Doc, { local }: Y.Transaction): void => {
+    isEdited = local;
+    if (local) doc.off("update", onUpdate);
+  };
+  doc.on("update", onUpdate);
+  return () => isEdited;
 }

@@ -11,12 +11,13 @@
 
 import * as Y from "yjs";
 import type { Bucket, BucketPutResult, Context, Store } from "../../api.ts";
-import type { TabringError } from "../../base/errors.ts";
+import { AccessError, type TabringError } from "../../base/errors.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import { type Key, SINGLE_USE } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { reportAside, warnAside } from "../../values/live.ts";
 import { DocumentDeletedError, removeKeys } from "./deletion.ts";
+import { awaitFirstLink } from "./first-link.ts";
 import { LostPieces } from "./lost-pieces.ts";
 import { missingFrom } from "./missing-content.ts";
 import { type OrphanedUpdates, Orphans } from "./orphans.ts";
@@ -57,7 +58,7 @@ interface StoredDocumentListener {
   onLost(update: Uint8Array): void;
   onDeleted(error: DocumentDeletedError): void;
   onOrphans(orphans: OrphanedUpdates): void;
-  /** A request has failed for a reason other than being offline, and is being retried. */
+  /** A request has failed for a reason other than being offline, and is retried when that reason may have passed. */
   onStuck(error: TabringError): void;
 }
 
@@ -70,6 +71,8 @@ export class StoredDocument {
   isLoaded = false;
   /** Whether the document is being followed, and enough nodes reply to rule out missing pieces. */
   isCurrent = false;
+  /** Whether a guest's rights or limits keep it from following the document. */
+  isRefused = false;
   readonly #store: Store;
   readonly #host: ExtensionHost;
   readonly #bucket: Bucket<Uint8Array>;
@@ -85,12 +88,14 @@ export class StoredDocument {
   #loading: Promise<unknown> = Promise.resolve();
   #compacting: Promise<void> | undefined;
   #hasWritten = false;
+  /** Whether `generation` comes from an incomplete list that had no piece. */
+  #isGenerationGuessed = false;
   /** The content that the store is known to have. */
   #stored: Y.Doc;
   readonly #lost = new LostPieces();
   #isComparing = false;
   #applied = new WeakSet<Part>();
-  /** The full keys of a guest's parts that the document contains, and that were last seen only on this device. */
+  /** The full keys of the parts that the document contains, and that were last seen only on this device. */
   readonly #unconfirmed = new Map<string, "own" | "loaded">();
   /** The full keys of this page's parts that members have refused. */
   readonly #refused = new Set<string>();
@@ -132,8 +137,13 @@ export class StoredDocument {
     const stop = live.subscribe((all) => {
       const parts = partsOfDocument(this.#name, all);
       const isComplete = live.state === "live" && live.error === undefined;
-      this.#take(parts, isComplete);
+      this.#take(parts, isComplete ? "complete" : "partial");
       if (until.aborted) return;
+      const { error } = live;
+      // The channel reports a missing right. A listener that is added right after the constructor must get this too.
+      if (error instanceof AccessError && error.reason !== "rights" && !this.isRefused)
+        queueMicrotask(() => void (until.aborted || this.#listener.onStuck(error)));
+      this.isRefused = error instanceof AccessError;
       this.isCurrent = isComplete;
       if (isComplete) this.#orphans.review(parts, this.generation!);
       else this.#orphans.pause();
@@ -160,7 +170,7 @@ export class StoredDocument {
     if (this.deleted !== undefined) throw this.deleted;
   }
 
-  /** Calls the listener when members refuse content that had been saved in a guest's outbox. */
+  /** Calls the listener when members refuse content that had been saved in the outbox. */
   watchRefusals(listener: () => void, until: AbortSignal): void {
     const stop = this.#store.refusedWrites.subscribe((writes) => {
       const keys = writes.map(({ key }) => key).filter((key) => this.#unconfirmed.has(key));
@@ -259,8 +269,7 @@ export class StoredDocument {
   }
 
   #noteUnconfirmed(key: string, source: "own" | "loaded"): void {
-    if (this.#host.guest() !== undefined && this.#unconfirmed.get(`$yjs/${key}`) !== "own")
-      this.#unconfirmed.set(`$yjs/${key}`, source);
+    if (this.#unconfirmed.get(`$yjs/${key}`) !== "own") this.#unconfirmed.set(`$yjs/${key}`, source);
   }
 
   #newOperation(): string {
@@ -272,16 +281,29 @@ export class StoredDocument {
   }
 
   async #load(until?: AbortSignal): Promise<void> {
-    const list = () => this.#allSpellings.list({ prefix: this.#prefix, ...(until && { signal: until }) });
-    this.#take(partsOfDocument(this.#name, await this.#retry(list, until)), true);
+    const list = () =>
+      this.#retry(() => this.#allSpellings.list({ prefix: this.#prefix, ...(until && { signal: until }) }), until);
+    let found = await list();
+    const lacksContent = (): boolean => {
+      this.#take(partsOfDocument(this.#name, found), "partial");
+      const { clients, pendingStructs } = this.#stored.store;
+      return found.complete !== true && this.deleted === undefined && (clients.size === 0 || pendingStructs !== null);
+    };
+    await awaitFirstLink(this.#store, this.#host, { lacksContent, read: async () => (found = await list()), until });
+    this.#take(partsOfDocument(this.#name, found), found.complete === true ? "complete" : "reachable");
   }
 
-  /** `isAll` means that the reachable nodes have nothing else. */
-  #take(parts: readonly Part[], isAll: boolean): void {
+  /** `extent` says whose pieces these are: those of enough nodes, of the reachable ones, or of some. */
+  #take(parts: readonly Part[], extent: "complete" | "reachable" | "partial"): void {
+    const isAll = extent !== "partial";
     // Drafts alone do not tell the generation, because their writers may have guessed it.
     if (this.deleted !== undefined || (!isAll && parts.every(isUnsentDraft))) return;
     const latest = latestGeneration(parts);
-    this.generation ??= latest;
+    // A document that was found empty while offline has taken nothing from a deleted generation, unless it was saved.
+    if (this.generation === undefined || (this.#isGenerationGuessed && !this.#hasWritten)) {
+      this.generation = latest;
+      this.#isGenerationGuessed = extent !== "complete" && parts.length === 0;
+    }
     if (latest > this.generation) {
       this.deleted = new DocumentDeletedError(this.#name);
       return this.#listener.onDeleted(this.deleted);
@@ -354,12 +376,18 @@ export class StoredDocument {
 
   async #write(id: string, update: Uint8Array, context?: Context): Promise<BucketPutResult> {
     const results: BucketPutResult[] = [];
-    for (const [key, bytes] of this.#partsOf(id, update)) {
+    const parts = this.#partsOf(id, update);
+    for (const [key, bytes] of parts) {
       const options = { context, operation: this.#newOperation() };
       this.#hasWritten = true;
       this.#noteUnconfirmed(key, "own");
       this.assertExists();
-      const result = await this.#retry(() => this.#bucket.put(key, bytes, options));
+      const result = await this.#retry(() => this.#bucket.put(key, bytes, options)).catch(async (error: unknown) => {
+        // The earlier parts are useless without this one, and would use up the quota that the next attempt needs.
+        const written = parts.slice(0, results.length).map(([each]) => each);
+        if (error instanceof AccessError) await removeKeys(this.#store, written).catch(reportUnexpected);
+        throw error;
+      });
       if (result.reached) this.#unconfirmed.delete(`$yjs/${key}`);
       results.push(result);
     }
