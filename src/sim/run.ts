@@ -38,6 +38,7 @@ import { WORKLOAD_FLAGS, type WorkloadChoice, parseWorkloads } from "./workloads
 const SHRINK_SECONDS = 60;
 const LINE_CHARACTERS = 220;
 const MINUTES_MAX = 1_440;
+const TYPING_COUNTS = ["characters shown", "characters reported unsaved", "characters missing", "pairs of pages"];
 const EDIT_FATES = ["shown", "replaced", "announced as conflicts", "refused", "discarded by the user", "missing"];
 const OTHER_TRANSCRIPT = "the second run wrote a different transcript";
 
@@ -313,7 +314,9 @@ else {
       `${summary.lost} lost; ` +
       `${summary.simulatedHours} simulated hours in ${seconds.toFixed(1)} s${isWholeStores ? "" : speed}\n`,
   );
-  if (hasEdits) out(`edits: ${EDIT_FATES.map((fate) => `${countOf(`edits ${fate}`)} ${fate}`).join(", ")}\n`);
+  const counts = (names: string[]) => names.map((name) => `${countOf(`edits ${name}`)} ${name}`).join(", ");
+  if (hasEdits) out(`edits: ${counts(EDIT_FATES)}\n`);
+  if (countOf("edits pairs of pages") > 0) out(`text and presence: ${counts(TYPING_COUNTS)}\n`);
   if (tables !== undefined)
     out(
       `tables: ${tables.written} writes, ${tables.readsByLease + tables.readsByRound} strong reads, ` +

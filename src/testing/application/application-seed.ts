@@ -4,7 +4,8 @@
  * settle (`ending.ts`). The model is `history.ts` with the files in `checkers`.
  *
  * The pages also edit shared lists (`editors.ts`). In the workload "edits" they do nothing else, and servers pause and
- * restart as well. Half of its seeds have only a signaling server.
+ * restart as well. Half of its seeds have only a signaling server. The pages then type into a Yjs document
+ * (`typists.ts`).
  */
 
 import { setMaxListeners } from "node:events";
@@ -41,6 +42,7 @@ import { deployRelease } from "./releases.ts";
 import { restoreServer } from "./restore.ts";
 import { interruptServer } from "./server-faults.ts";
 import { changeLine, moveLargeValues } from "./slow-lines.ts";
+import { Typists } from "./typists.ts";
 import { SeedClock, withSeededGlobals } from "./virtual-time.ts";
 import { World } from "./world.ts";
 
@@ -157,7 +159,14 @@ async function run(world: World, editors: Editors, seed: number, without: readon
   if (plan.forgets !== undefined && !onlyEdits) await forgetWhileAway(world, browsers);
   await endSeed(world, browsers, () => editors.settle(browsers));
   await editors.finish(browsers, without);
-  if (onlyEdits) return;
+  if (onlyEdits) {
+    if (plan.isBusy === true || without.includes("typing")) return;
+    const strike = async (at: Browser): Promise<void> => {
+      if (!at.isBusy) Promise.resolve(step(at)).catch(history.onError);
+      if (outages.length > 0 && prng.chance(0.03)) await interruptServer(world, prng.pick(outages)!, () => undefined);
+    };
+    return new Typists(world, editors, browsers).run(strike, without);
+  }
   if (plan.forgets !== undefined) return checkForgotten(world, browsers);
   if (plan.slowestKbit !== undefined) return moveLargeValues(world, browsers);
   if (prng.chance(1 / 3) && !without.includes("restore")) await restoreServer(world, browsers);

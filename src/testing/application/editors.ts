@@ -1,7 +1,7 @@
 /** Lets the pages of a seed edit shared lists, and has `src/testing/edits` judge the result. */
 
 import type { Prng } from "../../base/prng.ts";
-import type { EditEvent, Logged, Refusal } from "../edits/edit-log.ts";
+import type { EditEvent, EditLog, Logged, Refusal } from "../edits/edit-log.ts";
 import { BUCKET, EditingPage, keysOfRound, readFinal, titleOfRound } from "../edits/editing-page.ts";
 import { judge } from "../edits/judge.ts";
 import { describeEvent, storyOf } from "../edits/story.ts";
@@ -38,11 +38,15 @@ export class Editors {
     this.#world = world;
     this.#prng = prng;
     world.history.onRemark = (text) => this.#append({ type: "note", text });
-    world.onDiscard = ({ browser, person }) => this.#log({ type: "discard", device: `${browser}/${person}` });
+    world.onDiscard = ({ browser, person }) => this.record({ type: "discard", device: `${browser}/${person}` });
     // A page can be told of a conflict as soon as it delivers its outbox.
     world.onPageOpened = (app) => void (app.visit.isOldBuild || app.isOver || this.#pageOf(app));
     world.onPageClosed = ({ name }) => this.#append({ type: "closed", page: name });
     world.onCommit = (host, node, name, bytes) => this.#onCommit(host, node, name, bytes);
+  }
+
+  get events(): readonly Logged[] {
+    return this.#events;
   }
 
   /** Records from now on who can reach whom. */
@@ -105,10 +109,16 @@ export class Editors {
       finals: await world.wait(Promise.all(keys.map((key) => readFinal(reader.store, key)))),
       refusals: [...this.#refusals.values()].flat(),
     };
-    const { totals, findings } = judge(log);
-    for (const [fate, count] of Object.entries(totals)) history.sometimes.count(`edits ${fate}`, count);
-    for (const { rule } of findings) history.sometimes.count(`finding ${rule}`);
     if (plan.servers === 1) history.reached("lists are edited through one server");
+    this.judge(log, ignored);
+  }
+
+  /** Fails the seed with the first finding whose rule is not ignored. */
+  judge(log: EditLog, ignored: readonly string[]): void {
+    const { history } = this.#world;
+    const { totals, typing, findings } = judge(log);
+    for (const [fate, count] of Object.entries(typing ?? totals)) history.sometimes.count(`edits ${fate}`, count);
+    for (const { rule } of findings) history.sometimes.count(`finding ${rule}`);
     const finding = findings.find(({ rule }) => !ignored.includes(rule));
     if (finding === undefined) return;
     this.story = storyOf(log, finding);
@@ -135,7 +145,7 @@ export class Editors {
     const all = new Set(new TextDecoder().decode(bytes).match(STORED_ID));
     const ids = [...all].filter((id) => !this.#copies.has(`${node} ${id}`));
     for (const id of ids) this.#copies.add(`${node} ${id}`);
-    if (ids.length > 0) this.#log({ type: "stored", host, node, key, ids });
+    if (ids.length > 0) this.record({ type: "stored", host, node, key, ids });
   }
 
   /** Older releases make other promises, and a device that has not met the cluster has no outbox yet. */
@@ -153,13 +163,13 @@ export class Editors {
         isHasty: this.#world.plan.hasDevices === true,
         below: (bound) => this.#prng.below(bound),
         isOpen: () => !app.isOver,
-        log: (event) => this.#log(event),
+        log: (event) => this.record(event),
       });
     this.#pages.set(app, page);
     return page;
   }
 
-  #log(event: EditEvent): void {
+  record(event: EditEvent): void {
     this.#append(event);
     const address = `${BUCKET}/${"key" in event ? event.key : ""}`;
     this.#world.history.note(`${address} ${describeEvent(event)}`, { address });
@@ -174,4 +184,4 @@ export class Editors {
   }
 }
 
-const deviceOf = ({ visit }: Application): string => `${visit.browser}/${visit.person}`;
+export const deviceOf = ({ visit }: Application): string => `${visit.browser}/${visit.person}`;

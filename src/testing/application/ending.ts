@@ -51,7 +51,23 @@ export async function endSeed(
     world,
     browsers.flatMap(({ apps }) => apps),
   );
-  // Each person returns once, because only that person's pages may deliver its outbox.
+  await returnEveryone(world, browsers, onDrained);
+  // A server that was restored from before the floor counts in no quorum until it has copied its partitions again.
+  const hasJoined = () => world.servers.every(({ store }) => store.status.state !== "joining");
+  if (!hasJoined()) {
+    await world.expect(hasJoined, "served", () => "a server does not finish joining");
+    await drain(world, browsers);
+  }
+  for (const browser of browsers) await checkReached(world, browser);
+  await checkFinalValues(world);
+}
+
+/** Each person returns once, because only that person's pages may deliver its outbox. */
+export async function returnEveryone(
+  world: World,
+  browsers: readonly Browser[],
+  onDrained: () => Promise<void>,
+): Promise<void> {
   for (const turn of [0, 1]) {
     for (const browser of browsers) {
       const person = PERSONS[browser.plan.type][turn];
@@ -64,14 +80,6 @@ export async function endSeed(
     await drain(world, browsers);
     await onDrained();
   }
-  // A server that was restored from before the floor counts in no quorum until it has copied its partitions again.
-  const hasJoined = () => world.servers.every(({ store }) => store.status.state !== "joining");
-  if (!hasJoined()) {
-    await world.expect(hasJoined, "served", () => "a server does not finish joining");
-    await drain(world, browsers);
-  }
-  for (const browser of browsers) await checkReached(world, browser);
-  await checkFinalValues(world);
 }
 
 export async function checkFinalValues(world: World): Promise<void> {

@@ -7,6 +7,7 @@ import type { Clock } from "../../driver/ports.ts";
 
 /** More timers than this in one instant are a loop without a delay. */
 const TIMERS_AT_ONCE_MAX = 20_000;
+const CHAIN_MAX = 5;
 
 export class SeedClock extends LeapingClock {
   #timersAtOnce = 0;
@@ -34,18 +35,62 @@ export class SeedClock extends LeapingClock {
   }
 }
 
-/** The timers of one page. None of them runs once the page is gone. */
+/** The timers of one page. None of them runs once the page is gone, and they are late while it is hidden. */
 export class PageClock implements Clock {
   isStopped = false;
   readonly now: () => Millis;
   readonly wall: () => Millis;
-  readonly after: Clock["after"];
+  readonly #clock: Clock;
+  /** While the page is hidden: how often its chained timers may fire. */
+  #chainedMs: Millis | undefined;
+  /** The number of timers that have led to the one that is running. */
+  #depth = 0;
+  /** The timers that are due, and wait for the page to be woken. */
+  readonly #late = new Set<() => void>();
 
   constructor(clock: Clock, aheadMs: Millis = 0) {
+    this.#clock = clock;
     this.now = () => clock.now();
     this.wall = () => clock.wall() + aheadMs;
-    this.after = (ms, callback) => clock.after(ms, () => void (this.isStopped || callback()));
   }
+
+  get isHidden(): boolean {
+    return this.#chainedMs !== undefined;
+  }
+
+  /** As in Chromium, timers then fire once a second, and those at the end of a chain of five once in `chainedMs`. */
+  hide(chainedMs: Millis): void {
+    this.#chainedMs = chainedMs;
+  }
+
+  show(): void {
+    this.#chainedMs = undefined;
+    for (const fire of [...this.#late]) if (this.#late.has(fire)) fire();
+  }
+
+  readonly after: Clock["after"] = (ms, callback) => {
+    const depth = this.#depth + 1;
+    const stop = (): void => {
+      cancel();
+      this.#late.delete(fire);
+    };
+    const fire = (): void => {
+      if (this.#late.has(fire)) stop();
+      this.#depth = depth;
+      try {
+        if (!this.isStopped) callback();
+      } finally {
+        this.#depth = 0;
+      }
+    };
+    let cancel = this.#clock.after(ms, () => {
+      if (this.#chainedMs === undefined) return fire();
+      const everyMs = depth > CHAIN_MAX ? this.#chainedMs : 1_000;
+      this.#late.add(fire);
+      cancel = this.#clock.after(everyMs - (this.now() % everyMs), fire);
+    });
+    return stop;
+  };
 }
 
 /**

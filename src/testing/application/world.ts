@@ -14,6 +14,7 @@ import { type Invariant, InvariantViolation } from "../../sim/checkers/invariant
 import { TabringStore } from "../../store.ts";
 import { decodeRecord } from "../../wire/record.ts";
 import { BUCKET } from "../edits/editing-page.ts";
+import { DOCUMENT } from "../edits/typing-page.ts";
 import { nodeId, randomBytes } from "../memory-nodes.ts";
 import { Application } from "./application.ts";
 import type { DiskChecker } from "./checkers/disks.ts";
@@ -54,6 +55,8 @@ export class World {
   patienceMs = 120_000;
   /** The limit in the roles that are set from now on. */
   valueBytes = VALUE_BYTES;
+  /** Whether the roles that are set from now on allow the typists' room. */
+  allowsPresence = false;
   readonly #setAside: SetAsideChecker;
   #nodes = 0;
   #ids = 0;
@@ -167,6 +170,7 @@ export class World {
       read: buckets.map((kind) => `${kind}/`),
       write: [...writable.map((kind) => `${kind}/`), `private/${guest}`],
       documents: { write: ["/"] },
+      ...(this.allowsPresence && { presence: [DOCUMENT] }),
       limits: { valueBytes: this.valueBytes, links: 32 },
     };
     if (denied !== undefined) this.onceDenied.add(denied);

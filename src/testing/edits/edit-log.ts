@@ -56,7 +56,29 @@ export interface Shown {
 
 type OfEdit = { readonly key: string; readonly id: string };
 
+export type Roster = "presence" | "awareness";
+
+/** What a page logs of its Yjs document and its room (`typing-page.ts`). */
+export type TypingEvent = { readonly page: string } &
+  /** The user has typed the id and a semicolon. `isKept` if the store is open and the device has an outbox. */
+  (
+    | { readonly type: "typed"; readonly device: string; readonly id: string; readonly isKept: boolean }
+    /** The provider has called the page's first `words` saved: on a quorum if `isSpread`, or else at least on the device. */
+    | { readonly type: "saved"; readonly words: number; readonly isSpread: boolean }
+    /** The text that the page shows when the cluster is at rest. */
+    | { readonly type: "reads"; readonly text: string }
+    /** The page has entered the room, or has created a provider. */
+    | { readonly type: "joined"; readonly roster: Roster }
+    /** The page's store has closed. */
+    | { readonly type: "left" }
+    | { readonly type: "moved"; readonly cursor: number }
+    /** The other pages that the page now lists, with their cursors. */
+    | { readonly type: "sees"; readonly roster: Roster; readonly cursors: Readonly<Record<string, number>> }
+    | { readonly type: "visibility"; readonly isHidden: boolean }
+  );
+
 export type EditEvent =
+  | TypingEvent
   | Call
   | Shown
   /** An update's function was given `input`, and appended `item`. */
@@ -129,4 +151,6 @@ export interface EditLog {
   readonly events: readonly Logged[];
   readonly finals: readonly FinalValue[];
   readonly refusals: readonly Refusal[];
+  /** The final text of the Yjs document. Undefined if no page has opened it. */
+  readonly text?: string | undefined;
 }

@@ -7,12 +7,16 @@
  * 3. An edit becomes a conflict only for one of a few reasons (`conflict-reasons.ts`), and counts as saved only when
  *    another device has it. The harness's record of its faults decides both (`connectivity.ts`).
  * 4. Values have only what users wrote, in order, and live values neither step back nor stay stale (`value-rules.ts`).
+ * 5. Every character that is typed into a Yjs text is there once, or was reported as unsaved (`text-rules.ts`).
+ * 6. Presence and awareness list every open, linked page without a gap, and no closed one (`presence-rules.ts`).
  */
 
 import { Connectivity } from "./connectivity.ts";
 import type { EditLog } from "./edit-log.ts";
 import { fateOf, rulesBrokenBy } from "./edit-rules.ts";
 import { KeyHistory } from "./key-history.ts";
+import { judgePresence } from "./presence-rules.ts";
+import { judgeText } from "./text-rules.ts";
 import { neverWritten, outOfOrder, stale, stepsBack, untold } from "./value-rules.ts";
 import type { Finding, Verdict } from "./verdict.ts";
 
@@ -40,5 +44,8 @@ export function judge(log: EditLog): Verdict {
     }
     for (const rule of valueRules) for (const found of rule(history)) findings.push({ ...found, key });
   }
-  return { totals, findings };
+  if (log.text === undefined) return { totals, findings };
+  const [text, presence] = [judgeText(log, log.text), judgePresence(log)];
+  const typing = { ...text.totals, "pairs of pages": presence.checked };
+  return { totals, typing, findings: [...findings, ...text.findings, ...presence.findings] };
 }
