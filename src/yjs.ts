@@ -116,7 +116,8 @@ export class TabringProvider {
   readonly whenSynced: Promise<this>;
   /**
    * The number of this page's changes that have not reached a quorum of nodes yet. It includes the edits that are made
-   * while the provider is disconnected, or after its store has closed.
+   * while the provider is disconnected, or after its store has closed. Edits that an earlier page or provider has left in
+   * the outbox count as one.
    */
   readonly unspread: Live<number>;
   readonly #store: Store;

@@ -17,6 +17,7 @@ import { LiveSource } from "../../values/live.ts";
 import { intervalMs } from "../guest-traffic.ts";
 import { throttle } from "../throttle.ts";
 import { Drafts } from "./drafts.ts";
+import { prefixOf } from "./pieces.ts";
 import { reportUnexpected } from "./retries.ts";
 import type { StoredDocument } from "./stored-document.ts";
 import { Twins } from "./twins.ts";
@@ -97,6 +98,9 @@ export class PendingChanges {
       this.#show();
       this.#saveSoon();
     }, subject.ended);
+    // What an earlier page or provider has left in the outbox is in this document too, and is only on the device.
+    const prefix = `$yjs/${prefixOf(subject.name)}`;
+    if ([...host.files().device.outbox.keys()].some((key) => key.startsWith(prefix))) this.#changes.belowQuorum = 1;
     const uncount = store.unspread.subscribe(() => this.#show());
     subject.ended.addEventListener("abort", () => {
       uncount();

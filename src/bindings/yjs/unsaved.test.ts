@@ -57,6 +57,19 @@ test("offline edits that a sign-out discards stay counted, and are reported", as
   expect([provider.unspread.current, errors]).toEqual([1, [expect.any(NotReadyError)]]);
 });
 
+test("offline edits stay counted after a reload, until a node has them", async () => {
+  const { cluster, guest } = await writer();
+  const before = await opened(guest);
+  cluster.cut([1]);
+  type(before, "offline");
+  await before.flush();
+  const after = await opened(await cluster.restart(1));
+  expect(after.unspread.current).toBe(1);
+  cluster.heal();
+  await cluster.pass(20_000);
+  expect(after.unspread.current).toBe(0);
+});
+
 test("a provider whose store has closed reports nothing once another has taken over its document", async () => {
   const { cluster, a } = await twoMembers();
   const old = await opened(a);
