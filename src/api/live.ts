@@ -17,7 +17,8 @@ export interface Live<Value> extends AsyncIterable<Value> {
    * Whether the value is up to date.
    * - "loading": no value is known yet.
    * - "live": changes are being received.
-   * - "offline": too few nodes are reachable, or `error` prevents updates, so changes may be missing.
+   * - "offline": too few nodes are reachable, only this device's tabs are, or `error` prevents updates, so changes may
+   *   be missing.
    *
    * When a light client or guest connects to another member, or to one that has restarted, that member's result
    * replaces what the page had, so writes that a restored server has lost disappear. A member's page instead gives
