@@ -19,6 +19,7 @@ import { dormancyMutants } from "./dormancy-mutants.ts";
 import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
 import { guardMutants } from "./guard-mutants.ts";
+import { bindingMutants } from "./binding-mutants.ts";
 import { writeMutants } from "./write-mutants.ts";
 import { guestMutants } from "./guest-mutants.ts";
 import { historyMutants } from "./history-mutants.ts";
@@ -84,6 +85,7 @@ export const mutants = [
   ...applicationMutants,
   ...guardMutants,
   ...writeMutants,
+  ...bindingMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

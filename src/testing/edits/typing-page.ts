@@ -31,7 +31,6 @@ export class TypingPage {
   readonly #doc: Y.Doc;
   readonly #here: Presence<Cursor>;
   #provider!: TabringProvider;
-  #providers = 0;
   #typed = 0;
   #cursor = 0;
 
@@ -73,7 +72,7 @@ export class TypingPage {
     const { page, device, below, hasOutbox = () => true } = this.#options;
     const id = `${page}.t${++this.#typed}`;
     const gaps = [0, ...[...this.text.matchAll(/;/g)].map(({ index }) => index + 1)];
-    const isKept = hasOutbox() && this.#store.status.state !== "closed";
+    const isKept = hasOutbox() && !this.#isClosed;
     this.#log({ type: "typed", page, device, id, isKept });
     this.#doc.getText().insert(gaps[below(gaps.length)]!, `${id};`);
     this.#logCount(this.#provider);
@@ -112,11 +111,14 @@ export class TypingPage {
     this.#log({ type: "reads", page: this.#options.page, text: this.text });
   }
 
+  get #isClosed(): boolean {
+    return this.#store.unspread.state === "offline";
+  }
+
   #provide(): void {
     const { page, bucket = DOCUMENT, onAwareness } = this.#options;
     const provider = (this.#provider = new TabringProvider(this.#store, bucket, this.#doc));
     const { awareness } = provider;
-    this.#providers++;
     onAwareness?.(awareness);
     this.#log({ type: "joined", page, roster: "awareness" });
     awareness.setLocalState({ page, cursor: this.#cursor });
@@ -134,13 +136,12 @@ export class TypingPage {
 
   #logCount(provider: TabringProvider): void {
     if (provider !== this.#provider || provider.unspread.current > 0) return;
-    // A later provider does not count what its predecessor has left in the outbox.
-    this.#log({ type: "saved", page: this.#options.page, words: this.#typed, isSpread: this.#providers === 1 });
+    this.#log({ type: "saved", page: this.#options.page, words: this.#typed, isSpread: true });
   }
 
   #see(roster: Roster, others: readonly Cursor[]): void {
     const { page } = this.#options;
-    if (this.#store.status.state === "closed") return this.#log({ type: "left", page });
+    if (this.#isClosed) return this.#log({ type: "left", page });
     this.#log({ type: "sees", page, roster, cursors: Object.fromEntries(others.map((it) => [it.page, it.cursor])) });
   }
 
