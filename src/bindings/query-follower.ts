@@ -26,7 +26,7 @@ const PROBE_MS: Millis = 10_000;
 const POLL_MS: Millis = 2_000;
 const RETRY_MS_MIN: Millis = 250;
 const RETRY_MS_MAX: Millis = 4_000;
-/** A store that has just opened gets this long to reach its cluster, as it does for a bucket's live values. */
+/** A query waits at least this long for its store to reach the cluster. */
 const STARTING_MS: Millis = 2_000;
 
 export interface QueryRange {
@@ -86,6 +86,7 @@ class QueryFollower {
   readonly #show: Show;
   readonly #over: AbortSignal;
   #hasResult = false;
+  #wasLive = false;
   #retryMs = RETRY_MS_MIN;
   #isWoken = false;
   #endSleep = (): void => undefined;
@@ -112,9 +113,13 @@ class QueryFollower {
         await this.#follow(feed.signal).finally(() => feed.abort());
       } catch (error) {
         if (this.#over.aborted) return;
-        const isStarting = !this.#hasResult && this.#host.now() < startedAt + STARTING_MS;
+        // A store that has just opened gets as long for its first link as it does for a bucket's live values.
+        const { device } = this.#host.files();
+        const isStarting =
+          !this.#hasResult && (device.patienceMs(false) > 0 || this.#host.now() < startedAt + STARTING_MS);
+        const state = !this.#wasLive && device.firstLinkMs > 0 ? "loading" : "offline";
         if (!isUnavailable(error)) this.#show("offline", undefined, error as Error);
-        else if (!(isStarting && error instanceof NotReadyError)) this.#show("offline", await this.#staleResult());
+        else if (!(isStarting && error instanceof NotReadyError)) this.#show(state, await this.#staleResult());
         await this.#sleep(this.#retryMs);
         if (!isStarting) this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
       }
@@ -161,7 +166,7 @@ class QueryFollower {
 
   async #refresh() {
     const result = await this.#read("strong", this.#range.limit);
-    this.#hasResult = true;
+    this.#hasResult = this.#wasLive = true;
     this.#retryMs = RETRY_MS_MIN;
     this.#show("live", result);
     return result;

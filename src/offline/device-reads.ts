@@ -34,6 +34,16 @@ export class DeviceReads {
   async get(key: Key, given: ReadOptions, needsValue: boolean): Promise<Looked> {
     const [host, device] = [this.#host, this.#device];
     const options = { ...given, endsAt: endOf(host, given) };
+    const got = await this.#get(key, options, needsValue);
+    if (!needsValue || got.reached || got.siblings.length > 0 || device.firstLinkMs === 0) return got;
+    const isLinking = () => device.firstLinkMs > 0 && !host.closed.aborted;
+    await pauseWhile(host, isLinking, options.endsAt.leftMs / 2, options.signal);
+    options.signal?.throwIfAborted();
+    return this.#get(key, options, needsValue);
+  }
+
+  async #get(key: Key, options: ReadOptions & { readonly endsAt: Deadline }, needsValue: boolean): Promise<Looked> {
+    const [host, device] = [this.#host, this.#device];
     if (device.cache.unread.has(key)) await device.loading(key, true);
     const [since, waiting] = [device.cache.tick, this.#drafts.of(key)];
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);

@@ -162,6 +162,19 @@ export class Device {
     return isLinking ? Math.max(0, this.#openedAt + UNKNOWN_MS - this.#clock.now()) : 0;
   }
 
+  /**
+   * How much longer a newly opened member waits for its first links before it reports that it has found nothing. Its
+   * own replica answers at once, but lacks whatever was written in its absence.
+   */
+  get firstLinkMs(): Millis {
+    const leftMs = this.#openedAt + UNKNOWN_MS - this.#clock.now();
+    if (leftMs <= 0) return 0;
+    const { state, links } = this.contact;
+    // No link is coming if the signaling server lists no other device.
+    const isDeserted = links.facts!.servers === 0 && links.facts!.desertedMs > 0;
+    return state === "settling" || state === "returning" || (state === "offline" && !isDeserted) ? leftMs : 0;
+  }
+
   /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
   async open(disk: DeviceDisk | undefined): Promise<void> {
     this.#openedAt = this.contact.links.changedAt = this.#clock.now();
