@@ -152,6 +152,8 @@ export interface Store extends AsyncDisposable {
    * counting once a keeping server has it or, for a guest or light client, the cluster's only member. Pending writes
    * are replicated when other nodes become reachable, and with the `cache` option the count survives a reload. The
    * quorum must include another device than this browser, if the cluster has one; see {@link StoreStatus.otherDevices}.
+   *
+   * Once the store has closed, `state` is "offline", and 0 does not mean that everything is saved.
    */
   readonly unspread: Live<number>;
   /**

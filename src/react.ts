@@ -212,7 +212,11 @@ export function useBucket<Value, Output extends Value = Value, Input = Output>(
  * ```ts
  * import { useLive, useStore } from "tabring/react";
  *
- * const Saved = () => (useLive(useStore().unspread) === 0 ? "Saved" : "Saved here only");
+ * function Saved() {
+ *   const { unspread } = useStore();
+ *   const writes = useLive(unspread);
+ *   return unspread.state === "offline" ? "Closed. Edits are not saved" : writes === 0 ? "Saved" : "Saved here only";
+ * }
  * ```
  */
 export function useLive<Value>(live: Live<Value>): Value {
@@ -231,8 +235,9 @@ export function useLive<Value>(live: Live<Value>): Value {
 
 /**
  * Like `useState`, but backed by one key of a bucket with default options. The value is undefined if the key has no
- * value, and while the state is "loading". If a guest may not read the key, the value is undefined and the state is
- * "offline"; `useLive` gives access to the `AccessError`.
+ * value, and while the state is "loading". While the state is "offline", the key may have a value that this device
+ * lacks, so store a default only while it is "live". If a guest may not read the key, the value is undefined and the
+ * state is "offline"; `useLive` gives access to the `AccessError`.
  *
  * The setter accepts a value, an updater function as for `update`, or undefined to delete the key. It re-renders
  * immediately, and returns a promise that resolves when the edit is saved. If the promise rejects, with the same errors
@@ -272,7 +277,10 @@ export function useValue<Value>(
 
 /**
  * Returns the entries of a bucket with default options, sorted by key, and re-renders the component when they change.
- * The array is empty while loading. Unchanged entries keep their identity. Throws like `useStore` and `bucket.live`.
+ * Unchanged entries keep their identity. Throws like `useStore` and `bucket.live`.
+ *
+ * As for `bucket.list`, the array has the non-enumerable property `complete`. It is false while the list is loading,
+ * offline or refused, and an empty array then does not mean that there are no entries.
  *
  * ```ts
  * import { useList } from "tabring/react";
@@ -280,9 +288,14 @@ export function useValue<Value>(
  * const Notes = () => useList<string>("notes", { prefix: "2026-" }).map(({ value }) => value);
  * ```
  */
-export function useList<Value>(bucket: string, options?: ListOptions): readonly Entry<Value>[] {
+export function useList<Value>(
+  bucket: string,
+  options?: ListOptions,
+): readonly Entry<Value>[] & { readonly complete?: boolean } {
   parseArgument("The second argument of useList", options ?? {}, OBJECT, NOTHING);
-  return useLive(useBucket<Value>(bucket).live(options));
+  const live = useBucket<Value>(bucket).live(options);
+  const [entries, complete] = [useLive(live), live.state === "live"];
+  return useMemo(() => Object.defineProperty([...entries], "complete", { value: complete }), [entries, complete]);
 }
 
 /**

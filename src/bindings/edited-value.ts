@@ -29,8 +29,11 @@ export class EditedValue<Value> {
   readonly #writes: Set<Promise<void>>;
   /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
   #text: string | undefined;
-  /** The result of the last edit. It is shown in place of the live value while `#pins` is above 0. */
-  #edited: Value | undefined;
+  /**
+   * The results of the edits since `#pins` was last 0, without those that were rejected or that precede a saved one.
+   * The last is shown in place of the live value.
+   */
+  #edits: { value: Value | undefined }[] = [];
   #pins = 0;
   readonly #lacksOutbox: () => boolean;
   /** The unsettled edits of a store without an outbox, whose live values do not show waiting functions. */
@@ -59,7 +62,9 @@ export class EditedValue<Value> {
     const change = given && isQueued ? repeatable(given) : given;
     // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
     const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
-    const value = (this.#edited = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value)));
+    const value = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value));
+    const own = { value };
+    this.#edits.push(own);
     const { current } = this.#stored;
     const saved = isQueued ? this.#writeQueued({ change, value }) : this.#write({ change, value });
     // A complete value stays until it is saved, because a concurrent put could outrank it in the middle of a word.
@@ -67,12 +72,19 @@ export class EditedValue<Value> {
     const isMissing = this.#stored.current === current && JSON.stringify(current) !== JSON.stringify(value);
     const isPinned = isQueued || change === undefined || isMissing;
     if (isPinned) this.#pins++;
-    const end = (): void => {
+    const end = (isSaved: boolean): void => {
       this.#writes.delete(ended);
       if (isPinned) this.#pins--;
+      // A rejected edit must leave the screen even while an earlier one is still being saved.
+      const at = this.#edits.indexOf(own);
+      if (this.#pins === 0) this.#edits = [];
+      else if (at >= 0) this.#edits.splice(isSaved ? 0 : at, isSaved ? at : 1);
       this.#show();
     };
-    const ended = saved.then(end, end);
+    const ended = saved.then(
+      () => end(true),
+      () => end(false),
+    );
     this.#writes.add(ended);
     this.#show();
     return saved;
@@ -92,9 +104,10 @@ export class EditedValue<Value> {
       queueMicrotask(() => {
         if (runs !== this.#runs) return;
         try {
-          this.#edited = waiting
+          const latest = waiting
             .slice(waiting.indexOf(write) + 1)
             .reduce<Value | undefined>((before, { change, value }) => (change ? change(before) : value), result);
+          if (this.#edits.length > 0) this.#edits.at(-1)!.value = latest;
           this.#show();
         } catch {
           // A later function has thrown, which its own write will report.
@@ -112,7 +125,7 @@ export class EditedValue<Value> {
   }
 
   #show(): void {
-    const value = this.#pins > 0 ? this.#edited : this.#stored.current;
+    const value = this.#pins > 0 ? this.#edits.at(-1)!.value : this.#stored.current;
     const [{ current }, text] = [this.shown, JSON.stringify(value)];
     // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
     const isSame = text === this.#text && isUnchanged(current, text);

@@ -137,6 +137,16 @@ test("lists, counters and the status follow the cluster, even if the options are
   await eventually(() => last().state).toBe("alone");
 });
 
+test("an empty list of useList is complete only while it is live", async () => {
+  const { cluster, store } = await open();
+  const { last, rendered } = mount({ store }, () => useList("notes"));
+  expect(rendered[0]!.complete).toBe(false);
+  await eventually(() => last().complete).toBe(true);
+  cluster.cut([0]);
+  await cluster.pass(15_000);
+  await eventually(() => [last(), last().complete]).toEqual([[], false]);
+});
+
 test("useLiveQuery reports an error, follows the table, and never shows the items of earlier arguments", async () => {
   const { store, other } = await open();
   await other.setTable("other", { partition: "id" });

@@ -87,7 +87,8 @@ export class FileLists {
     const view: LiveSource<Value> = new LiveSource(map([]), "loading", () => {
       const stop = entries.subscribe((all) => view.set(map(all), entries.state, false, entries.error));
       const end = (): void => {
-        view.set(view.current, "offline", false, view.error);
+        // Closing the store has just taken the puts that it has not saved off the bucket's list.
+        view.set(map(entries.current), "offline", false, view.error);
         view.end();
       };
       if (over.aborted) end();

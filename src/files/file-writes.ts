@@ -146,6 +146,7 @@ export class FileWrites {
     const hide = host.preview(draft.key, null);
     try {
       const { set = EMPTY, reached = false } = (await reading) ?? {};
+      host.files().assertOpen();
       if (reached || set.siblings.length > 0 || draft.row === undefined)
         return await this.#deleteCovered(name, set.clock, set);
       await host.drafts().queue(draft);

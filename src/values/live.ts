@@ -81,8 +81,8 @@ export class LiveSource<Value> implements Live<Value> {
   };
 
   /** Notifies all listeners if the value, state or error differs from before, or if `hasChanged` is true. */
-  set(given: Value, state: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
-    const value = this.#permitted(given);
+  set(given: Value, givenState: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
+    const [value, state] = [this.#permitted(given), this.#ended ? "offline" : givenState];
     this.#hasPendingChange ||= error !== this.#error;
     this.#error = error;
     this.#hasPendingChange ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;

@@ -146,7 +146,10 @@ export function bucketHost(
   device.watch(guest);
   showRefusedWrites(storeHost, device, () => guest()?.outbox, refusedWrites.emptyOnSignOut(closed, []));
   closed.addEventListener("abort", () => {
-    device.outbox.count.end();
+    const { count } = device.outbox;
+    count.end();
+    // A closed store sends nothing, and after a sign-out it counts nothing, so 0 no longer means that all is saved.
+    count.set(count.current, "offline");
     refusedWrites.end();
   });
   const nextTask = () => parts().clock.nextTask?.();

@@ -88,8 +88,17 @@ export function makeBucket<Value>(
     });
   };
 
+  /** Live values show a light client's write at once. Without an outbox, `unspread` has to count its call instead. */
+  const counted = <Result>(write: () => Promise<Result>): Promise<Result> => {
+    const { contact, isOpen, outbox } = host.device;
+    // A guest's bucket does the same in `guarded-bucket.ts`.
+    if (isOpen || !contact.isLight || host.guest()) return write();
+    const uncount = outbox.countCall();
+    return write().finally(uncount);
+  };
+
   const startEdit = <Result>(all: KeyForms, asked: Timed, call: (allowed: KeyForms) => Promise<Result>) =>
-    host.followed.editing(all, () => start("write", all, asked, call));
+    counted(() => host.followed.editing(all, () => start("write", all, asked, call)));
 
   /** An explicit `timeoutMs` is counted from the start of the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
@@ -201,7 +210,7 @@ export function makeBucket<Value>(
       formsOf: (key) => formsOf(name, key, keys),
       encode,
       encodesJson: !given?.codec || isJsonCodec(given.codec),
-      whenReady,
+      whenReady: (asked, write) => counted(() => whenReady(asked, write)),
       check(all, bytes, asked) {
         const { fresh } = writable(all);
         host.prepare(fresh, bytes && sealed(fresh, bytes), { ...BLANK, ...quorums, ...asked }, { at: host.wall() });

@@ -58,7 +58,7 @@ export interface BulkSteps<Value> extends Encoding<Value> {
   readonly lists: BucketLists<Value>;
   /** Whether `encode` makes the same bytes of a value and of its `jsonCopy`. */
   readonly encodesJson: boolean;
-  /** Starts a call once a sealed bucket has its cipher. */
+  /** Starts the writes of a call once a sealed bucket has its cipher. */
   readonly whenReady: <Result>(asked: Asked, call: () => Promise<Result>) => Promise<Result>;
   /** Throws if the write would be rejected without being sent. */
   readonly check: (forms: KeyForms, bytes: Uint8Array | null, asked: Asked) => void;

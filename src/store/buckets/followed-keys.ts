@@ -297,8 +297,11 @@ export class FollowedKeys {
     this.isWidening = false;
     for (const cancel of this.#timers.values()) cancel();
     for (const { cancel } of this.#own.values()) cancel?.();
+    // The calls of these writes are about to reject, and the live values of a closed store do not change again.
+    const unsaved = [...this.#own].flatMap(([key, { stored }]) => (stored === undefined ? key : []));
+    for (const key of unsaved) this.#own.delete(key);
     this.state = "offline";
-    this.#show([]);
+    this.#show(unsaved);
   }
 
   async #follow(): Promise<void> {
