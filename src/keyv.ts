@@ -9,7 +9,7 @@
 
 import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
-import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll } from "./bindings/adapted-bucket.ts";
+import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll, readKey } from "./bindings/adapted-bucket.ts";
 import { TEXT, parseOptions } from "./driver/arguments.ts";
 import { DELETE_FINDS } from "./store/change-traits.ts";
 import type { DeleteFinds } from "./offline/request-host.ts";
@@ -19,9 +19,9 @@ export interface KeyvOptions {
   /** The bucket that holds the entries. Defaults to "keyv". */
   readonly bucket?: string;
   /**
-   * What `iterator` and `clear` do if too few nodes reply to find all keys: "reject" with an `IncompleteListError`, or
-   * "accept" the keys that were found. By default `clear` rejects, and `iterator` accepts them with a warning, except
-   * in a namespace of Keyv 6, where it rejects too.
+   * What a call does if too few nodes reply to find all keys, or to confirm that a key which the device lacks does not
+   * exist: "reject" with an `IncompleteListError`, or "accept" what was found. By default `clear` rejects, and `get`,
+   * `has` and `iterator` accept it with a warning. In a namespace of Keyv 6, `iterator` rejects too.
    */
   readonly incomplete?: "reject" | "accept";
 }
@@ -34,8 +34,9 @@ export interface KeyvOptions {
  * bucket's.
  *
  * Keyv 5 and 6 format keys differently, so neither reads the other's entries. In Keyv 6, `clear` and `iterator` without
- * a namespace cover all namespaces in the bucket. Keyv reports a failed `clear` as an `error` event unless you set
- * `throwOnErrors`. Bulk calls are not atomic.
+ * a namespace cover all namespaces in the bucket. Unless you set `throwOnErrors`, Keyv reports a failed call only as an
+ * `error` event: `set` then returns false, `get` returns undefined, and `clear` resolves. Offline, `delete` returns false
+ * for a key that the device does not have, and deletes it later. Bulk calls are not atomic.
  *
  * ```ts
  * import { Keyv } from "keyv";
@@ -57,13 +58,22 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
     return call(await bucket, address);
   };
   // Each version of Keyv has its own name for the type of a stored entry.
-  const get = async (key: string) => (await atKey(key, (open, address) => open.get(address))).value as never;
+  const get = async (key: string) =>
+    (await atKey(key, (open, address) => readKey(open, address, taken.incomplete))).value as never;
+  const errorListeners: ((error: unknown) => void)[] = [];
   const adapter: KeyvStoreAdapter = {
     // Keyv 5 offers `iterator` only if the adapter names a database that Keyv knows. The name has no other effect.
     opts: { ...taken, dialect: "redis" },
-    // Errors are reported by rejecting the call, so the adapter emits no events.
-    on: () => adapter,
-    get,
+    on(event, listener) {
+      if (event === "error") errorListeners.push(listener);
+      return adapter;
+    },
+    get: (key) =>
+      get(key).catch((error: unknown) => {
+        // Keyv 5 returns a failed read as a miss without an event, but it forwards the events of its adapter.
+        if ("namespace" in adapter) for (const listener of errorListeners) listener(error);
+        throw error;
+      }),
     // Without this method, Keyv 5 reports a failed read as a miss, and Keyv 6 reads one key after another.
     getMany: (keys) => Promise.all(keys.map(get)),
     // Without this method, Keyv 5.5.0 prefixes each key with the namespace twice and finds nothing.

@@ -2,7 +2,15 @@
 
 import type { Driver } from "unstorage";
 import type { Store } from "./api.ts";
-import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll, watchAll } from "./bindings/adapted-bucket.ts";
+import {
+  INCOMPLETE,
+  NO_ADAPTER,
+  adaptedBucket,
+  allEntries,
+  deleteAll,
+  readKey,
+  watchAll,
+} from "./bindings/adapted-bucket.ts";
 import { ANY, TEXT, kind, parseOptions } from "./driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
@@ -26,15 +34,16 @@ export interface UnstorageOptions {
   /** The bucket that holds the items. Defaults to "unstorage". */
   readonly bucket?: string;
   /**
-   * What `getKeys` and `clear` do if too few nodes reply to find all keys: "reject" with an `IncompleteListError`, or
-   * "accept" the keys that were found. By default `clear` rejects, and `getKeys` accepts them with a warning.
+   * What a call does if too few nodes reply to find all keys, or to confirm that a key which the device lacks does not
+   * exist: "reject" with an `IncompleteListError`, or "accept" what was found. By default `clear` rejects, and
+   * `getKeys`, `hasItem`, `getItem` and `getMeta` accept it with a warning.
    */
   readonly incomplete?: "reject" | "accept";
 }
 
 /**
  * Creates a driver for unstorage. `watch` reports changes from all devices, `setItem` accepts a `ttl` in seconds, and
- * `dispose` leaves the store open.
+ * `dispose` leaves the store open. A sign-out ends the reports, and is not reported as a removal.
  *
  * Throws an `InvalidArgumentError` if an option is invalid. The driver's methods reject with the same errors as a
  * bucket's, and report unknown options.
@@ -59,7 +68,8 @@ export default function tabring(options: UnstorageOptions): Driver {
     callOptions(call, asked);
     return bucket;
   };
-  const get = async (call: string, key: string, asked: unknown) => (await bucketFor(call, asked)).get(key);
+  const get = async (call: string, key: string, asked: unknown) =>
+    readKey(await bucketFor(call, asked), key, taken.incomplete);
   const watches = new Set<() => void>();
   return {
     name: "tabring",

@@ -1,6 +1,6 @@
 import { createStorage } from "unstorage";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { allEntries, watchAll } from "./adapted-bucket.ts";
+import { adaptedBucket, allEntries, watchAll } from "./adapted-bucket.ts";
 import { InvalidArgumentError } from "../driver/arguments.ts";
 import { type TestCluster, testCluster } from "../testing.ts";
 import tabring from "../unstorage.ts";
@@ -54,7 +54,7 @@ test("watch reports each change of any device once, expiry too, until the storag
 });
 
 test("a bucket of several pages is listed and watched in full", async () => {
-  const bucket = cluster.stores[0]!.bucket<string>("pages");
+  const bucket = await adaptedBucket<string>(cluster.stores[0]!, "pages");
   for (const key of "bcde") await bucket.put(key, key);
   expect((await allEntries(bucket, "", "reject", 2)).map(({ key }) => key)).toEqual([..."bcde"]);
   const events: string[] = [];

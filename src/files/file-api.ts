@@ -149,6 +149,8 @@ export interface Files {
    * version. Rejects with a `MissingChunkError` or a `CorruptChunkError` rather than return anything but the complete
    * content of one put. While the chunks from a member without a cache are missing, it returns the earlier version.
    *
+   * Offline, it also rejects with a `MissingChunkError` if the device knows nothing of the name, which may have a file.
+   *
    * ```ts
    * const file = await files(store, "photos").get("a.txt");
    * console.log(await file?.text());
@@ -157,12 +159,16 @@ export interface Files {
   get(name: string, options?: FileGetOptions): Promise<StoredFile | undefined>;
   /**
    * Returns the metadata of a name's versions, newest first: none if there is no file, and several after a conflict.
+   * The non-enumerable property `complete` is false if too few nodes replied, so versions may be missing.
    *
    * ```ts
    * for (const { version, size } of await files(store, "photos").versions("a.txt")) console.log(version, size);
    * ```
    */
-  versions(name: string, options?: { readonly signal?: AbortSignal }): Promise<readonly FileInfo[]>;
+  versions(
+    name: string,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<readonly FileInfo[] & { readonly complete?: boolean }>;
   /**
    * Deletes all versions that the name has now. `reached` and `local` mean the same as for a bucket's `delete`.
    *

@@ -9,7 +9,7 @@ import { Collector } from "./collector.ts";
 import { download } from "./download.ts";
 import type { CollectOptions, FileGetOptions, FileInfo, Files, StoredFile, TransferOptions } from "./file-api.ts";
 import { type Current, type FileBucket, codeOf } from "./file-bucket.ts";
-import { NotAFileError } from "./file-errors.ts";
+import { MissingChunkError, NotAFileError } from "./file-errors.ts";
 import { FileLists, infoOf } from "./file-lists.ts";
 import { FileWrites } from "./file-writes.ts";
 import { type Manifest, TYPE_LENGTH_MAX, earlierOf } from "./formats.ts";
@@ -87,7 +87,13 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
         const at = options.version === undefined ? 0 : infos.findIndex(({ version }) => version === options.version);
         if (current.reached && !current.local)
           void dropCopies(bucket, name, (id) => !current.versions.some(({ manifest }) => needs(manifest, id)));
-        if (infos[at] === undefined) return undefined;
+        if (infos[at] === undefined) {
+          // Undefined says that there is no such file, and an application would put one in its place. A device whose
+          // partners have all closed has nobody else to ask, so there the answer stands.
+          const isAnswered = current.reached || bucket.host.files().device.contact.state === "alone";
+          if (isAnswered || (current.siblings.length > 0 && options.version === undefined)) return undefined;
+          throw new MissingChunkError(name);
+        }
         const { manifest } = current.versions[at]!;
         const version = manifest.id + manifest.digest;
         if (failed !== undefined && (failed.version === version || restarts > RESTARTS_MAX)) {
@@ -111,7 +117,8 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
       const name = parseName(givenName);
       const { signal } = parseOptions<Stoppable>("versions", given, STOPPABLE, NOTHING, "refused");
       await writes.saving(name);
-      return infosOf(name, await bucket.current(name, "keep", signal));
+      const current = await bucket.current(name, "keep", signal);
+      return Object.defineProperty(infosOf(name, current), "complete", { value: current.reached });
     },
 
     async delete(givenName, given) {

@@ -27,20 +27,26 @@ export class UploadInterruptedError extends TabringError {
   }
 }
 
-/** No reachable node has one of the file's chunks. */
+/** No reachable node has one of the file's chunks, or too few nodes have replied to tell whether the file exists. */
 export class MissingChunkError extends TabringError {
   /** The file's name. */
   readonly file: string;
   /** The chunk's position in the file, from 0. */
   readonly chunk: number;
-  constructor(file: string, chunk: number) {
+  /** True if not even the file's metadata was found, so there may be no such file. `chunk` is then 0. */
+  readonly mayNotExist: boolean;
+  constructor(file: string, chunk?: number) {
     super(
       "missing-chunk",
-      `No reachable node has chunk ${chunk} of the file ${JSON.stringify(file)}. Nothing was changed. Retry when ` +
-        "this device and the file's writer are online. If the nodes that held the chunk are lost, put the file again.",
+      chunk === undefined
+        ? `This device does not have the file ${JSON.stringify(file)}, and too few nodes replied to tell whether it ` +
+            "exists. Nothing was changed. Retry when this device is online."
+        : `No reachable node has chunk ${chunk} of the file ${JSON.stringify(file)}. Nothing was changed. Retry when ` +
+            "this device and the file's writer are online. If the nodes that held the chunk are lost, put the file again.",
     );
     this.file = file;
-    this.chunk = chunk;
+    this.chunk = chunk ?? 0;
+    this.mayNotExist = chunk === undefined;
   }
 }
 

@@ -7,6 +7,7 @@
 import { composed } from "../base/spellings.ts";
 import type { FilePutResult, Files } from "./file-api.ts";
 import { type FileBucket, codeOf, isAbsence } from "./file-bucket.ts";
+import { MissingChunkError } from "./file-errors.ts";
 
 export interface SpelledPart {
   readonly bucket: FileBucket;
@@ -45,15 +46,29 @@ export function spelledFiles(parts: readonly SpelledPart[]): Files {
     },
 
     async get(name, options) {
-      let file = await typed.get(name, options);
-      for (const other of others) file ??= await other.get(name, options).catch(skipped);
-      return file;
+      // Offline, a spelling that the device does not know must not hide the file under one that it has.
+      let unknown: Error | undefined;
+      let isAbsent = false;
+      for (const calls of [typed, ...others])
+        try {
+          const file = await calls.get(name, options);
+          if (file !== undefined) return file;
+          isAbsent = true;
+        } catch (error) {
+          if (error instanceof MissingChunkError && error.mayNotExist) unknown ??= error;
+          else if (calls === typed) throw error;
+          else skipped(error);
+        }
+      if (unknown !== undefined && !isAbsent) throw unknown;
+      return undefined;
     },
 
     async versions(name, options) {
       let versions = await typed.versions(name, options);
-      for (const other of others)
-        if (versions.length === 0) versions = (await other.versions(name, options).catch(skipped)) ?? [];
+      for (const other of others) {
+        const found = versions.length === 0 ? await other.versions(name, options).catch(skipped) : undefined;
+        if (found !== undefined && (found.length > 0 || !found.complete)) versions = found;
+      }
       return versions;
     },
 
