@@ -8,7 +8,8 @@ import { type Kind, TEXTS, parseArgument } from "../../driver/arguments.ts";
 import { asError, callAside } from "../../driver/request-errors.ts";
 import { type ExtensionHost, extensionHost } from "../../store/extension-host.ts";
 import { isSignedOut, warnAside } from "../../values/live.ts";
-import { commitAtOnce, mutationsInFlight, rollBackUncommitted } from "./open-transactions.ts";
+import { isKnownDeleted } from "../deleted-keys.ts";
+import { commitAtOnce, mutationsInFlight, rollBackUncommitted, syncedKeys } from "./open-transactions.ts";
 import { type ListLimits, type PrefixList, PrefixLists, isDenied } from "./prefix-lists.ts";
 import { RowEdits } from "./row-edits.ts";
 import { type Fields, type Row, type RowKey, rowOf } from "./rows.ts";
@@ -17,7 +18,7 @@ import { type Fields, type Row, type RowKey, rowOf } from "./rows.ts";
 export interface TabringCollectionStatus {
   /** As for a `Live`. It is "live" only if that holds for every prefix. */
   readonly state: Live<unknown>["state"];
-  /** Why rows are missing or stale, such as an `AccessError` for each prefix that the guest may not list. */
+  /** Why rows are missing or stale, such as an `AccessError` for each prefix that the guest may not list, or the error of a closed store. */
   readonly errors: readonly Error[];
   /** The keys that have no row, because the value cannot be read, is no object, or belongs under another key. */
   readonly unreadable: readonly UnreadableEntry[];
@@ -26,7 +27,6 @@ export interface TabringCollectionStatus {
 export type SyncParams = Parameters<SyncConfig<Fields, RowKey>["sync"]>[0];
 
 export interface Settings extends ListLimits {
-  readonly name: string;
   readonly options: Partial<BucketOptions<Fields>>;
   readonly prefix: readonly string[] | ((store: Store) => unknown);
   readonly getKey: (row: Fields) => RowKey;
@@ -59,7 +59,11 @@ export class CollectionSync {
   #shown = new Map<PrefixList, Shown>();
   #prefixes: string | undefined;
   #failure: Error | undefined;
+  /** What a write gets once the store has closed. */
+  #closed: Error | undefined;
   #hasLoaded = false;
+  /** The collection may have rows from a server's rendering, which no list has confirmed or refuted yet. */
+  #mayHaveStrays = true;
   #isDue = false;
   #isStopped = false;
 
@@ -138,23 +142,24 @@ export class CollectionSync {
     const before = this.#shown;
     this.#shown = new Map(lists.map((list) => [list, this.#read(list, before.get(list))]));
     const state = this.#stateOf(lists);
-    const isFirstLoad = !this.#hasLoaded && state !== "loading";
-    this.#hasLoaded ||= isFirstLoad;
+    this.#hasLoaded ||= state !== "loading";
     // TanStack DB can hold changes back while a write is in flight, except after `truncate`. Rows that the user may no
-    // longer see must go at once. So must rows from a server's rendering or an earlier store that the lists lack.
+    // longer see must go at once. So must rows from a server's rendering that the lists lack.
     const isLost = ([list, { rows }]: [PrefixList, Shown]) =>
       rows.size > 0 && (!this.#shown.has(list) || isDenied(list.error));
-    const isStray = (key: RowKey) => this.entry(key) === undefined;
-    const isReset = [...before].some(isLost) || (isFirstLoad && [...this.#params.collection.keys()].some(isStray));
+    const strays = state === "loading" ? [] : this.#takeStrays(before);
+    const isReset = [...before].some(isLost) || (strays.length > 0 && !this.#mayHaveStrays);
     // The listeners of the collection run in these calls, and may throw.
-    callAside(() => this.#write(isReset ? new Map() : before, isReset));
+    callAside(() => this.#write(isReset ? new Map() : before, isReset, strays));
     const { collection, markError, markReady } = this.#params;
     if (this.#failure !== undefined && collection.status !== "error") callAside(() => markError(this.#failure));
     if (this.#failure === undefined && this.#hasLoaded && collection.status !== "ready") callAside(markReady);
     if (this.#isStopped) return;
     this.#report({
       state,
-      errors: [this.#failure, ...lists.map(({ error }) => error)].filter((error) => error !== undefined),
+      errors: [this.#whyClosed(), this.#failure, ...lists.map(({ error }) => error)].filter(
+        (error) => error !== undefined,
+      ),
       unreadable: lists.flatMap((list) => [...list.unreadable, ...(this.#shown.get(list)?.invalid ?? [])]),
     });
   }
@@ -162,6 +167,33 @@ export class CollectionSync {
   /** The open transactions of one user must be neither shown to the next user nor committed by them. */
   rollBackUncommitted(): void {
     rollBackUncommitted(this.#params.collection);
+  }
+
+  /** The rows without an entry that are certainly gone. An incomplete list refutes only what this device deleted. */
+  #takeStrays(before: ReadonlyMap<PrefixList, Shown>): RowKey[] {
+    if (!this.#mayHaveStrays) return [];
+    const wasListed = (key: RowKey) => before.get(this.lists.listOf(String(key))!)?.rows.has(key) === true;
+    const strays = syncedKeys(this.#params.collection).filter((key) => !this.entry(key) && !wasListed(key));
+    const gone = strays.filter((key) => {
+      const list = this.lists.listOf(String(key));
+      return (
+        list === undefined ||
+        list.state === "live" ||
+        isDenied(list.error) ||
+        isKnownDeleted(this.host, this.settings.name, String(key))
+      );
+    });
+    this.#mayHaveStrays = gone.length < strays.length;
+    return gone;
+  }
+
+  #whyClosed(): Error | undefined {
+    try {
+      if (this.host.over.aborted && this.#closed === undefined) this.host.files().assertOpen();
+    } catch (error) {
+      this.#closed = asError(error);
+    }
+    return this.#closed;
   }
 
   #publishSoon(): void {
@@ -180,8 +212,8 @@ export class CollectionSync {
     return isOffline ? "offline" : "live";
   }
 
-  #write(before: ReadonlyMap<PrefixList, Shown>, isReset: boolean): void {
-    const changes: Parameters<SyncParams["write"]>[0][] = [];
+  #write(before: ReadonlyMap<PrefixList, Shown>, isReset: boolean, strays: readonly RowKey[]): void {
+    const changes: Parameters<SyncParams["write"]>[0][] = isReset ? [] : strays.map((key) => ({ type: "delete", key }));
     const { collection, begin, truncate, write, commit } = this.#params;
     const inFlight = mutationsInFlight(collection);
     // The lists show this page's writes at once, which a mutation with `optimistic: false` has asked not to see.

@@ -11,6 +11,11 @@ export function rollBackUncommitted({ _state }: Collection): void {
     if (transaction.state === "pending") callAside(() => void transaction.rollback());
 }
 
+/** The keys of the collection's rows, without the effects of its open transactions. */
+export function syncedKeys({ _state }: Collection): RowKey[] {
+  return [..._state.syncedData.keys()];
+}
+
 /** The collection's mutations that are being written, oldest first. */
 export function mutationsInFlight(collection: Collection): PendingMutation<Fields>[] {
   return [...collection._state.transactions.values()]

@@ -10,12 +10,15 @@ import { AccessError } from "../../base/errors.ts";
 import { composed } from "../../base/spellings.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
+import { isKnownDeleted } from "../deleted-keys.ts";
 import type { Fields } from "./rows.ts";
 
 /** With the defaults, three collections fit into the 64 follows of a guest. */
 const VISITS_MAX = 4;
 
 export interface ListLimits {
+  /** The name of the bucket. */
+  readonly name: string;
   readonly followsMax: number;
   readonly refreshMs: Millis;
 }
@@ -162,7 +165,7 @@ export class PrefixLists {
     // While a list loads again, it shows less than it did before.
     if (state === "loading" && list.state !== "loading" && !isDenied(list.error)) return;
     if (error === undefined || isDenied(error) || !(error instanceof AccessError))
-      Object.assign(list, { entries: current, unreadable });
+      Object.assign(list, { entries: isDenied(error) ? current : this.#withUnseen(list), unreadable });
     Object.assign(list, { state, error });
     this.#changed();
     if (list.isFollowed) {
@@ -174,6 +177,18 @@ export class PrefixLists {
       this.#leave(list);
       this.#visit([]);
     }
+  }
+
+  /** A list that is followed again while offline has only what the cache has. The other rows may well still exist. */
+  #withUnseen({ live, entries }: PrefixList): PrefixList["entries"] {
+    const { current, state, unreadable } = live;
+    if (state === "live" || entries === current) return current;
+    const listed = new Set([...current, ...unreadable].map(({ key }) => key));
+    // A local entry may be a write that has been refused or withdrawn since.
+    const unseen = entries.filter(
+      ({ key, local }) => !listed.has(key) && local !== true && !isKnownDeleted(this.#host, this.#limits.name, key),
+    );
+    return unseen.length === 0 ? current : [...current, ...unseen];
   }
 
   #leave(list: PrefixList): void {

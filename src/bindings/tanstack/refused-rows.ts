@@ -84,7 +84,11 @@ export class RefusedRows {
       };
       const refused: RefusedRow<Fields> = {
         ...{ key: write.key, row: write.row, deleted: write.row === undefined, at: host.wall(), error },
-        retry: async () => void (remove() && (await this.#retry(write))),
+        retry: async () => {
+          // A sign-out or another store empties the list, which must not pass for a retry that has been made.
+          if (host.over.aborted) host.files().assertOpen();
+          if (remove()) await this.#retry(write);
+        },
         discard: () => Promise.resolve(void remove()),
       };
       return refused;
