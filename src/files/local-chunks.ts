@@ -64,10 +64,11 @@ export class LocalChunks {
     const [bucket, { key, prefix }] = [this.#bucket, this.file];
     const { outbox } = bucket.host.files().device;
     const isUncut = () => outbox.rowsOf(key).some(({ file }) => file?.prefix === prefix && file.isUncut);
-    for (const endsAt = bucket.host.now() + UNCUT_MS; isUncut() && bucket.host.now() < endsAt;) {
+    for (const endsAt = bucket.host.now() + UNCUT_MS; isUncut();) {
       const blob = await this.#files.blobOf(this.file).catch(() => undefined);
       if (blob !== undefined) return blob;
-      if (bucket.host.over.aborted) break;
+      // The time is checked after the attempt, because in a hidden tab one pause can outlast the whole wait.
+      if (bucket.host.over.aborted || bucket.host.now() >= endsAt) break;
       await bucket.pause(UNCUT_MS / 100);
     }
     throw new MissingChunkError(this.#name, 0);

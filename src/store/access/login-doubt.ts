@@ -3,10 +3,12 @@
  * it names somebody else, the store has closed by the time they are released, and they reject. A held write cannot be
  * saved on the device first, because the device's outbox belongs to the user who is in doubt.
  *
- * Limits: a write waits for the doubts that began before it, for at most ONLINE_MS, or OFFLINE_MS while offline.
+ * Limits: a write waits for the doubts that began before it, for at most ONLINE_MS, or OFFLINE_MS while offline. If the
+ * page was not running when ONLINE_MS ended, that wait starts once more.
  */
 
 import { TimedOutError } from "../../base/errors.ts";
+import { LATE_AFTER_MS } from "../../base/limits.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import type { Clock } from "../../driver/ports.ts";
 import { asError } from "../../driver/request-errors.ts";
@@ -52,7 +54,7 @@ export class LoginDoubt {
   /** Holds later writes back until `answered` settles. */
   until(answered: Promise<unknown>): void {
     const [clock, doubt] = [this.#host.clock(), ++this.#begun];
-    const begunAt = clock.now();
+    let [begunAt, checkedAt, mayRestart] = [clock.now(), clock.now(), true];
     if (this.#unanswered++ === 0) this.#unansweredSince = begunAt;
     let cancel = (): void => undefined;
     const end = (): void => {
@@ -61,8 +63,13 @@ export class LoginDoubt {
       this.#release();
     };
     const check = (): void => {
+      const now = clock.now();
+      // In a hidden or frozen page, the call of the login may itself have waited for a late timer until now.
+      const isLate = now - checkedAt > POLL_MS + LATE_AFTER_MS;
+      if (mayRestart && isLate && now >= begunAt + ONLINE_MS) [begunAt, mayRestart] = [now, false];
+      checkedAt = now;
       const endsAt = this.#host.isOnline() ? begunAt + ONLINE_MS : this.#unansweredSince + OFFLINE_MS;
-      if (clock.now() >= endsAt) end();
+      if (now >= endsAt) end();
       else cancel = clock.after(POLL_MS, check);
     };
     const onAnswer = (): void => {
