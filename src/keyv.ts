@@ -35,8 +35,8 @@ export interface KeyvOptions {
  *
  * Keyv 5 and 6 format keys differently, so neither reads the other's entries. In Keyv 6, `clear` and `iterator` without
  * a namespace cover all namespaces in the bucket. Unless you set `throwOnErrors`, Keyv reports a failed call only as an
- * `error` event: `set` then returns false, `get` returns undefined, and `clear` resolves. Offline, `delete` returns false
- * for a key that the device does not have, and deletes it later. Bulk calls are not atomic.
+ * `error` event: `set` then returns false, `get` returns undefined, and `clear` resolves. Offline, `delete` returns
+ * false for a key that the device does not have, and deletes it later. Bulk calls are not atomic.
  *
  * ```ts
  * import { Keyv } from "keyv";

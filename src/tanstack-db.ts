@@ -133,8 +133,8 @@ const KINDS: Kinds<Given> = {
  *
  * The collection is ready once its lists have loaded, or from the cache if the store is offline. Only the state "live"
  * of `utils.status` says that a missing row does not exist. A transaction settles when the bucket's call does, so
- * offline it completes once the write is in the outbox. The changes of others keep arriving meanwhile, unless a mutation
- * has `optimistic: false`. A sign-out removes all rows, and rolls back uncommitted transactions.
+ * offline it completes once the write is in the outbox. The changes of others keep arriving meanwhile, unless a
+ * mutation has `optimistic: false`. A sign-out removes all rows, and rolls back uncommitted transactions.
  *
  * An insert never replaces a value. An update writes its changed fields over the latest value, and restores a row that
  * was deleted meanwhile. If somebody else has changed one of those fields, both values are kept, and `$conflict` is

@@ -96,8 +96,9 @@ test("offline, the adapters warn of a miss that nobody has confirmed, or reject 
   await disconnect();
   await strict.storage.removeItem("removed");
   expect(await strict.storage.hasItem("removed")).toBe(false);
-  for (const call of ["hasItem", "getItem", "getMeta"] as const)
-    await expect(strict.storage[call]("a")).rejects.toMatchObject(INCOMPLETE);
+  await expect(strict.storage.hasItem("a")).rejects.toMatchObject(INCOMPLETE);
+  await expect(strict.storage.getItem("a")).rejects.toMatchObject(INCOMPLETE);
+  await expect(strict.storage.getMeta("a")).rejects.toMatchObject(INCOMPLETE);
   await expect(strict.keyv.has("a")).rejects.toMatchObject(INCOMPLETE);
   await expect(strict.keyv.hasMany(["a"])).rejects.toMatchObject(INCOMPLETE);
   warn.mockClear();
@@ -139,7 +140,7 @@ test("a watch reports no removals for a page that cannot be loaded", async () =>
   expect(events.filter((event) => event !== "update a" && event !== "remove a")).toEqual([]);
 });
 
-test("a collection keeps the rows of a prefix that it reads again offline, until a complete list lacks them", async () => {
+test("a collection keeps the rows of a prefix that it reads offline, until a complete list lacks them", async () => {
   const { cluster, member, grant, disconnect, reconnect } = await guestRoom(ROLE);
   await member.bucket("expenses").putMany(["a/1", "b/1", "b/2"].map((key) => [key, expense(key)] as const));
   const expenses = await loaded(await cluster.add({ grant, cache: false }), { prefix: ["a/", "b/"], followsMax: 1 });

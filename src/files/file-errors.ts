@@ -42,7 +42,8 @@ export class MissingChunkError extends TabringError {
         ? `This device does not have the file ${JSON.stringify(file)}, and too few nodes replied to tell whether it ` +
             "exists. Nothing was changed. Retry when this device is online."
         : `No reachable node has chunk ${chunk} of the file ${JSON.stringify(file)}. Nothing was changed. Retry when ` +
-            "this device and the file's writer are online. If the nodes that held the chunk are lost, put the file again.",
+            "this device and the file's writer are online. If the nodes that held the chunk are lost, " +
+            "put the file again.",
     );
     this.file = file;
     this.chunk = chunk ?? 0;

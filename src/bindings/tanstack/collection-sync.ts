@@ -18,7 +18,7 @@ import { type Fields, type Row, type RowKey, rowOf } from "./rows.ts";
 export interface TabringCollectionStatus {
   /** As for a `Live`. It is "live" only if that holds for every prefix. */
   readonly state: Live<unknown>["state"];
-  /** Why rows are missing or stale, such as an `AccessError` for each prefix that the guest may not list, or the error of a closed store. */
+  /** Why rows are missing or stale, such as a closed store, or an `AccessError` for each forbidden prefix. */
   readonly errors: readonly Error[];
   /** The keys that have no row, because the value cannot be read, is no object, or belongs under another key. */
   readonly unreadable: readonly UnreadableEntry[];
@@ -174,13 +174,14 @@ export class CollectionSync {
     if (!this.#mayHaveStrays) return [];
     const wasListed = (key: RowKey) => before.get(this.lists.listOf(String(key))!)?.rows.has(key) === true;
     const strays = syncedKeys(this.#params.collection).filter((key) => !this.entry(key) && !wasListed(key));
+    // A guest that has never been admitted has no scopes yet, from which its prefixes may follow.
+    const guest = this.host.guest();
+    const knowsPrefixes = this.#failure === undefined && (guest === undefined || guest.rights !== undefined);
     const gone = strays.filter((key) => {
       const list = this.lists.listOf(String(key));
+      if (list === undefined) return knowsPrefixes || isSignedOut(this.host.over);
       return (
-        list === undefined ||
-        list.state === "live" ||
-        isDenied(list.error) ||
-        isKnownDeleted(this.host, this.settings.name, String(key))
+        list.state === "live" || isDenied(list.error) || isKnownDeleted(this.host, this.settings.name, String(key))
       );
     });
     this.#mayHaveStrays = gone.length < strays.length;
