@@ -90,7 +90,8 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
         if (infos[at] === undefined) {
           // Undefined says that there is no such file, and an application would put one in its place. A device whose
           // partners have all closed has nobody else to ask, so there the answer stands.
-          const isAnswered = current.reached || bucket.host.files().device.contact.state === "alone";
+          const { contact } = bucket.host.files().device;
+          const isAnswered = current.reached || (contact.isIsolated && !contact.links.missesDevices);
           if (isAnswered || (current.siblings.length > 0 && options.version === undefined)) return undefined;
           throw new MissingChunkError(name);
         }

@@ -170,9 +170,7 @@ export class Device {
     const leftMs = this.#openedAt + UNKNOWN_MS - this.#clock.now();
     if (leftMs <= 0) return 0;
     const { state, links } = this.contact;
-    // No link is coming if the signaling server lists no other device.
-    const isDeserted = links.facts!.servers === 0 && links.facts!.desertedMs > 0;
-    return state === "settling" || state === "returning" || (state === "offline" && !isDeserted) ? leftMs : 0;
+    return state === "settling" || state === "returning" || links.missesDevices ? leftMs : 0;
   }
 
   /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
