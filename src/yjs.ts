@@ -103,8 +103,8 @@ export class TabringProvider {
   readonly name: string;
   /**
    * Resolves when the document has first loaded everything that the reachable nodes have. If this device lacks the
-   * document, the provider waits up to 30 seconds for a link that is being made. Offline, the promise resolves with what
-   * the device has, so **treat an empty document as new only if `isSynced` is true**.
+   * document, the provider waits up to 30 seconds for a link that is being made. Offline, the promise resolves with
+   * what the device has, so **treat an empty document as new only if `isSynced` is true**.
    *
    * Rejects with a `NotReadyError` if the provider is destroyed or its store closes first, with an `AccessError` if a
    * guest is refused, and with a `DocumentDeletedError` if this device's copy turns out to be deleted.
@@ -116,8 +116,8 @@ export class TabringProvider {
   readonly whenSynced: Promise<this>;
   /**
    * The number of this page's changes that have not reached a quorum of nodes yet. It includes the edits that are made
-   * while the provider is disconnected, or after its store has closed. Edits that an earlier page or provider has left in
-   * the outbox count as one.
+   * while the provider is disconnected, or after its store has closed. Edits that an earlier page or provider has left
+   * in the outbox count as one.
    */
   readonly unspread: Live<number>;
   readonly #store: Store;
@@ -333,8 +333,8 @@ export class TabringProvider {
    * Resolves when all changes so far are stored on at least one node or, offline, in the outbox. Without this call, a
    * change goes to the device's disk at once, and to the nodes at most five times per second. Rejects with a
    * `NotReadyError` if changes wait for `connect()`, were made after `destroy()`, or have not reached a quorum when the
-   * store has closed. Rejects with an `AccessError` while the document has changes that this guest may not save, and with
-   * a `DocumentDeletedError` if the document was deleted.
+   * store has closed. Rejects with an `AccessError` while the document has changes that this guest may not save, and
+   * with a `DocumentDeletedError` if the document was deleted.
    *
    * ```ts
    * import * as Y from "yjs";

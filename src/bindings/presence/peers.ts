@@ -2,8 +2,8 @@
  * The other pages in a room. A peer goes through three states: present, probed (it is silent, or a link to it was lost)
  * and gone.
  *
- * Elapsed time alone never removes a peer, because this page may have been hidden, frozen or asleep. A peer is gone only
- * if it has been probed, and this page was running when the time for its reply ended.
+ * Elapsed time alone never removes a peer, because this page may have been hidden, frozen or asleep. A peer is gone
+ * only if it has been probed, and this page was running when the time for its reply ended.
  */
 
 import type { Person } from "../../api.ts";

@@ -1,7 +1,8 @@
 /**
  * Lets the first load of a document wait for a slow link. Applications give a new document its initial content once it
- * has loaded empty, so a false "empty" makes every device show that content twice. A list waits five seconds for a link.
- * A load waits longer, but only while there is a sign that a link is coming, because an offline device must work too.
+ * has loaded empty, so a false "empty" makes every device show that content twice. A list waits five seconds for a
+ * link. A load waits longer, but only while there is a sign that a link is coming, because an offline device must work
+ * too.
  */
 
 import type { Store } from "../../api.ts";

@@ -337,8 +337,8 @@ export class PendingChanges {
 
 export function storeClosedError({ status }: Store): NotReadyError {
   return new NotReadyError(
-    `The provider's store is closed, so the latest changes of the document are not saved. ${status.reason} The changes ` +
-      "are still in the Y.Doc. To save them, open the store again and create a new provider for that Y.Doc.",
+    `The provider's store is closed, so the latest changes of the document are not saved. ${status.reason} ` +
+      "The changes are still in the Y.Doc. To save them, open the store again and create a new provider for it.",
   );
 }
 

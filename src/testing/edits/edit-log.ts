@@ -63,7 +63,7 @@ export type TypingEvent = { readonly page: string } &
   /** The user has typed the id and a semicolon. `isKept` if the store is open and the device has an outbox. */
   (
     | { readonly type: "typed"; readonly device: string; readonly id: string; readonly isKept: boolean }
-    /** The provider has called the page's first `words` saved: on a quorum if `isSpread`, or else at least on the device. */
+    /** The provider has called the page's first `words` saved: on a quorum if `isSpread`, or else on the device. */
     | { readonly type: "saved"; readonly words: number; readonly isSpread: boolean }
     /** The text that the page shows when the cluster is at rest. */
     | { readonly type: "reads"; readonly text: string }
