@@ -5,8 +5,9 @@
  * Limits: one early socket per address in the life of a page, because later stores find their code loaded.
  */
 
+import { ProbingSocket, dial, needsProbe } from "./firefox-sockets.ts";
 import { pageClock } from "./page-clock.ts";
-import type { SocketConstructor } from "./signaling-client.ts";
+import type { SocketConstructor, SocketLike } from "./signaling-client.ts";
 
 /** A server closes a socket that has not joined within 5 s, and the join needs time to get there. */
 const ADOPT_WITHIN_MS = 3_000;
@@ -16,11 +17,11 @@ const sockets = new Map<string, WebSocket | undefined>();
 
 /** Returns a function that closes the socket unless it has been adopted. */
 export function openEarly(address: string): () => void {
-  if (sockets.has(address)) return () => {};
+  if (sockets.has(address) || needsProbe(address)) return () => {};
   sockets.set(address, undefined);
   let socket: WebSocket;
   try {
-    socket = new WebSocket(address);
+    socket = dial(address);
   } catch {
     // The signaling client reports an invalid address.
     return () => {};
@@ -38,9 +39,9 @@ export function openEarly(address: string): () => void {
 }
 
 /** Called with `new`, in place of `WebSocket`. It yields the early socket for this address if there is one. */
-export const EarlySocket = function (address: string): WebSocket {
+export const EarlySocket = function (address: string): SocketLike {
   const socket = sockets.get(address);
-  if (socket === undefined) return new WebSocket(address);
+  if (socket === undefined) return needsProbe(address) ? new ProbingSocket(address) : dial(address);
   sockets.set(address, undefined);
   // The new owner adds its listeners after this call, and has missed the event.
   if (socket.readyState === WebSocket.OPEN) queueMicrotask(() => socket.dispatchEvent(new Event("open")));
