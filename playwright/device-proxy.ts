@@ -7,10 +7,12 @@
 
 import { once } from "node:events";
 import { type AddressInfo, type Socket, connect, createServer } from "node:net";
+import os from "node:os";
 
 const NO_AUTHENTICATION = Uint8Array.of(5, 0);
 const CONNECTED = Uint8Array.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0);
 const [IPV4, NAME] = [1, 3];
+const DARWIN_OF_MACOS_26 = 25;
 
 export class DeviceProxy {
   readonly #server = createServer({ noDelay: true }, (client) => {
@@ -19,15 +21,29 @@ export class DeviceProxy {
   /** The open connections, each with its destination once the client has named it. */
   readonly #clients = new Map<Socket, URL | undefined>();
   #isCut: (destination: URL) => boolean = () => false;
+  readonly #browserName: string;
 
-  static async open(): Promise<DeviceProxy> {
-    const proxy = new DeviceProxy();
+  private constructor(browserName: string) {
+    this.#browserName = browserName;
+  }
+
+  static async open(browserName: string): Promise<DeviceProxy> {
+    const proxy = new DeviceProxy(browserName);
     await once(proxy.#server.listen(0, "127.0.0.1"), "listening");
     return proxy;
   }
 
-  get address(): string {
-    return `socks5://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  /** The option `proxy` of the device's browser context. */
+  get settings(): { server: string; bypass?: string } {
+    const server = `socks5://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    // Chromium needs this rule to send localhost through a proxy. With any rule, WebKit on macOS stops doing so.
+    return this.#browserName === "chromium" ? { server, bypass: "<-loopback>" } : { server };
+  }
+
+  /** From macOS 26, WebKit is reported to connect to localhost directly whatever the settings are. */
+  get mayBeBypassed(): boolean {
+    const isNewMac = os.platform() === "darwin" && Number.parseInt(os.release()) >= DARWIN_OF_MACOS_26;
+    return this.#browserName === "webkit" && isNewMac;
   }
 
   /** Ends the connections to these destinations, and refuses new ones until the next call. */

@@ -36,7 +36,8 @@ export interface TabringOptions extends Omit<
    *
    * The device connects through a local proxy for this. That is not possible with Playwright's `proxy` or
    * `connectOptions`, or with `--proxy-*` or `--host-*` among the browser's arguments. Then only those HTTP requests of
-   * the browser fail that the test's routes do not handle, and the first cut prints a warning.
+   * the browser fail that the test's routes do not handle, and the first cut prints a warning. So it does in
+   * WebKit on macOS 26 or later, which may bypass the proxy.
    */
   readonly cutHttp?: boolean;
   /**

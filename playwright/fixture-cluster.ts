@@ -108,15 +108,15 @@ export class FixtureCluster implements Tabring {
     const address = link === undefined ? this.#entryTo(this.#knownPage(), light) : this.#resolve(link);
     this.#names.add(name);
     const { browser, baseURL, hasOwnNetwork = false } = this.#surroundings;
-    const proxy = this.#host.cutsHttp && !hasOwnNetwork && !context?.proxy ? await DeviceProxy.open() : undefined;
+    const isProxied = this.#host.cutsHttp && !hasOwnNetwork && !context?.proxy;
+    const proxy = isProxied ? await DeviceProxy.open(browser.browserType().name()) : undefined;
     if (proxy !== undefined) this.#proxies.push(proxy);
     // With `staticFolder`, a configured `baseURL` may name another server, such as the application's API.
     const isBase = app !== undefined || (staticFolder !== undefined && baseURL === undefined);
     const settings = {
       ...(isBase && { baseURL: this.#server.address.href }),
       ...context,
-      // Chromium would otherwise connect to localhost directly.
-      ...(proxy && { proxy: { server: proxy.address, bypass: "<-loopback>" } }),
+      ...(proxy && { proxy: proxy.settings }),
     };
     const browserContext = await browser.newContext(settings).catch((cause: unknown) => {
       this.#names.delete(name);

@@ -32,11 +32,11 @@ export class HttpGate {
   async update({ isOffline, server }: Reach): Promise<void> {
     this.#isOffline = isOffline;
     this.#proxy?.cut((destination) => !server && this.#isCut(destination));
-    if (!server && this.#proxy === undefined && !this.#hasWarned) {
+    if (!server && (this.#proxy?.mayBeBypassed ?? true) && !this.#hasWarned) {
       this.#hasWarned = true;
       console.warn(
-        "tabring/playwright: This browser is remote, or has its own proxy or host rules. The cut therefore does not " +
-          "stop the application's WebSockets, `page.request`, or requests that the test's routes handle.",
+        "tabring/playwright: This browser is remote, has its own proxy or host rules, or is WebKit on macOS 26 or later. " +
+          "The cut therefore may not stop the application's WebSockets, `page.request`, or requests that the test's routes handle.",
       );
     }
     if (this.#isRouted === server) {
