@@ -663,7 +663,9 @@ export interface Store extends AsyncDisposable {
    * Rejects with a `MembershipChangeError` if no other node can take over.
    *
    * ```ts
-   * await store.leave({ signal: AbortSignal.timeout(60_000) });
+   * const timeout = new AbortController();
+   * setTimeout(() => timeout.abort(), 60_000);
+   * await store.leave({ signal: timeout.signal });
    * ```
    */
   leave(options?: { signal?: AbortSignal }): Promise<void>;

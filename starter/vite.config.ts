@@ -29,6 +29,10 @@ export default defineConfig({
       },
     }),
   ],
-  // React and Tabring are about 220 kB when they are compressed.
-  build: { chunkSizeWarningLimit: 800 },
+  build: {
+    // The oldest browsers that Tabring supports. Newer ones get smaller and faster code.
+    target: ["chrome108", "edge108", "firefox126", "safari15.4", "ios15.4"],
+    // React and Tabring are about 220 kB when they are compressed.
+    chunkSizeWarningLimit: 800,
+  },
 });

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Page, chromium, expect, test } from "@playwright/test";
+import { assertFoldersSupported } from "../../tool/browsers/check.ts";
 import { CHROMIUM_PATH, chromiumLaunch } from "../support/browser.ts";
 import { outside, ROOT, USER_ENV } from "./folders.ts";
 
@@ -22,6 +23,7 @@ function projectFrom(source: string) {
     [CHROMIUM_PATH]: chromiumLaunch().executablePath ?? chromium.executablePath(),
   };
   return {
+    cwd,
     run(script: string, ...args: string[]): void {
       const result = spawnSync(process.execPath, [tool(script), ...args], { cwd, env, encoding: "utf8" });
       expect(result.status, result.stdout + result.stderr).toBe(0);
@@ -105,6 +107,7 @@ test("in Vite, SvelteKit's routes issue grants and end the session", async ({ pa
 test("SvelteKit's build runs in production, and passes its own Playwright test", async ({ page }) => {
   const project = projectFrom(RECIPE);
   project.run(VITE, "build");
+  assertFoldersSupported(join(project.cwd, "build/client"));
   project.run("@playwright/test/cli.js", "test", "--timeout=120000");
   const behindProxy = { HOST: "127.0.0.1", PORT: "0", DATA_FOLDER: "", PROTOCOL_HEADER: "x-forwarded-proto" };
   await using server = await project.serve(["--import", "tsx", "server.ts"], behindProxy);

@@ -15,6 +15,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, wri
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { publint } from "publint";
+import { assertFoldersSupported } from "../../tool/browsers/check.ts";
 import { FULL } from "../support/full.ts";
 import { checkContainerRecipe } from "./container-recipe.ts";
 import { checkFirstStart } from "./first-start.ts";
@@ -237,6 +238,9 @@ await step("the examples pass the type check", () =>
   ),
 );
 await step("Vite, React, esbuild, webpack and the examples build", () => node(fromTarball, "build.js"));
+await step("the builds of the starter and the examples run in the oldest supported browsers", () =>
+  assertFoldersSupported(outside("starter", "dist"), join(fromTarball, "site/examples")),
+);
 await step("SvelteKit builds and renders on the server", () => {
   node(join(fromTarball, "sveltekit"), tool("vite/bin/vite.js"), "build");
   assert.match(readFileSync(join(fromTarball, "site/sveltekit/index.html"), "utf8"), /openStore is a function/);

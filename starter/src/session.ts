@@ -21,11 +21,14 @@ export function readAccount(): Account | undefined {
 
 /** Rejects with a message for the user. The error's `cause` is the HTTP status, if the server has answered. */
 export async function post<Result>(path: string, body: object, timeoutMs = TIMEOUT_MS): Promise<Result> {
+  // Safari 15 has no `AbortSignal.timeout`.
+  const timeout = new AbortController();
+  setTimeout(() => timeout.abort(), timeoutMs);
   const response = await fetch(`/api/${path}`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(body),
-    signal: AbortSignal.timeout(timeoutMs),
+    signal: timeout.signal,
   }).catch(() => undefined);
   const result = (await response?.json().catch(() => undefined)) as (Result & { error?: string }) | undefined;
   if (response?.ok && result) return result;

@@ -38,6 +38,7 @@ test.each([
   "x.at(-1); Object.hasOwn(x, y); structuredClone(x); Object.values(x).map(y); URL.createObjectURL(x)",
   String.raw`/(?<name>a)\(?<!b[(?<=]/`,
   'if (typeof x.toSorted === "function") x.toSorted(); x.showPopover?.()',
+  'if ("requestIdleCallback" in window) window.requestIdleCallback(x)',
   'if (typeof requestIdleCallback === "function") requestIdleCallback(x)',
   "class Own { union() {} } new Own().union(); x.subscribe(y)",
   "class A { b = c(d); e = () => (f, g) }",

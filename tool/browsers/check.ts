@@ -1,5 +1,7 @@
 /** Fails a build if its scripts or styles use a feature that a browser in `minimum-versions.ts` lacks. */
 
+import { readFileSync, readdirSync } from "node:fs";
+import { basename, join } from "node:path";
 import type { Plugin } from "vite";
 import { parse } from "../package/syntax.ts";
 import { compatData, lackingIn } from "./minimum-versions.ts";
@@ -7,6 +9,7 @@ import { type Use, entry, scriptFeatures } from "./script-features.ts";
 
 const EDIT_CONTEXT = "CodeMirror uses the EditContext API only where the browser has it.";
 const STACK_TRACES = "fflate calls it only where the browser has it.";
+const VIEW_TRANSITIONS = "React calls it only for a <ViewTransition>, and commits without it if the call fails.";
 const IDLE_CALLBACKS = "CodeMirror parses in timers where the browser has no idle callbacks.";
 
 /** Newer features that are allowed because the code works without them, each with the reason. */
@@ -18,6 +21,7 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   "Error.captureStackTrace": STACK_TRACES,
   ".captureStackTrace()": STACK_TRACES,
   ".grow()": "QuickJS grows a WebAssembly memory, not a SharedArrayBuffer.",
+  ".groupBy()": "This is a method of TanStack DB's queries. `Object.groupBy` is checked by its full name.",
   ".setStatus()": "This is a hook of Emscripten's loader, not a method of the browser.",
   ".CSSStyleSheet()": "CodeMirror and the inspector fall back to a style element.",
   ".replaceSync()": "The inspector falls back to a style element.",
@@ -30,10 +34,13 @@ const OPTIONAL: Readonly<Record<string, string>> = {
   ".updateText()": EDIT_CONTEXT,
   cancelIdleCallback: IDLE_CALLBACKS,
   ".timeRemaining()": IDLE_CALLBACKS,
+  ".startViewTransition()": VIEW_TRANSITIONS,
+  ".skipTransition()": VIEW_TRANSITIONS,
   "CSS color-mix": "It tints backgrounds in the lab, whose borders carry the same information.",
   "CSS container": "It enlarges the labels of a narrow chart.",
   "CSS container-type": "It enlarges the labels of a narrow chart.",
   "CSS overscroll-behavior": "Without it, scrolling past the end of a panel scrolls the page.",
+  "CSS resize": "It adds a handle to a text area.",
   "CSS text-wrap": "It balances the lines of headings.",
 };
 
@@ -61,6 +68,16 @@ export function assertSupported(files: ReadonlyMap<string, string>): void {
     `The build does not run in the oldest supported browsers:\n${lines.join("\n")}\n` +
       "Use an older feature. If the code works without it, add it to OPTIONAL in tool/browsers/check.ts.",
   );
+}
+
+/** Checks the output of finished builds. A chunk's name has its hash, so one that they share is checked once. */
+export function assertFoldersSupported(...folders: readonly string[]): void {
+  const paths = folders.flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
+  );
+  const files = new Map(paths.filter((path) => /\.(js|css)$/.test(path)).map((path) => [basename(path), path]));
+  if (files.size === 0) throw new Error(`There are no scripts or styles in ${folders.join(", ")}.`);
+  assertSupported(new Map([...files.values()].map((path) => [path, readFileSync(path, "utf8")])));
 }
 
 /** A Vite plugin that checks the build's output, which includes the bundled dependencies. */

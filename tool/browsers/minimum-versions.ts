@@ -1,4 +1,4 @@
-/** The oldest browsers supported by the library, the shop and the lab. `docs/limits.md` lists them too. */
+/** The oldest browsers supported by the library, the demo, the starter and the examples. `docs/limits.md` lists them too. */
 
 import { createRequire } from "node:module";
 import type { CompatData, Identifier } from "@mdn/browser-compat-data";

@@ -53,8 +53,10 @@ function definedName(node: Node): string {
   return "key" in node ? nameOf(node.key) : "";
 }
 
-/** A script that checks `typeof a.name` is assumed to have a fallback for that member. */
+/** A script that checks `typeof a.name` or `"name" in window` is assumed to have a fallback for that member. */
 function testedMember(node: Node): string {
+  if (node.type === "BinaryExpression" && node.operator === "in" && nameOf(node.right) === "window")
+    return textOf(node.left);
   if (node.type !== "UnaryExpression" || node.operator !== "typeof") return "";
   const member = node.argument.type === "ChainExpression" ? node.argument.expression : node.argument;
   return member.type === "MemberExpression" ? nameOf(member.property) : "";

@@ -6,7 +6,9 @@ const show = (error: Error & { userMessage?: string }) => ($("#error").innerText
 addEventListener("unhandledrejection", (event) => show(event.reason as Error));
 
 async function post(path: string) {
-  const response = await fetch(path, { method: "POST", signal: AbortSignal.timeout(5_000) });
+  const timeout = new AbortController(); // Safari 15 has no AbortSignal.timeout.
+  setTimeout(() => timeout.abort(), 5_000);
+  const response = await fetch(path, { method: "POST", signal: timeout.signal });
   if (!response.ok) throw new Error(`${path} failed with status ${response.status}.`);
   return response;
 }

@@ -6,7 +6,9 @@ export const ssr = false;
 
 export async function load({ fetch }: LoadEvent) {
   const post = async (path: string) => {
-    const response = await fetch(path, { method: "POST", signal: AbortSignal.timeout(10_000) });
+    const timeout = new AbortController(); // Safari 15 has no AbortSignal.timeout.
+    setTimeout(() => timeout.abort(), 10_000);
+    const response = await fetch(path, { method: "POST", signal: timeout.signal });
     if (!response.ok) throw new Error(`${path}: ${response.status}`);
     return response;
   };
