@@ -189,6 +189,11 @@ export class TabringStore implements Store {
 
   constructor(parts: StoreParts) {
     this.begin(parts);
+    const { device } = this.#buckets;
+    device.onLoss = () => {
+      if (device.loss !== undefined) this.#listeners.tell("warning", { kind: "storage-lost", key: "", count: 1 });
+      this.#queueStatus();
+    };
     // A guest's status counts its writes.
     if (parts.guest) for (const live of [this.unspread, this.refusedWrites]) live.subscribe(() => this.#queueStatus());
   }
@@ -535,7 +540,7 @@ export class TabringStore implements Store {
       closure,
       this.#refusals.verdict,
       this.faults.on,
-      this.#driver.diskRefusal,
+      this.#buckets.device.loss ?? this.#driver.diskRefusal,
       this.#driver.tables?.status,
       this.#buckets.device.contact.links.count(),
     );

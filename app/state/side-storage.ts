@@ -114,7 +114,7 @@ export function sideDisk(disk: DeviceDisk, source: SideSource): DeviceDisk {
   return {
     open(listener) {
       load = (entries) => listener.changed(entries);
-      disk.open({ changed, forgotten: () => listener.forgotten() });
+      disk.open({ ...listener, changed });
     },
     read: (...prefixes) => storage.read(...prefixes),
     write: (...changes) => storage.write(...changes),

@@ -71,6 +71,9 @@ export interface StoreEvents {
    * "set-aside" fires when this node has returned after a long absence, and has `count` values of which it cannot tell
    * whether they were deleted. `key` is empty, and `setAside()` lists them.
    *
+   * "storage-lost" fires when the browser's database has stopped working for this page, or was deleted. Offline writes
+   * then fail, and the user should reload the page. `key` is empty, and `status.diskRefusal` has the reason.
+   *
    * The remaining kinds concern links:
    * - "rtc-refused": the browser rejected the STUN or TURN address in `key`, or WebRTC altogether if `key` is empty.
    *   `status.rtcRefusal` has the reason.
@@ -88,6 +91,7 @@ export interface StoreEvents {
       | "doubtful"
       | "copies-differ"
       | "disk-repaired"
+      | "storage-lost"
       | "rtc-refused"
       | "too-many-neighbours";
     readonly key: string;

@@ -47,7 +47,10 @@ export interface StoreStatus {
    * read. Ask the user to reload the page. See `docs/schemas.md`.
    */
   readonly outdated?: true;
-  /** Why this node's disk rejected the most recent record or hint. Undefined if that write succeeded. */
+  /**
+   * Why this node's disk rejected the most recent record or hint, or why this page cannot use its cache and outbox any
+   * more. Undefined once the disk works again.
+   */
   readonly diskRefusal?: string | undefined;
   /**
    * Present while this member does not believe a jump of its system clock: the size of the jump in milliseconds, which

@@ -2,24 +2,35 @@
  * Stores a cluster's offline cache and outbox in the IndexedDB database `tabring/<cluster>/device`, which all tabs of
  * the browser share. It needs no Web Lock, so it also works on pages served over plain HTTP. Each guest has its
  * own database, `tabring/<cluster>/device/<person>`.
+ *
+ * A page can lose IndexedDB for good, as in Safari after its network process has ended. The database counts as lost
+ * while it does not answer, or a new connection rejects even an empty write. It is then checked every few seconds.
  */
 
-import { type IDBPDatabase, deleteDB, openDB, unwrap } from "idb";
+import { type IDBPDatabase, unwrap } from "idb";
 import {
   BLOB,
   type DeviceDisk,
   type DeviceEntry,
   type DeviceListener,
+  LostDatabaseError,
   READ_ANYWAY_MAX,
   UNREAD,
 } from "../driver/device-disk.ts";
+import { TRANSACTION_MS, deleteDatabase, inTime, openInTime } from "./database-calls.ts";
 import { forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
-
-/** For lazy chunks, which must not import a package that the page has loaded at startup. */
-export { openDB };
+import { pageClock } from "./page-clock.ts";
 
 const STORE = "values";
+/** The time that a slow disk may take for each entry, on top of TRANSACTION_MS. */
+const ENTRY_MS = 250;
+const CHECK_MS = 3_000;
+/** How long a call waits for a lost database to work again. */
+const WHILE_LOST_MS = 500;
 
+type Work<Result> = (database: IDBPDatabase) => Promise<Result>;
+
+const messageOf = (error: Error): string => (error instanceof LostDatabaseError ? error.message : String(error));
 const nameOf = (cluster: string, person?: string): string => `tabring/${cluster}/device${person ? `/${person}` : ""}`;
 
 export class DeviceDatabase implements DeviceDisk {
@@ -29,13 +40,20 @@ export class DeviceDatabase implements DeviceDisk {
   #opening: Promise<IDBPDatabase> | undefined;
   #database: IDBPDatabase | undefined;
   #isClosed = false;
+  #hasOpened = false;
+  #entriesInFlight = 0;
+  /** The error that has shown the database to be lost. */
+  #loss: string | undefined;
+  #checking: Promise<void> | undefined;
+  #cancelCheck: (() => void) | undefined;
 
   constructor(cluster: string, person?: string) {
     this.#name = nameOf(cluster, person);
   }
 
   open(listener: DeviceListener): void {
-    this.#isClosed = false;
+    this.#isClosed = this.#hasOpened = false;
+    this.#loss = undefined;
     this.#listener = listener;
     this.#channel = new BroadcastChannel(this.#name);
     this.#channel.onmessage = ({ data }: MessageEvent<readonly DeviceEntry[]>) => listener.changed(data);
@@ -83,7 +101,7 @@ export class DeviceDatabase implements DeviceDisk {
       // does.
       transaction.commit();
       await transaction.done;
-    });
+    }, entries.length);
   }
 
   announce(entries: readonly DeviceEntry[]): void {
@@ -94,33 +112,92 @@ export class DeviceDatabase implements DeviceDisk {
     this.#isClosed = true;
     this.#channel?.close();
     this.#channel = undefined;
+    this.#cancelCheck?.();
     this.#disconnect();
   }
 
   /** If the database is open, starts `work` in the same task. A page that is unloading depends on this. */
-  async #use<Result>(work: (database: IDBPDatabase) => Promise<Result>): Promise<Result> {
+  async #use<Result>(work: Work<Result>, entries = 0): Promise<Result> {
+    // Online calls use the disk too, so a database that hangs must not hold each of them up.
+    if (this.#loss !== undefined) await inTime(this.#check(), WHILE_LOST_MS).catch(() => undefined);
+    if (this.#loss !== undefined) throw new LostDatabaseError(this.#loss);
+    const first = this.#attempt(work, entries);
+    const opening = this.#opening;
     try {
-      return await work(this.#database ?? (await this.#connect()));
+      return await first.catch((error: unknown) => {
+        if (this.#isClosed || error instanceof LostDatabaseError) throw error;
+        // A phone may have closed the connection while it was locked. Another call may have replaced it already.
+        if (this.#opening === opening) this.#disconnect();
+        return this.#attempt(work, entries);
+      });
     } catch (error) {
-      if (this.#isClosed) throw error;
-      // A phone may have closed the connection while it was locked.
-      this.#disconnect();
-      return work(await this.#connect());
+      if (error instanceof LostDatabaseError) this.#setLoss(error.message);
+      else if (!this.#isClosed) await this.#check();
+      throw error instanceof LostDatabaseError || this.#loss === undefined ? error : new LostDatabaseError(this.#loss);
     }
+  }
+
+  async #attempt<Result>(work: Work<Result>, entries: number): Promise<Result> {
+    const working = work(this.#database ?? (await this.#connect()));
+    // A transaction reports no progress, so only the amount of work can tell a slow disk from a stuck one.
+    const withinMs = TRANSACTION_MS + (this.#entriesInFlight += entries) * ENTRY_MS;
+    return inTime(working, withinMs, entries > 0).finally(() => (this.#entriesInFlight -= entries));
+  }
+
+  /** Finds out whether the database is lost, with a write that even a full disk accepts. Never rejects. */
+  #check(): Promise<void> {
+    return (this.#checking ??= this.#attempt((database) => database.delete(STORE, ""), 0)
+      .then(
+        () => this.#setLoss(undefined),
+        (error: unknown) => {
+          const { name } = error as Error;
+          // A browser that blocks storage has never opened the database, and a reload would not change that.
+          const isBroken = this.#hasOpened || name === "UnknownError" || error instanceof LostDatabaseError;
+          this.#setLoss(isBroken && name !== "QuotaExceededError" ? messageOf(error as Error) : undefined);
+        },
+      )
+      .finally(() => (this.#checking = undefined)));
+  }
+
+  #setLoss(loss: string | undefined): void {
+    if (this.#isClosed) return;
+    const hasChanged = (loss === undefined) !== (this.#loss === undefined);
+    this.#loss = loss;
+    if (loss !== undefined) this.#checkLater();
+    if (hasChanged) this.#listener?.lost?.(loss !== undefined);
+  }
+
+  /** Gives up the connection, and tries a new one even if the page makes no call. */
+  #checkLater(): void {
+    this.#disconnect();
+    this.#cancelCheck?.();
+    this.#cancelCheck = pageClock.after(CHECK_MS, () => void this.#check());
   }
 
   async #connect(): Promise<IDBPDatabase> {
     if (this.#isClosed) throw new Error("the database is closed");
-    const opening = (this.#opening ??= openDB(this.#name, 1, {
-      upgrade: (fresh) => void fresh.createObjectStore(STORE),
-      blocking: (_, newVersion) => {
-        this.close();
-        if (newVersion === null) this.#listener?.forgotten();
+    const opening: Promise<IDBPDatabase> = (this.#opening ??= openInTime(this.#name, {
+      upgrade: (fresh, _from, _to, transaction) => {
+        if (!this.#hasOpened) return void fresh.createObjectStore(STORE);
+        // The site's data was cleared. A later visit would not find new entries, because the guest's key is gone too.
+        transaction.done.catch(() => undefined);
+        transaction.abort();
+        this.#onDeleted();
       },
+      // After an upgrade by a newer page, reopening fails, and the database counts as lost.
+      blocking: (_, newVersion) => (newVersion === null ? this.#onDeleted() : this.#checkLater()),
+      terminated: () => this.#opening === opening && this.#checkLater(),
     }));
     const database = await opening;
+    this.#hasOpened = true;
     if (this.#opening === opening) this.#database = database;
     return database;
+  }
+
+  #onDeleted(): void {
+    this.#loss = "the database was deleted";
+    this.close();
+    this.#listener?.forgotten();
   }
 
   #disconnect(): void {
@@ -130,10 +207,8 @@ export class DeviceDatabase implements DeviceDisk {
   }
 }
 
-/** Deletes the cache and the outbox. Open tabs close their connections; a frozen tab only delays the deletion. */
+/** Deletes the cache and the outbox. */
 export async function forgetDevice(cluster: string, person?: string): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    deleteDB(nameOf(cluster, person), { blocked: () => resolve() }).then(resolve, reject);
-  });
+  await deleteDatabase(nameOf(cluster, person));
   await forgetBlobs(nameOf(cluster, person));
 }

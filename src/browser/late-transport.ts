@@ -118,6 +118,10 @@ export class LateTransport implements Transport {
     return this.#real?.serverRefusal;
   }
 
+  get permissionAdvice(): string | undefined {
+    return this.#real?.permissionAdvice;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#real?.rtcRefusal;
   }

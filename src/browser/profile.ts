@@ -1,7 +1,8 @@
 /** The profile database, which all tabs of this browser and origin share. */
 
-import { openDB, type DBSchema, type IDBPDatabase } from "idb";
+import type { DBSchema, IDBPDatabase } from "idb";
 import { StorageError } from "../base/errors.ts";
+import { inTime, openInTime } from "./database-calls.ts";
 import { type IdentityHost, assertLocks } from "./page-checks.ts";
 
 const PROFILE_DATABASE = "tabring/profile";
@@ -15,13 +16,13 @@ interface ProfileSchema extends DBSchema {
 export async function withProfile<Result>(
   use: (database: IDBPDatabase<ProfileSchema>) => Promise<Result>,
 ): Promise<Result> {
-  const database = await openDB<ProfileSchema>(PROFILE_DATABASE, 1, {
+  const database = await openInTime<ProfileSchema>(PROFILE_DATABASE, {
     upgrade(upgraded) {
       upgraded.createObjectStore("profile");
     },
   });
   try {
-    return await use(database);
+    return await inTime(use(database));
   } finally {
     database.close();
   }
@@ -81,7 +82,7 @@ export async function localSecret(
   } catch (error) {
     throw new StorageError(
       `Could not read the cluster's secret from IndexedDB (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or pass the `secret` option.",
+        "Reload the page, allow this site to store data, or pass the `secret` option.",
     );
   }
 }

@@ -6,7 +6,7 @@ const PRIVATE_IPV4 = /^(0|10|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168|100\.(6[4
 /** Local IPv6 addresses, names without a domain, and the domains of local networks. */
 const PRIVATE_NAME = /^\[(f[c-e]|::)|^[^.[]+$|\.(local|localdomain|internal|lan|home\.arpa|svc)$/;
 
-function isPrivate(address: string): boolean {
+export function isPrivate(address: string): boolean {
   const { hostname } = new URL(address);
   return isLoopback(address) || PRIVATE_IPV4.test(hostname) || PRIVATE_NAME.test(hostname);
 }

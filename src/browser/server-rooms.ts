@@ -58,6 +58,11 @@ export class ServerRooms implements Signaling {
     return [...this.#rooms.values()].find(({ client, isTwin }) => !isTwin && client.refusal)?.client.refusal;
   }
 
+  get permissionAdvice(): string | undefined {
+    if (this.#joined().length > 0) return undefined;
+    return [...this.#rooms.values()].map(({ client }) => client.permissionAdvice).find(Boolean);
+  }
+
   get bufferedBytes(): number {
     return this.#joined().reduce((sum, { client }) => sum + client.bufferedBytes, 0);
   }
@@ -147,6 +152,7 @@ export class ServerRooms implements Signaling {
         this.#onRoom(room, new Set(members), seed);
       },
       failed: () => this.choice?.onDown(address),
+      advised: () => this.#handlers?.advised?.(),
       down: () => {
         this.choice?.onDown(address);
         this.#onRoom(room, undefined, undefined);

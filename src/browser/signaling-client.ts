@@ -27,6 +27,7 @@ import {
   type ClientMessage,
   SIGNALING_PROTOCOL,
 } from "../wire/signaling.ts";
+import { LocalNetworkPermission } from "./local-network.ts";
 import { deadline } from "./page-clock.ts";
 import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
 
@@ -89,6 +90,7 @@ export class SignalingClient implements Signaling {
   #lastError: SignalingError | undefined;
   #handlers: SignalingHandlers | undefined;
   #socket: SocketLike | undefined;
+  #isOpen = false;
   #joined = false;
   #retryMs = RETRY_MS_MIN;
   #stopTimer: () => void = () => {};
@@ -98,6 +100,9 @@ export class SignalingClient implements Signaling {
   #heardAt = 0;
   /** How many attempts have timed out since the room was last joined. */
   #timeouts = 0;
+  /** How the last attempt failed, unless a socket has opened since. */
+  #failure: "failed" | "unanswered" | undefined;
+  #permission: LocalNetworkPermission | undefined;
 
   constructor(address: string, options: SignalingClientOptions) {
     this.#address = address;
@@ -109,6 +114,10 @@ export class SignalingClient implements Signaling {
     const bytes = this.#socket?.bufferedAmount ?? 0;
     if (bytes > LOW_WATER_BYTES) this.#pollBuffer();
     return bytes;
+  }
+
+  get permissionAdvice(): string | undefined {
+    return this.#failure && this.#permission?.advice(this.#failure === "unanswered");
   }
 
   start(handlers: SignalingHandlers): void {
@@ -150,6 +159,7 @@ export class SignalingClient implements Signaling {
     if (this.#handlers === undefined) return;
     this.#send({ type: "leave" });
     this.#leave();
+    this.#permission?.close();
     this.#handlers = undefined;
   }
 
@@ -172,6 +182,8 @@ export class SignalingClient implements Signaling {
     const dialledAt = this.#options.clock.now();
     socket.addEventListener("open", () => {
       if (!isCurrent()) return;
+      this.#isOpen = true;
+      this.#failure = undefined;
       this.#openedInMs = this.#options.clock.now() - dialledAt;
       const { self, cluster, secret } = this.#options;
       this.#awaitJoining();
@@ -198,7 +210,7 @@ export class SignalingClient implements Signaling {
       this.#timeouts++;
       // The attempt has waited already. A backoff on top of that would delay the return from a tunnel.
       if (this.#lastError === undefined) this.#retryMs = RETRY_MS_MIN;
-      this.#lost();
+      this.#lost("unanswered");
     });
   }
 
@@ -281,9 +293,20 @@ export class SignalingClient implements Signaling {
   }
 
   /** Drops a dead or unusable connection and schedules a retry. */
-  #lost(): void {
+  #lost(failure: "failed" | "unanswered" = "failed"): void {
+    if (!this.#isOpen) this.#onUnopened(failure);
     this.#leave();
     this.#retry();
+  }
+
+  #onUnopened(failure: "failed" | "unanswered"): void {
+    const before = this.permissionAdvice;
+    this.#failure = failure;
+    this.#permission ??= new LocalNetworkPermission(this.#address, (isGranted) => {
+      if (isGranted) this.wake();
+      this.#handlers?.advised?.();
+    });
+    if (this.permissionAdvice !== before) this.#handlers?.advised?.();
   }
 
   #leave(): void {
@@ -294,7 +317,7 @@ export class SignalingClient implements Signaling {
     if (socket !== undefined) this.refusal = this.#lastError;
     this.#lastError = undefined;
     this.#socket = undefined;
-    this.#joined = false;
+    this.#isOpen = this.#joined = false;
     this.#isWaiting = false;
     try {
       socket?.close();

@@ -29,6 +29,8 @@ export interface SignalingHandlers {
   down(): void;
   /** An attempt to join has failed, or the connection was lost. Another attempt follows. */
   failed?(): void;
+  /** `Signaling.permissionAdvice` may have changed. */
+  advised?(): void;
   /** `Signaling.choice` may allow other links now. */
   chosen?(): void;
 }
@@ -45,6 +47,8 @@ export interface Signaling {
   readonly bufferedBytes: number;
   /** Why a server that responds keeps this node out, for example because it is full. Undefined while in a room. */
   readonly refusal?: TabringError | undefined;
+  /** What the user must allow before the browser connects to the server. Undefined while in a room. */
+  readonly permissionAdvice?: string | undefined;
   /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
   /** Additionally connects to the servers that the server `from` has announced. */

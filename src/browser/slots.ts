@@ -7,6 +7,7 @@ import { deleteDB } from "idb";
 import { toHex } from "../base/bytes.ts";
 import { StorageError } from "../base/errors.ts";
 import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
+import { inTime } from "./database-calls.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
 import { deadline, pageClock } from "./page-clock.ts";
@@ -27,7 +28,7 @@ export async function clusterSlots(): Promise<Map<string, number[]>> {
   const slots = new Map<string, number[]>();
   const factory = indexedDB as Partial<IDBFactory>;
   // Older browsers cannot list databases. Slots are then tried from 0, and opening one shows whether it has data.
-  const databases = (await factory.databases?.().catch(() => undefined)) ?? [];
+  const databases = (await inTime(Promise.resolve(factory.databases?.())).catch(() => undefined)) ?? [];
   for (const { name } of databases) {
     const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name ?? "") ?? [];
     if (cluster === undefined || Number(slot) >= SLOTS_MAX) continue;
@@ -80,7 +81,7 @@ export async function profileZone(options: IdentityHost = {}): Promise<string> {
   } catch (error) {
     throw new StorageError(
       `Could not read this browser profile's id from IndexedDB (${String(error)}). Nothing was lost. ` +
-        "Allow this site to store data, or pass the `zone` option.",
+        "Reload the page, allow this site to store data, or pass the `zone` option.",
     );
   }
 }

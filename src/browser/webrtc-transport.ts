@@ -199,6 +199,7 @@ export class WebRtcTransport implements Transport {
       },
       refused: (error) => this.#handlers?.refused(error, undefined),
       down: () => this.#onDown(),
+      advised: () => this.#handlers?.seedChanged?.(),
       chosen: () => this.#onChosen(),
     });
     return Promise.resolve();
@@ -283,6 +284,10 @@ export class WebRtcTransport implements Transport {
 
   get serverRefusal(): Error | undefined {
     return this.#signaling?.refusal;
+  }
+
+  get permissionAdvice(): string | undefined {
+    return this.#signaling?.permissionAdvice;
   }
 
   get rtcRefusal(): string | undefined {

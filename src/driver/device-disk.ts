@@ -19,11 +19,29 @@ export const UNREAD = null;
 /** Up to this many values are read in less time than a second transaction would take. */
 export const READ_ANYWAY_MAX = 256;
 
+export const RELOAD = "Reload the page.";
+const MAKE_ROOM =
+  "Free disk space or allow this site to store data, then retry. If the error persists, reload the page.";
+
+/** The page cannot use the device's database any more. Retrying does not help, and neither does free disk space. */
+export class LostDatabaseError extends Error {
+  override readonly name = "LostDatabaseError";
+  /** True for a write that the browser has begun and never answered. */
+  mayTakeEffect = false;
+}
+
+/** What the caller should do after the device's disk has failed with this error. */
+export function adviceAfter(error: unknown, otherwise = MAKE_ROOM): string {
+  return error instanceof LostDatabaseError ? RELOAD : otherwise;
+}
+
 export interface DeviceListener {
   /** Another tab has announced these changes. */
   changed(entries: readonly DeviceEntry[]): void;
-  /** `forgetCluster` has deleted everything. Later writes are rejected. */
+  /** `forgetCluster`, a script or the user has deleted everything. Later writes are rejected. */
   forgotten(): void;
+  /** The browser's database has stopped working for this page, or works again. */
+  lost?(isLost: boolean): void;
 }
 
 export interface DeviceDisk {

@@ -1,6 +1,7 @@
 /** The device's copy of one version of a file (`offline/device-files.ts`). */
 
 import { StorageError } from "../base/errors.ts";
+import { adviceAfter } from "../driver/device-disk.ts";
 import type { DeviceFile, DeviceFiles } from "../offline/device-files.ts";
 import { type Bytes, type Upload, isIntact, keyOf } from "./chunks.ts";
 import type { Cipher, FileBucket } from "./file-bucket.ts";
@@ -107,7 +108,7 @@ export class LocalChunks {
     throw new StorageError(
       `No node is reachable, and this device could not save the file ${JSON.stringify(this.#name)} ` +
         `(${String(error)}). ` +
-        "The name keeps its earlier content. Free disk space or allow this site to store data, then retry.",
+        `The name keeps its earlier content. ${adviceAfter(error)}`,
     );
   };
 }

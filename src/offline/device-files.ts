@@ -12,7 +12,7 @@ import { utf8Decode } from "../base/bytes.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Actor, Key, Millis, NodeId, OperationId } from "../core/protocol/identifiers.ts";
 import type { DvvSet } from "../core/replica/dvvset.ts";
-import { BLOB, type DeviceDisk, type DeviceEntry } from "../driver/device-disk.ts";
+import { BLOB, type DeviceDisk, type DeviceEntry, LostDatabaseError } from "../driver/device-disk.ts";
 
 const FILES_MAX = 1_000;
 const FILES_BYTES_MAX = 256 * 2 ** 20;
@@ -103,10 +103,11 @@ export class DeviceFiles {
     const disk = this.#disk;
     // A write must not overtake an earlier one that is being retried.
     if (this.#makingRoom !== undefined) await this.#makingRoom;
-    if (disk === undefined) throw new Error("the database is closed or was deleted");
+    if (disk === undefined) throw new LostDatabaseError("the database is closed or was deleted");
     try {
       await disk.write(entries, isStrict);
-    } catch {
+    } catch (error) {
+      if (error instanceof LostDatabaseError) throw error;
       await (this.#makingRoom ??= this.onFullDisk().then(() => (this.#makingRoom = undefined)));
       await disk.write(entries, isStrict);
     }

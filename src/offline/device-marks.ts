@@ -50,6 +50,7 @@ export class DeviceMarks {
   readonly attach = (disk: DeviceDisk): DeviceDisk => ({
     open: (listener) =>
       (this.#disk = disk).open({
+        ...listener,
         changed: (entries) => listener.changed(this.#load(entries)),
         forgotten: () => ((this.#disk = undefined), listener.forgotten()),
       }),

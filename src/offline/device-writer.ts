@@ -4,7 +4,7 @@
  */
 
 import type { Millis } from "../core/protocol/identifiers.ts";
-import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
+import { type DeviceDisk, type DeviceEntry, LostDatabaseError } from "../driver/device-disk.ts";
 import type { Clock } from "../driver/ports.ts";
 
 const WRITE_BEHIND_MS: Millis = 200;
@@ -132,14 +132,16 @@ export class DeviceWriter {
     const [disk, changes, isStrict] = [this.#disk, this.#take(), this.#isStrict];
     this.#next = undefined;
     this.#isStrict = false;
-    if (disk === undefined) throw new Error("the database is closed or was deleted");
+    if (disk === undefined) throw new LostDatabaseError("the database is closed or was deleted");
     // An earlier transaction may have taken the changes, and still be in flight.
     if (changes.length === 0) return this.#last?.catch(() => undefined);
     const writing = new Map(changes);
     this.#writing.add(writing);
     try {
       await disk.write(savedOf(changes), isStrict);
-    } catch {
+    } catch (error) {
+      // Making room would only cost the cache, which the page still has in memory.
+      if (error instanceof LostDatabaseError) throw error;
       await this.#commitNeeded(disk, changes, isStrict);
     } finally {
       this.#writing.delete(writing);

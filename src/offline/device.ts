@@ -12,7 +12,7 @@ import { pruned } from "../core/forgetting/markers.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
 import { type DvvSet, EMPTY, descends, equal, isDeleted, sync } from "../core/replica/dvvset.ts";
-import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
+import { type DeviceDisk, type DeviceEntry, RELOAD } from "../driver/device-disk.ts";
 import { withOvertakers } from "../values/call-order.ts";
 import type { Kept } from "./kept-requests.ts";
 import type { Got } from "./request-host.ts";
@@ -51,6 +51,11 @@ const UNKNOWN_MS: Millis = 5_000;
 /** Enough for a light client to get the view, even if it has to ask several times. */
 const VIEW_MS: Millis = 30_000;
 const RUN_LENGTH = 16;
+const LOST = `The browser's storage has stopped working, so changes cannot be saved offline. ${RELOAD}`;
+/** The page's memory has the only copy of its unsent writes, so an early reload would lose them. */
+const DELETED =
+  "This site's stored data was deleted, so changes cannot be saved offline. " +
+  "Reload the page once all changes have been sent.";
 /** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
 
@@ -90,6 +95,10 @@ export class Device {
   readonly receipts: Receipts;
   readonly contact: ClusterContact;
   readonly stamps: WriteStamps;
+  /** Why this page has lost the device's disk, and what the user can do. Undefined while the disk works. */
+  loss: string | undefined;
+  /** Called when `loss` has changed. */
+  onLoss: (() => void) | undefined;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
   readonly #reads = new OvertakenReads();
@@ -176,7 +185,9 @@ export class Device {
   /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
   async open(disk: DeviceDisk | undefined): Promise<void> {
     this.#openedAt = this.contact.links.changedAt = this.#clock.now();
+    this.loss = undefined;
     if (disk === undefined) return;
+    let isUnread = false;
     this.#disk = disk;
     this.#isOpening = true;
     this.files.open(disk);
@@ -197,24 +208,44 @@ export class Device {
         this.files.open(undefined);
         this.#disk = undefined;
         this.cache.clear();
+        this.#setLoss(DELETED);
+      },
+      lost: (isLost) => {
+        this.#setLoss(isLost ? LOST : undefined);
+        // The unsent writes of earlier visits are still on the disk.
+        if (!isLost && isUnread) void read([]).catch(() => undefined);
       },
     });
-    // Other tabs may have delivered outbox entries while this page was away.
-    const gone = this.outbox.deletions();
     const reader = (this.#reader = new CacheReader(this.cache, disk, this.#clock, (keys) => this.#notify(keys)));
+    const read = (gone: readonly DeviceEntry[]) => {
+      isUnread = false;
+      const reading = this.#read(disk, reader, gone);
+      reading.catch(() => (isUnread = true));
+      return reading;
+    };
+    // Other tabs may have delivered outbox entries while this page was away.
+    const loading = read(this.outbox.deletions());
+    await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => this.#endOpening());
+  }
+
+  #setLoss(loss: string | undefined): void {
+    this.loss = loss;
+    this.onLoss?.();
+  }
+
+  #read(disk: DeviceDisk, reader: CacheReader, gone: readonly DeviceEntry[]): Promise<unknown> {
     const reading = disk.read("", CACHED).then((entries) => [...new Map([...gone, ...entries])]);
     const loaded = this.#reads.load(reading, (entries) => {
       this.#load(entries, false);
       this.#endOpening();
       this.receipts.load(entries);
     });
-    const loading = loaded.then(() => {
+    return loaded.then(() => {
       reader.start();
       // Delivering an entry compares it with the cached record.
       const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !isStored(row)));
       return Promise.all(unsent.flatMap((key) => reader.read(key, true) ?? []));
     });
-    await within(this.#clock, this.#openedAt + LOADING_MS, loading, "the device").catch(() => this.#endOpening());
   }
 
   /** Until it has read the other tabs' leases, this tab would take over the entries that they announce. */

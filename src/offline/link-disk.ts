@@ -51,8 +51,7 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
   ];
 
   return {
-    open: (listener) =>
-      disk.open({ changed: (entries) => listener.changed(visible(entries)), forgotten: () => listener.forgotten() }),
+    open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(visible(entries)) }),
     async read(prefix, lazyPrefix) {
       if (prefix.startsWith(UNLISTED))
         return (await disk.read(placed(prefix))).map(([name, value]) => [name.slice((UNLISTED + own).length), value]);

@@ -16,7 +16,7 @@ import { OutboxFullError, StorageError } from "../base/errors.ts";
 import type { Generation } from "../core/forgetting/horizon.ts";
 import type { Key, Millis, OperationId } from "../core/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../core/replica/dvvset.ts";
-import type { DeviceEntry } from "../driver/device-disk.ts";
+import { type DeviceEntry, LostDatabaseError, adviceAfter } from "../driver/device-disk.ts";
 import { LiveSource } from "../values/live.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { inherit, isApart } from "./dated-rows.ts";
@@ -187,10 +187,11 @@ export class Outbox {
     try {
       await this.#writer.flush(true);
     } catch (error) {
+      const isInDoubt = wasSent || (error instanceof LostDatabaseError && error.mayTakeEffect);
       throw new StorageError(
         `No node is reachable, and this device could not save the write (${String(error)}). ` +
-          `${wasSent ? "The write may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
-          "Free disk space or allow this site to store data, then retry.",
+          `${isInDoubt ? "The write may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
+          adviceAfter(error),
       );
     } finally {
       this.#saving -= count;

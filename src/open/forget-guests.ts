@@ -3,7 +3,7 @@
  * is not a lazy chunk, because signing out must work offline.
  */
 
-import { deleteDB } from "idb";
+import { deleteDatabase, inTime } from "../browser/database-calls.ts";
 import { forgetDevice } from "../browser/device-database.ts";
 import { deliverOutbox } from "./last-delivery.ts";
 import type { Courier } from "./couriers.ts";
@@ -29,10 +29,7 @@ export async function forgetGuests(cluster: string, couriers: readonly Courier[]
       return reports.includes(true);
     }),
   );
-  await new Promise<void>((resolve, reject) => {
-    // A frozen tab only delays the deletion.
-    deleteDB(guestDatabaseName(cluster), { blocked: () => resolve() }).then(resolve, reject);
-  });
+  await deleteDatabase(guestDatabaseName(cluster));
   return !delivered.includes(false);
 }
 
@@ -40,6 +37,6 @@ export async function forgetGuests(cluster: string, couriers: readonly Courier[]
 async function personsWithDatabase(cluster: string): Promise<string[]> {
   const prefix = `tabring/${cluster}/device/`;
   const factory = globalThis.indexedDB as Partial<IDBFactory> | undefined;
-  const databases = (await factory?.databases?.().catch(() => undefined)) ?? [];
+  const databases = (await inTime(Promise.resolve(factory?.databases?.())).catch(() => undefined)) ?? [];
   return databases.flatMap(({ name = "" }) => (name.startsWith(prefix) ? name.slice(prefix.length) : []));
 }

@@ -4,7 +4,7 @@
  */
 
 import type { IDBPDatabase } from "idb";
-import { openDB } from "../browser/device-database.ts";
+import { inTime, openInTime } from "../browser/database-calls.ts";
 import type { KeyringRecord } from "../store/access/keyring.ts";
 
 const STORE = "keyring";
@@ -32,7 +32,7 @@ export async function updateKeyring(
       if (JSON.stringify(record) !== JSON.stringify(stored)) await transaction.store.put(record, STORE);
       return record;
     };
-    return (await Promise.all([update(), transaction.done]))[0];
+    return (await inTime(Promise.all([update(), transaction.done])))[0];
   } finally {
     database.close();
   }
@@ -41,7 +41,7 @@ export async function updateKeyring(
 async function connect(cluster: string, mayCreate: boolean): Promise<IDBPDatabase | undefined> {
   let isMissing = false;
   try {
-    return await openDB(guestDatabaseName(cluster), 1, {
+    return await openInTime(guestDatabaseName(cluster), {
       upgrade(database, _from, _to, transaction) {
         transaction.done.catch(() => undefined);
         isMissing = !mayCreate;

@@ -25,6 +25,8 @@ export interface StoreTransport extends Transport {
   readonly loadError?: Error | undefined;
   /** Set while a server refuses this node, for example because it is full. */
   readonly serverRefusal?: Error | undefined;
+  /** What the user must allow before the browser connects to any server. */
+  readonly permissionAdvice?: string | undefined;
   /** The `report` in the last news of the connected server. */
   readonly serverReport?: string | undefined;
   /** See `StoreStatus.rtcRefusal`. */

@@ -211,9 +211,10 @@ export function statusOf(
     reason += ` ${WHERE_WRITES_ARE[contact]}`;
   if (contact === "only-device" && dormant > 0 && state !== "closed")
     reason += " All reachable data is on this device.";
-  const { loadError, rtcRefusal, serverRefusal } = parts.transport;
+  const { loadError, permissionAdvice, rtcRefusal, serverRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
   if (serverRefusal !== undefined && state !== "closed") reason += ` ${serverRefusal.message}`;
+  if (permissionAdvice !== undefined && state !== "closed") reason += ` ${permissionAdvice}`;
   if (rtcRefusal !== undefined && state !== "closed") reason += ` ${rtcRefusal}`;
   // The clock notices a jump when it is read.
   parts.clock.wall();

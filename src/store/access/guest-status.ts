@@ -12,7 +12,9 @@ interface Obstacles {
   /** Undefined, although the guest is refused, while its login is being asked for another grant. */
   readonly verdict: Error | undefined;
   readonly hasMetOlder: boolean;
-  readonly transport: Pick<StoreTransport, "loadError" | "serverRefusal" | "rtcRefusal"> | undefined;
+  readonly transport:
+    | Pick<StoreTransport, "loadError" | "serverRefusal" | "permissionAdvice" | "rtcRefusal">
+    | undefined;
 }
 
 const CONNECTIONS = { connecting: "Connecting.", online: "Online.", offline: "Offline." };
@@ -32,6 +34,7 @@ export function withGuestStatus(
     hasMetOlder && !isRefused && OLDER,
     transport?.loadError?.message,
     transport?.serverRefusal?.message,
+    transport?.permissionAdvice,
     transport?.rtcRefusal,
   ];
   const sentences = [
@@ -43,7 +46,7 @@ export function withGuestStatus(
     loginFailure !== undefined &&
       (connection === "online" || isRefused) &&
       `The login failed and will be retried (${loginFailure}).`,
-    !remembered && NOT_REMEMBERED,
+    base.diskRefusal ?? (!remembered && NOT_REMEMBERED),
   ];
   const isWaiting = isRefused && base.state !== "starting";
   return {

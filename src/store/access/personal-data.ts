@@ -11,7 +11,13 @@ import type { SignOutOptions } from "../../api.ts";
 import { StorageError, UnsentWritesError } from "../../base/errors.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { FLAG, FUNCTION, type Kinds, parseOptions } from "../../driver/arguments.ts";
-import type { DeviceDisk, DeviceEntry, DeviceListener } from "../../driver/device-disk.ts";
+import {
+  type DeviceDisk,
+  type DeviceEntry,
+  type DeviceListener,
+  LostDatabaseError,
+  adviceAfter,
+} from "../../driver/device-disk.ts";
 import { RECEIPT } from "../../offline/receipts.ts";
 import { namesOfFiles } from "../../offline/device-files.ts";
 import type { DeviceMarks } from "../../offline/device-marks.ts";
@@ -48,6 +54,7 @@ export class PersonalData {
   #stopWaiting: (() => void) | undefined;
   /** Whether the disk is known to have had this person's entries. */
   #wasStored = false;
+  #isDeleted = false;
   #leaving: { readonly discards: boolean; readonly isCaller: boolean } | undefined;
   #failure: StorageError | undefined;
   #sessionEnded: Promise<void> | undefined;
@@ -65,6 +72,7 @@ export class PersonalData {
   async open(): Promise<void> {
     const { device, guest, light } = this.#host.parts();
     const disk = (this.#disk = this.#ownDisk());
+    this.#isDeleted = false;
     disk?.open({
       changed: (entries) => {
         const notice = entries.find(([name]) => name === NOTICE);
@@ -73,8 +81,15 @@ export class PersonalData {
       },
       forgotten: () => {
         this.#wasStored = false;
+        this.#isDeleted = true;
         this.#disk = undefined;
         this.#listener?.forgotten();
+      },
+      lost: (isLost) => {
+        this.#listener?.lost?.(isLost);
+        // The keyring has failed together with the disk, and the status would go on saying so.
+        if (!isLost && guest?.credentials.isRemembered === false)
+          void guest.credentials.reload().then(this.#host.statusChanged);
       },
     });
     if (disk === undefined || device === undefined) return this.#device.open(undefined);
@@ -154,9 +169,13 @@ export class PersonalData {
           true,
         );
     } catch (error) {
+      // The response that ends the session may have cleared the site's data meanwhile.
+      if (this.#isDeleted) return;
       this.#failure = new StorageError(
         `The store is closed, but this browser could not delete its data (${String(error)}). ` +
-          "Call `forgetCluster`, or clear the site's data.",
+          (error instanceof LostDatabaseError
+            ? "Reload the page and call `forgetCluster`, or clear the site's data."
+            : "Call `forgetCluster`, or clear the site's data."),
       );
     } finally {
       disk?.close();
@@ -219,7 +238,7 @@ export class PersonalData {
     const rows = await this.#read(this.#disk, ROW).catch((error: unknown) => {
       throw new StorageError(
         `This browser could not check for unsent writes (${String(error)}). ${NOTHING} ` +
-          "Retry, or pass `discardUnsent: true`.",
+          adviceAfter(error, "Retry, or pass `discardUnsent: true`."),
       );
     });
     const refused = rows.filter(([, row]) => (row as SavedRow).refusal !== undefined).length;
@@ -237,7 +256,9 @@ export class PersonalData {
     try {
       return (await disk?.read(prefix)) ?? [];
     } catch (error) {
-      if (this.#wasStored) throw error;
+      // A lost disk may have the data of earlier visits, so a deletion fails. The check for unsent writes passes, because
+      // they are not deleted, and a browser whose storage never recovers must be able to sign out.
+      if (this.#wasStored || (this.#leaving !== undefined && error instanceof LostDatabaseError)) throw error;
       return [];
     }
   }

@@ -71,9 +71,10 @@ export class Refusals {
 
   /** Explains why no member was reached, for cases in which there is no `verdict`. */
   get whyNobody(): string {
-    const { loadError, seedState } = this.#host.parts().transport;
+    const { loadError, permissionAdvice, seedState } = this.#host.parts().transport;
     if (loadError !== undefined) return loadError.message;
     if (this.otherVersion !== undefined) return this.otherVersion.message;
+    if (permissionAdvice !== undefined) return `No server is reachable. ${permissionAdvice}`;
     const silent = this.#undecided().filter((node) => !this.#isLinked(node)).length;
     if (silent > 0 && this.#host.guest()) return "No member responded in time.";
     if (silent > 0)
