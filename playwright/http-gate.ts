@@ -35,8 +35,9 @@ export class HttpGate {
     if (!server && (this.#proxy?.mayBeBypassed ?? true) && !this.#hasWarned) {
       this.#hasWarned = true;
       console.warn(
-        "tabring/playwright: This browser is remote, has its own proxy or host rules, or is WebKit on macOS 26 or later. " +
-          "The cut therefore may not stop the application's WebSockets, `page.request`, or requests that the test's routes handle.",
+        "tabring/playwright: This browser is remote, has its own proxy or host rules, or is WebKit on macOS 26 " +
+          "or later. The cut therefore may not stop the application's WebSockets, `page.request`, or requests that " +
+          "the test's routes handle.",
       );
     }
     if (this.#isRouted === server) {

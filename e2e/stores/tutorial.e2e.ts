@@ -8,6 +8,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { type Page, expect, test } from "@playwright/test";
 import { build } from "vite";
+import { CSS_TARGET } from "../../tool/browsers/minimum-versions.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const FOLDER = "e2e/support/tutorial";
@@ -20,7 +21,7 @@ async function buildPage(): Promise<void> {
     configFile: false,
     logLevel: "error",
     resolve: { alias: { tabring: join(ROOT, "src/index.ts") } },
-    build: { outDir: test.info().outputPath("dist") },
+    build: { outDir: test.info().outputPath("dist"), target: CSS_TARGET },
   });
 }
 

@@ -49,10 +49,11 @@ export class LocalNetworkPermission {
       return isLocal && !isPageLocal
         ? `The browser denies a page without HTTPS ${access}, which ${needs}. Open the page over HTTPS.`
         : undefined;
-    const remedy = `Allow it in the browser's settings for this site${self === top ? "" : ", and in the embedding page"}.`;
+    const inFrame = self === top ? "" : ", and in the embedding page";
+    const remedy = `Allow it in the browser's settings for this site${inFrame}.`;
     if (isLocal) return `The browser has denied permission for ${access}, which ${needs}. ${remedy}`;
     return navigator.onLine && self === top
-      ? `If ${host} is on the local network, this page needs permission for that, which the browser has denied. ${remedy}`
+      ? `If ${host} is on the local network, the browser has denied the permission to reach it. ${remedy}`
       : undefined;
   }
 

@@ -303,7 +303,8 @@ export class SignalingClient implements Signaling {
     const before = this.permissionAdvice;
     this.#failure = failure;
     this.#permission ??= new LocalNetworkPermission(this.#address, (isGranted) => {
-      if (isGranted) this.wake();
+      // A socket that waits for the browser's question goes on waiting if the user answers in the site's settings.
+      if (isGranted && (this.#isWaiting || (this.#socket !== undefined && !this.#isOpen))) this.restart();
       this.#handlers?.advised?.();
     });
     if (this.permissionAdvice !== before) this.#handlers?.advised?.();

@@ -178,8 +178,6 @@ test.each([
   const { store, seen } = await open(kind === "guest" ? { seeds, grant } : { seeds, secret, found: false });
   await outcomeOf(store.ready()).toContain(`No server is reachable. The browser ${advice}`);
   expect(seen.reason).toContain(advice);
-  // A socket that was waiting for the answer would go on by itself.
-  sockets.at(-1).dispatchEvent(new Event("close"));
   const before = sockets.length;
   permission.state = "granted";
   permission.onchange();

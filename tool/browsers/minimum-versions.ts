@@ -1,4 +1,4 @@
-/** The oldest browsers supported by the library, the demo, the starter and the examples. `docs/limits.md` lists them too. */
+/** The oldest browsers that the library and all its pages support. `docs/limits.md` lists them too. */
 
 import { createRequire } from "node:module";
 import type { CompatData, Identifier } from "@mdn/browser-compat-data";
@@ -14,7 +14,7 @@ export const MINIMUM_VERSIONS = {
 } as const;
 
 const { chrome, edge, firefox, safari, safari_ios: ios } = MINIMUM_VERSIONS;
-/** Vite's `cssTarget`. Vite rewrites newer CSS syntax and adds vendor prefixes for these browsers. */
+/** Vite's `cssTarget`, and the `target` of the starter and the examples. Vite rewrites newer syntax for them. */
 export const CSS_TARGET = [`chrome${chrome}`, `edge${edge}`, `firefox${firefox}`, `safari${safari}`, `ios${ios}`];
 
 let loaded: CompatData | undefined;

@@ -256,8 +256,8 @@ export class PersonalData {
     try {
       return (await disk?.read(prefix)) ?? [];
     } catch (error) {
-      // A lost disk may have the data of earlier visits, so a deletion fails. The check for unsent writes passes, because
-      // they are not deleted, and a browser whose storage never recovers must be able to sign out.
+      // A lost disk may have the data of earlier visits, so a deletion fails. The check for unsent writes passes,
+      // because they are not deleted, and a browser whose storage never recovers must be able to sign out.
       if (this.#wasStored || (this.#leaving !== undefined && error instanceof LostDatabaseError)) throw error;
       return [];
     }
