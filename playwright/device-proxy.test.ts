@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { DeviceProxy } from "./device-proxy.ts";
 import { HttpGate } from "./http-gate.ts";
 
-async function proxyFor(browserName) {
+async function proxyFor(browserName: string) {
   const proxy = await DeviceProxy.open(browserName);
   onTestFinished(() => proxy.close());
   return proxy;
@@ -14,7 +14,10 @@ test.each([
   ["firefox", undefined],
   ["webkit", undefined],
 ])("%s gets the bypass rule %s", async (browserName, bypass) => {
-  expect((await proxyFor(browserName)).settings).toEqual({ server: expect.stringMatching(/^socks5:/), bypass });
+  expect((await proxyFor(browserName)).settings).toEqual({
+    server: expect.stringMatching(/^socks5:/) as string,
+    bypass,
+  });
 });
 
 test.each([
@@ -23,10 +26,10 @@ test.each([
   ["webkit", "linux", "25.0.0", 0],
   ["chromium", "darwin", "25.0.0", 0],
 ])("the cuts of %s on %s %s print %i warnings", async (browserName, platform, release, count) => {
-  vi.spyOn(os, "platform").mockReturnValue(platform);
+  vi.spyOn(os, "platform").mockReturnValue(platform as NodeJS.Platform);
   vi.spyOn(os, "release").mockReturnValue(release);
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-  const gate = new HttpGate({ route: async () => {} }, "80", await proxyFor(browserName));
-  for (const isOffline of [false, true]) await gate.update({ isOffline, server: false });
+  const gate = new HttpGate({ route: async () => {} } as never, "80", await proxyFor(browserName));
+  for (const isOffline of [false, true]) await gate.update({ isOffline, server: false } as never);
   expect(warn).toHaveBeenCalledTimes(count);
 });

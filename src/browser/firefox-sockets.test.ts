@@ -1,6 +1,7 @@
 /** Runs signaling clients against a model of Firefox's delay between failed WebSockets, in virtual time. */
 
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import type { NodeId } from "../core/protocol/identifiers.ts";
 import { EarlySocket, openEarly } from "./early-sockets.ts";
 import { pageClock } from "./page-clock.ts";
 import { SignalingClient } from "./signaling-client.ts";
@@ -9,7 +10,7 @@ const FIREFOX = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefo
 const CHROME = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36";
 /** The client's longest backoff without jitter, and a moment to connect. */
 const BACKOFF_MS = 11_000;
-const self = "a".repeat(32);
+const self = "a".repeat(32) as NodeId;
 let servers = 0;
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date", "performance"] }));
@@ -18,18 +19,20 @@ afterEach(() => void vi.useRealTimers());
 /** `http` says what a request gets while the server is down, or why it always fails. */
 function browser({ userAgent = FIREFOX, http = "refused" } = {}) {
   const address = `ws://server-${++servers}/signal`;
-  const stored = new Map();
-  const world = { address, stored, isUp: false, requests: 0 };
+  const stored = new Map<string, string>();
+  const world = { address, stored, isUp: false, requests: 0, openTab, returnAfter };
   // The sockets of all tabs share one record of failures, and connect one at a time.
-  let failure;
-  const queue = [];
+  let failure: { at: number; delayMs: number } | undefined;
+  const queue: Socket[] = [];
   const connectFirst = () => {
     if (failure && Date.now() >= failure.at + failure.delayMs + 60_000) failure = undefined;
     const socket = queue[0];
     if (socket === undefined) return;
     socket.timer = setTimeout(
       () => {
-        failure = world.isUp ? undefined : { at: Date.now(), delayMs: Math.min(60_000, failure?.delayMs * 1.5 || 400) };
+        failure = world.isUp
+          ? undefined
+          : { at: Date.now(), delayMs: Math.min(60_000, failure ? failure.delayMs * 1.5 : 400) };
         socket.close();
         socket.dispatchEvent(new Event(world.isUp ? "open" : "close"));
       },
@@ -38,11 +41,12 @@ function browser({ userAgent = FIREFOX, http = "refused" } = {}) {
   };
   class Socket extends EventTarget {
     static OPEN = 1;
+    timer: ReturnType<typeof setTimeout> | undefined;
     constructor() {
       super();
       if (queue.push(this) === 1) connectFirst();
     }
-    send(text) {
+    send(text: string) {
       const data = JSON.stringify({ type: "joined", node: self, members: [], seed: null });
       if (text.includes('"join"')) this.dispatchEvent(Object.assign(new Event("message"), { data }));
     }
@@ -60,11 +64,11 @@ function browser({ userAgent = FIREFOX, http = "refused" } = {}) {
     addEventListener: page.addEventListener.bind(page),
     removeEventListener: page.removeEventListener.bind(page),
     localStorage: {
-      getItem: (key) => stored.get(key) ?? null,
-      setItem: (key, value) => stored.set(key, value),
-      removeItem: (key) => stored.delete(key),
+      getItem: (key: string) => stored.get(key) ?? null,
+      setItem: (key: string, value: string) => stored.set(key, value),
+      removeItem: (key: string) => stored.delete(key),
     },
-    async fetch(blockedURI, { signal }) {
+    async fetch(blockedURI: string, { signal }: { signal: AbortSignal }) {
       world.requests++;
       const violation = Object.assign(new Event("securitypolicyviolation"), { blockedURI, disposition: "enforce" });
       if (http === "policy") setTimeout(() => page.dispatchEvent(violation));
@@ -77,22 +81,22 @@ function browser({ userAgent = FIREFOX, http = "refused" } = {}) {
   };
   for (const [name, value] of Object.entries(globals)) vi.stubGlobal(name, value);
 
-  world.openTab = () => {
-    const options = { self, cluster: "shop", random: (count) => new Uint8Array(count), clock: pageClock };
+  function openTab() {
+    const options = { self, cluster: "shop", random: (count: number) => new Uint8Array(count), clock: pageClock };
     const tab = { client: new SignalingClient(address, { ...options, socket: EarlySocket }), hasJoined: false };
-    tab.client.start({ joined: () => (tab.hasJoined = true), down() {} });
+    tab.client.start({ joined: () => (tab.hasJoined = true), down() {} } as never);
     onTestFinished(() => tab.client.close());
     return tab;
-  };
-  world.returnAfter = async (outageMs, thenMs) => {
+  }
+  async function returnAfter(outageMs: number, thenMs: number) {
     await vi.advanceTimersByTimeAsync(outageMs);
     world.isUp = true;
     await vi.advanceTimersByTimeAsync(thenMs);
-  };
+  }
   return world;
 }
 
-test.each(["refused", "proxy", "silent"].flatMap((http) => [1, 5].map((count) => [count, http])))(
+test.each(["refused", "proxy", "silent"].flatMap((http) => [1, 5].map((count) => [count, http] as const)))(
   "%i tabs return within their own backoff after any outage, if requests find the server %s",
   async (count, http) => {
     for (const outageMs of [3_000, 25_000, 102_000, 200_000, 420_000, 900_000]) {

@@ -20,7 +20,7 @@ test.each([
   ["http://example.org/", "ws://sync.example.org/", "denied", false, /^none$/],
 ])("%s with the server %s, permission %s, timed out %s: %s", async (page, address, state, isUnanswered, advice) => {
   const own = address.includes("localhost") ? "loopback-network" : "local-network";
-  const query = async ({ name }) => {
+  const query = async ({ name }: { name: string }) => {
     if (state.startsWith("unknown")) throw new TypeError("unknown permission");
     return { state: name === own ? state : "granted" };
   };

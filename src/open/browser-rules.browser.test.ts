@@ -11,7 +11,7 @@ import { forgetCluster } from "./forget-cluster.ts";
 import { updateKeyring } from "./guest-database.ts";
 import { openStore } from "./open-store.ts";
 
-let cluster, secret, person;
+let cluster: string, secret: string, person: ReturnType<typeof personOfUser>;
 beforeEach(() => {
   ({ cluster, secret } = newCluster());
   person = personOfUser(cluster, "ada");
@@ -22,10 +22,13 @@ afterEach(async () => {
   await forgetDevice(cluster, person);
 });
 
-async function open(options) {
-  const store = await openStore({ cluster, seeds: [], ...options });
-  onTestFinished(() => store.close().then(() => options.secret || forgetCluster(cluster)));
-  const seen = { reason: "", warnings: [] };
+async function open(options: object) {
+  const store = await openStore({ cluster, seeds: [], ...options } as never);
+  onTestFinished(async () => {
+    await store.close();
+    if ("grant" in options) await forgetCluster(cluster);
+  });
+  const seen = { reason: "", warnings: [] as string[] };
   store.on("status", ({ reason }) => (seen.reason = reason));
   store.on("warning", ({ kind }) => seen.warnings.push(kind));
   return { store, seen, notes: store.bucket("notes") };
@@ -44,12 +47,14 @@ async function returningGuest() {
   return open({ grant });
 }
 
-const failing = (name) => () => {
+const failing = (name: string) => () => {
   throw new DOMException("Connection to Indexed Database server lost.", name);
 };
-const silentRequest = () => Object.assign(Object.create(IDBOpenDBRequest.prototype), { addEventListener() {} });
-const breakTransactions = (name) => vi.spyOn(IDBDatabase.prototype, "transaction").mockImplementation(failing(name));
-const LOSSES = {
+const silentRequest = () =>
+  Object.assign(Object.create(IDBOpenDBRequest.prototype) as IDBOpenDBRequest, { addEventListener() {} });
+const breakTransactions = (name: string) =>
+  vi.spyOn(IDBDatabase.prototype, "transaction").mockImplementation(failing(name));
+const LOSSES: Record<string, () => unknown> = {
   "reopening fails": () => {
     breakTransactions("InvalidStateError");
     vi.spyOn(indexedDB, "open").mockImplementation(failing("UnknownError"));
@@ -60,13 +65,13 @@ const useVirtualTime = () =>
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"], shouldAdvanceTime: true });
 
 /** Lets virtual time pass in steps, between which IndexedDB can answer. */
-const soon = (read) =>
+const soon = (read: () => unknown) =>
   expect.poll(() => vi.advanceTimersByTimeAsync(1_000).then(read), { interval: 1, timeout: 30_000 });
-function outcomeOf(call) {
-  let outcome;
+function outcomeOf(call: Promise<unknown>) {
+  let outcome: string | undefined;
   call.then(
     () => (outcome = "resolved"),
-    (error) => (outcome = error.message),
+    (error: Error) => (outcome = error.message),
   );
   return soon(() => outcome);
 }
@@ -75,7 +80,7 @@ test.each(Object.keys(LOSSES))("if %s, a guest is told to reload until the datab
   useVirtualTime();
   const { store, seen, notes } = await returningGuest();
   await outcomeOf(notes.put("before", 1)).toBe("resolved");
-  LOSSES[loss]();
+  LOSSES[loss]!();
   await outcomeOf(notes.put("lost", 1)).toMatch(/Nothing was written.* Reload the page\.$/);
   await outcomeOf(files(store, "photos").put("a", new Blob(["a"]))).toMatch(/Reload the page\.$/);
   await outcomeOf(store.signOut()).toMatch(/Nothing was changed\. Reload the page\.$/);
@@ -95,7 +100,7 @@ test("a store that opens without its database loads the earlier outbox once the 
   await first.store.close();
   // oxlint-disable-next-line typescript/unbound-method -- It is called with its receiver.
   const { transaction } = IDBDatabase.prototype;
-  vi.spyOn(IDBDatabase.prototype, "transaction").mockImplementation(function (...given) {
+  vi.spyOn(IDBDatabase.prototype, "transaction").mockImplementation(function (this: IDBDatabase, ...given) {
     return this.name.includes("/device") ? failing("UnknownError")() : transaction.apply(this, given);
   });
   const { store } = await open({ grant });
@@ -160,9 +165,9 @@ test.each([
   ["member", "prompt", "may be waiting for permission"],
 ])("a %s names a permission in the state %s, and dials as soon as it is granted", async (kind, state, advice) => {
   useVirtualTime();
-  const permission = { state };
-  vi.spyOn(navigator.permissions, "query").mockResolvedValue(permission);
-  const sockets = [];
+  const permission = { state, onchange() {} };
+  vi.spyOn(navigator.permissions, "query").mockResolvedValue(permission as never);
+  const sockets: EventTarget[] = [];
   vi.stubGlobal(
     "WebSocket",
     class extends EventTarget {

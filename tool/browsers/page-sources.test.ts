@@ -19,16 +19,18 @@ const FOLDERS = [
   "e2e/support/tutorial",
   "e2e/package/recipes/sveltekit/src",
 ];
-const filesIn = (folder) =>
+const filesIn = (folder: string): string[] =>
   readdirSync(ROOT + folder, { withFileTypes: true }).flatMap((entry) => {
     if (/^(\..*|node_modules|dist)$/.test(entry.name)) return [];
     return entry.isDirectory() ? filesIn(`${folder}/${entry.name}`) : [`${folder}/${entry.name}`];
   });
-const read = (path) => readFileSync(ROOT + path, "utf8");
-const runsInNode = (code) =>
+const read = (path: string) => readFileSync(ROOT + path, "utf8");
+const runsInNode = (code: string) =>
   /from "(node:|tabring\/(server|vite|playwright)"|vitest)|\bprocess\.env\b|\brequire\(/.test(code);
 
-async function compiled(name, code) {
+type Source = readonly [name: string, code: string];
+
+async function compiled(name: string, code: string): Promise<Source[]> {
   if (name.endsWith(".css")) return [[name, code.replace(/\s*([{};:])\s*/g, "$1")]];
   if (name.endsWith(".svelte")) {
     const { js, css } = compile(code, { filename: name });
@@ -38,21 +40,21 @@ async function compiled(name, code) {
   return [[`${name}.js`, (await transformWithOxc(`${code}\nexport {};`, name)).code]];
 }
 
-const faultsOf = async (sources) =>
+const faultsOf = async (sources: readonly Source[]) =>
   unsupportedIn(new Map((await Promise.all(sources.map(([name, code]) => compiled(name, code)))).flat()));
 
-const PLANTED = ["planted.ts", "const signal: AbortSignal = AbortSignal.timeout(1);"];
+const PLANTED: Source = ["planted.ts", "const signal: AbortSignal = AbortSignal.timeout(1);"];
 const ONLY_PLANTED = ["planted.ts.js uses AbortSignal.timeout, which safari 15.4 lacks"];
 
 test.each(FOLDERS)("the pages in %s run in the oldest supported browsers", async (folder) => {
-  expect(await faultsOf([...filesIn(folder).map((path) => [path, read(path)]), PLANTED])).toEqual(ONLY_PLANTED);
+  expect(await faultsOf([...filesIn(folder).map((path): Source => [path, read(path)]), PLANTED])).toEqual(ONLY_PLANTED);
 });
 
 test("the manual's code blocks for pages run in the oldest supported browsers", async () => {
   const blocks = pages()
     .flatMap((page) => codeBlocks(page, textOf(page)))
     .filter(({ language }) => RUN.browser.includes(language.replace(/ file=.*/, "")));
-  const sources = blocks.map(({ page, line, code }) => [`${page}:${line}.ts`, code]);
+  const sources = blocks.map(({ page, line, code }): Source => [`${page}:${line}.ts`, code]);
   expect(await faultsOf([...sources, PLANTED])).toEqual(ONLY_PLANTED);
 });
 
@@ -61,7 +63,7 @@ test("the examples in the API reference run in the oldest supported browsers", a
   const sources = paths.flatMap((path) =>
     codeBlocks(path, read(path).replace(/^ *\* ?/gm, ""))
       .filter(({ language }) => language === "ts")
-      .map(({ line, code }) => [`${path}:${line}.ts`, code]),
+      .map(({ line, code }): Source => [`${path}:${line}.ts`, code]),
   );
   expect(await faultsOf([...sources, PLANTED])).toEqual(ONLY_PLANTED);
 });
