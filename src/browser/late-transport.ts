@@ -118,6 +118,10 @@ export class LateTransport implements Transport {
     return this.#real?.serverRefusal;
   }
 
+  get isDialing(): boolean {
+    return this.#real?.isDialing ?? this.loadError === undefined;
+  }
+
   get permissionAdvice(): string | undefined {
     return this.#real?.permissionAdvice;
   }

@@ -58,6 +58,10 @@ export class ServerRooms implements Signaling {
     return [...this.#rooms.values()].find(({ client, isTwin }) => !isTwin && client.refusal)?.client.refusal;
   }
 
+  get isDialing(): boolean {
+    return [...this.#rooms.values()].some(({ client }) => client.isDialing);
+  }
+
   get permissionAdvice(): string | undefined {
     if (this.#joined().length > 0) return undefined;
     return [...this.#rooms.values()].map(({ client }) => client.permissionAdvice).find(Boolean);

@@ -116,6 +116,10 @@ export class SignalingClient implements Signaling {
     return bytes;
   }
 
+  get isDialing(): boolean {
+    return !this.#joined && this.#failure !== "failed" && this.refusal === undefined;
+  }
+
   get permissionAdvice(): string | undefined {
     return this.#failure && this.#permission?.advice(this.#failure === "unanswered");
   }

@@ -47,6 +47,8 @@ export interface Signaling {
   readonly bufferedBytes: number;
   /** Why a server that responds keeps this node out, for example because it is full. Undefined while in a room. */
   readonly refusal?: TabringError | undefined;
+  /** Whether a connection is being made, and the last attempt was at worst slow. */
+  readonly isDialing?: boolean;
   /** What the user must allow before the browser connects to the server. Undefined while in a room. */
   readonly permissionAdvice?: string | undefined;
   /** With several servers, the bytes buffered on the connection that leads to `node`. */

@@ -286,6 +286,10 @@ export class WebRtcTransport implements Transport {
     return this.#signaling?.refusal;
   }
 
+  get isDialing(): boolean {
+    return this.#signaling?.isDialing === true && this.#cuts.current !== "all";
+  }
+
   get permissionAdvice(): string | undefined {
     return this.#signaling?.permissionAdvice;
   }

@@ -21,6 +21,8 @@ export interface StoreTransport extends Transport {
   setCut(cut: "all" | "none" | readonly NodeId[]): void;
   setServerCut(cut: boolean): void;
   readonly seedState: StoreStatus["seed"];
+  /** Whether a server is being dialed, on a line that may only be slow. */
+  readonly isDialing?: boolean;
   /** Set while the lazy chunk for links cannot be loaded. */
   readonly loadError?: Error | undefined;
   /** Set while a server refuses this node, for example because it is full. */
