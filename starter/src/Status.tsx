@@ -20,7 +20,9 @@ export function Status({ children }: { children: ReactNode }) {
   // A write that is refused while its call waits makes the call reject. One that is refused later is listed here.
   const refused = useLive(store.refusedWrites);
   const [failures, setFailures] = useState<readonly string[]>([]);
-  const isSaved = useLive(store.unspread) + refused.length + failures.length === 0;
+  const unsaved = useLive(store.unspread) + refused.length + failures.length;
+  // A store that has closed counts nothing.
+  const isSaved = unsaved === 0 && store.unspread.state === "live";
 
   const report = (text: string) => setFailures((earlier) => [...earlier, text]);
   const watch: Watch = (what, write) =>

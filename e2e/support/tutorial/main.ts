@@ -45,7 +45,10 @@ function showNotes(store: Store) {
     await notes.put(`${group}/${Date.now()}-${Math.random()}`, note);
   };
   $("#sign-out").onclick = () => store.signOut({ confirm: () => confirm("Lose your unsent changes?") });
-  store.unspread.subscribe((count) => ($("#saved").innerText = count ? "Saved on this device only." : "Saved."));
+  store.unspread.subscribe((count) => {
+    const text = count ? "Saved on this device only." : "Saved.";
+    $("#saved").innerText = store.unspread.state === "offline" ? "Closed. Changes are not saved." : text;
+  });
   store.refusedWrites.subscribe(([write]) => void write?.discard().then(() => show(write.error)));
 
   const showStatus = ({ guest, reason, signedOut }: Store["status"]) => {
