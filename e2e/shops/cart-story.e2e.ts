@@ -4,16 +4,14 @@
  * as empty. The tests close real tabs, fill their disks and delete a database.
  */
 
-import { expect, type Locator, test } from "@playwright/test";
+import { expect, test } from "@playwright/test";
 import { parseInvite } from "../../src/open/invite.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";
 import { assertAccessible } from "../support/lab-page.ts";
+import { CART, divideAndMergeCart } from "./divided-cart.ts";
 import { add, click, inCart, kept, PATIENT, portray } from "./shop-page.ts";
-
-const CART = "story";
-const KEY = `carts/${CART}`;
 
 let tabring: SharedTabring;
 let cluster: Tabs;
@@ -25,89 +23,15 @@ test.beforeAll(async ({ browser }) => {
 });
 test.afterAll(() => tabring.dispose());
 
-/** The cart as this tab shows it. */
-async function shownCart(tab: Tab): Promise<Record<string, string>> {
-  return Object.fromEntries(
-    await tab.page
-      .getByTestId("cart-item")
-      .evaluateAll((items: HTMLElement[]) => items.map((item) => [item.dataset["book"], item.dataset["quantity"]])),
-  ) as Record<string, string>;
-}
-
 // Paper: D26.
 test("a cart changed on both sides of a cut has two siblings in every tab, until one merges them @smoke", async () => {
-  const [ada, bela, chidi, dora, emil] = cluster.tabs as [Tab, Tab, Tab, Tab, Tab];
-  const books = await ada.page
-    .getByTestId("book")
-    .evaluateAll((shown: HTMLElement[]) => shown.map((book) => book.dataset["book"] ?? ""));
-  const [first, second, third] = books as [string, string, string];
-
-  await add(ada, first);
-  await kept(ada, "confirmed");
-  for (const tab of cluster.tabs) await expect(inCart(tab, first)).toHaveAttribute("data-quantity", "1");
-
-  // Ada and Bela are on one side, the other three and the server on the other.
-  const here = [await ada.node(), await bela.node()];
-  await click(ada, ada.page.getByTestId("fault-choose"));
-  for (const side of await ada.page.getByTestId("side").all()) {
-    const node = await side.getAttribute("data-node");
-    await side.getByTestId(here.some((own) => own === node) ? "side-1" : "side-2").check();
-  }
-  await click(ada, ada.page.getByTestId("fault-split"));
-  for (const tab of cluster.tabs) {
-    await expect(tab.page.getByTestId("status-cuts")).toBeVisible();
-    const reachable = tab === ada || tab === bela ? 2 : 3;
-    await expect(tab.page.getByTestId("status-nodes")).toHaveAttribute("data-reachable", String(reachable));
-  }
-
-  await add(ada, second);
-  await kept(ada, "confirmed");
-  await add(chidi, third);
-  await click(chidi, inCart(chidi, first).getByTestId("cart-remove"));
-  await expect(inCart(chidi, first)).toHaveCount(0);
-  await kept(chidi, "confirmed");
-  await expect.poll(() => shownCart(bela)).toEqual({ [first]: "1", [second]: "1" });
-  for (const tab of [dora, emil]) await expect.poll(() => shownCart(tab)).toEqual({ [third]: "1" });
-
-  await click(dora, dora.page.getByTestId("fault-heal"));
-  for (const tab of cluster.tabs) {
-    await expect(tab.page.getByTestId("status-cuts")).toHaveCount(0);
-    await expect(tab.page.getByTestId("siblings")).toHaveAttribute("data-count", "2", { timeout: 30_000 });
-  }
-  // A page shows every version that it has met, but a read can miss one until the hints have reached the owners.
-  await cluster.settled();
-  await waitUntil(async () => (await cluster.hints()) === 0, { what: "the hints are delivered" });
-  const { operations } = await ada.get(KEY);
-  expect(operations).toHaveLength(2);
-  for (const tab of cluster.tabs) {
-    expect((await tab.get(KEY)).operations).toEqual(operations);
-    const shown = await tab.page
-      .getByTestId("sibling")
-      .evaluateAll((siblings: HTMLElement[]) => siblings.map((sibling) => sibling.dataset["operation"]));
-    expect(shown.sort()).toEqual(operations);
-  }
-
-  await emil.page.bringToFront();
-  await assertAccessible(emil.page, "[data-testid=siblings]");
-
-  // The paper's union strategy brings the removed book back; the default strategy does not.
-  const outcome = (strategy: string): Locator =>
-    emil.page.locator(`[data-testid=outcome][data-strategy=${strategy}] .items`);
-  await expect(outcome("union").locator(`[data-book="${first}"]`)).toHaveCount(1);
-  await expect(outcome("observed-remove").locator(`[data-book="${first}"]`)).toHaveCount(0);
-  await expect(outcome("yjs")).toHaveCount(0);
-
-  await click(emil, emil.page.getByTestId("reconcile-observed-remove"));
-  const merged = { [second]: "1", [third]: "1" };
-  for (const tab of cluster.tabs) {
-    await expect(tab.page.getByTestId("siblings")).toHaveCount(0);
-    await expect.poll(() => shownCart(tab)).toEqual(merged);
-  }
-  const after = await ada.get(KEY);
-  expect(after.operations).toHaveLength(1);
-  for (const tab of cluster.tabs) expect((await tab.get(KEY)).operations).toEqual(after.operations);
-  await waitUntil(async () => (await cluster.hints()) === 0, { what: "no hint is left" });
-  for (const tab of cluster.tabs) expect(tab.uncaught).toEqual([]);
+  const { page } = cluster.tabs.at(-1)!;
+  await divideAndMergeCart(cluster.tabs, {
+    async duringConflict() {
+      await page.bringToFront();
+      await assertAccessible(page, "[data-testid=siblings]");
+    },
+  });
 });
 
 test("a cut-off tab keeps its cart with w = 1 and spreads it later, and a closed node opens again", async () => {

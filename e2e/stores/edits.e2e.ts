@@ -1,16 +1,11 @@
 /** Runs the judge of `src/testing/edits` on real tabs. `TABRING_EDIT_SECONDS` sets for how long new faults begin. */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, test } from "../../playwright/index.ts";
-import { judge } from "../../src/testing/edits/judge.ts";
-import { storyOf } from "../../src/testing/edits/story.ts";
-import { EditingRun, type Setup } from "../support/edits-page/editing-run.ts";
-import { serveStaticFiles } from "../support/static-files.ts";
+import type { Setup } from "../support/edits-page/editing-run.ts";
+import { durationMs, judgeRun } from "../support/edits-page/judged-run.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
-const DURATION_MS = 1_000 * Number(process.env["TABRING_EDIT_SECONDS"] ?? 4);
+const DURATION_MS = durationMs(4);
 
 const SETUPS: Readonly<Record<string, Setup>> = {
   "no edit of a guest disappears under bad links, reloads, and killed browsers and servers": {
@@ -31,31 +26,7 @@ const SETUPS: Readonly<Record<string, Setup>> = {
 };
 
 for (const [title, setup] of Object.entries(SETUPS))
-  test(title, async () => {
-    expect(DURATION_MS, "TABRING_EDIT_SECONDS").toBeGreaterThan(0);
-    test.setTimeout(DURATION_MS + 300_000);
-    const folder = await mkdtemp(join(tmpdir(), "tabring-edits-"));
-    // Pages can reload while the keeping server is down, as they can with a service worker.
-    const files = await serveStaticFiles();
-    const run = new EditingRun(setup, folder, `${files.address}edits/index.html`);
-    try {
-      await run.start();
-      await run.editUnderFaults(DURATION_MS);
-      const log = await run.finish();
-      await writeFile(test.info().outputPath("edit-log.json"), JSON.stringify(log));
-      const { totals, findings } = judge(log);
-      const counts = Object.entries(totals).map(([fate, count]) => `${count} ${fate}`);
-      console.log(`edits of ${setup.role}s ${setup.keeps ? "with" : "without"} a keeping server: ${counts.join(", ")}`);
-      if (findings.length > 0) console.log(storyOf(log, findings[0]!).join("\n"));
-      expect(run.browsers.flatMap(({ uncaught }) => uncaught)).toEqual([]);
-      expect(totals.shown).toBeGreaterThan(log.finals.length);
-      expect(findings.map(({ rule, message }) => `${rule}: ${message}`)).toEqual([]);
-    } finally {
-      await run.close();
-      await files.close();
-      await rm(folder, { recursive: true, force: true, maxRetries: 5 });
-    }
-  });
+  test(title, () => judgeRun(setup, DURATION_MS, (run) => run.editUnderFaults(DURATION_MS)));
 
 test.describe("without a keeping server", () => {
   test.use({

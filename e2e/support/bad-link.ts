@@ -3,7 +3,7 @@
  * no event and `navigator.onLine` stays true. Messages keep their order, and those that wait are lost in a reload.
  */
 
-import type { Page } from "@playwright/test";
+import type { DrivenPage, ScriptedPage } from "./driven-page.ts";
 
 /** The delay in each direction, in milliseconds. With null, messages wait until the link is set again. */
 export interface Link {
@@ -28,11 +28,11 @@ declare global {
 }
 
 /** Takes effect with the page's next load. */
-export async function controlLink(page: Page): Promise<void> {
-  await page.addInitScript(install, HEALTHY);
+export async function controlLink(page: ScriptedPage): Promise<void> {
+  await page.addInitScript(`(${String(install)})(${JSON.stringify(HEALTHY)})`);
 }
 
-export function setLink(page: Page, link: Link): Promise<void> {
+export function setLink(page: DrivenPage, link: Link): Promise<void> {
   return page.evaluate((given) => window.setLink(given), link);
 }
 
@@ -43,13 +43,28 @@ function install(initial: Link): void {
   const sockets = new Set<WebSocket>();
   const timers: Partial<Record<Direction, ReturnType<typeof setTimeout>>> = {};
 
+  // A hidden tab's timers can be a minute late, which would turn a slow link into a silent one. A worker's are on time.
+  let clock: Worker | undefined;
+  const drainLater = (direction: Direction, waitMs: number): void => {
+    if (!document.hidden) return void (timers[direction] = setTimeout(() => drain(direction), waitMs));
+    if (clock === undefined) {
+      const script = `const timers = {};
+        onmessage = ({ data: [name, ms] }) => {
+          clearTimeout(timers[name]);
+          timers[name] = setTimeout(() => postMessage(name), ms);
+        };`;
+      clock = new Worker(URL.createObjectURL(new Blob([script], { type: "text/javascript" })));
+      clock.addEventListener("message", ({ data }: MessageEvent<Direction>) => drain(data));
+    }
+    clock.postMessage([direction, Math.ceil(waitMs)]);
+  };
   const drain = (direction: Direction): void => {
     const [queue, delayMs] = [queues[direction], link[direction]];
     clearTimeout(timers[direction]);
     if (delayMs === null) return;
     while (queue.length > 0) {
       const waitMs = queue[0]!.at + delayMs - performance.now();
-      if (waitMs > 0) return void (timers[direction] = setTimeout(() => drain(direction), waitMs));
+      if (waitMs > 0) return drainLater(direction, waitMs);
       queue.shift()!.pass();
     }
   };

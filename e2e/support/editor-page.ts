@@ -20,4 +20,5 @@ provider.on("status", ({ status }) => (document.title = status));
 document.querySelector("#connect")!.addEventListener("click", provider.connect);
 document.querySelector("#disconnect")!.addEventListener("click", provider.disconnect);
 provider.unspread.subscribe((changes) => (document.querySelector("output")!.value = `${changes} unsaved`));
-Object.assign(window, { editorText: () => EditorView.findFromDOM(document.body)!.state.doc.toString() });
+window.editorText = () => EditorView.findFromDOM(document.body)!.state.doc.toString();
+window.tabring = { store };

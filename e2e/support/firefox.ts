@@ -1,16 +1,20 @@
 /** Drives an installed Firefox through WebDriver BiDi. Playwright would need its own patched build of Firefox. */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { EventEmitter, once } from "node:events";
+import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { WebSocket } from "ws";
 import { findFirefox } from "./browser.ts";
-import { waitUntil } from "./tabs.ts";
+import type { DrivenBrowser } from "./driven-browser.ts";
+import type { ScriptedPage } from "./driven-page.ts";
+import { webDriverInput } from "./webdriver-input.ts";
+import { Program } from "./program.ts";
+import { Tab } from "./tabs.ts";
 
 /** The path of the executable, or undefined if Firefox is not installed. */
 export const FIREFOX = findFirefox();
+
+const CALL_MS = 120_000;
 
 /** DNS is disabled so that Firefox contacts no other host. WebRTC then needs IP addresses instead of mDNS names. */
 const PREFERENCES = {
@@ -19,104 +23,97 @@ const PREFERENCES = {
   "media.peerconnection.ice.obfuscate_host_addresses": false,
 };
 
-/** A tab. Calls must not overlap, even on different tabs. */
-export interface FirefoxTab {
-  readonly version: string;
-  goto(url: string): Promise<void>;
-  /** Runs `work` in the page. It cannot use the test's variables, and its result is serialized as JSON. */
-  evaluate<Result>(work: () => Result | Promise<Result>): Promise<Result>;
-  /** Opens another tab of the same browser. */
-  openTab(): Promise<FirefoxTab>;
-  /** The number of elements that match a CSS selector. */
-  count(selector: string): Promise<number>;
-  /** Activates the tab, waits until the first match is enabled and uncovered, and clicks it with the mouse. */
-  click(selector: string): Promise<void>;
-  /** Saves the viewport as a PNG file. */
+export interface FirefoxPage extends ScriptedPage {
+  /** Brings the tab to the front, and saves its viewport as a PNG file. */
   screenshot(path: string): Promise<void>;
 }
 
-type Call = <Result>(method: string, params: object) => Promise<Result>;
+/** A reply, or an entry of a page's log, which is the only event that the session subscribes to. */
+interface Message {
+  readonly id?: number;
+  readonly result?: { readonly type?: string };
+  readonly params?: { readonly type: string; readonly text: string; readonly source: { readonly context?: string } };
+}
 
-export async function withFirefox(path: string, use: (tab: FirefoxTab) => Promise<void>): Promise<void> {
-  const profile = await mkdtemp(join(tmpdir(), "tabring-firefox-"));
-  const lines = Object.entries(PREFERENCES).map(([name, value]) => `user_pref("${name}", ${value});\n`);
-  await writeFile(join(profile, "user.js"), lines.join(""));
-  const flags = ["--headless", "--no-remote", "--profile", profile, "--remote-debugging-port", "0"];
-  const firefox = spawn(path, flags, { stdio: ["ignore", "ignore", "pipe"] });
-  const ended = once(firefox, "exit");
-  let output = "";
-  firefox.stderr.on("data", (text: Buffer) => (output += text.toString()));
-  try {
-    const address = (): string | undefined => /listening on (ws:\S+)\s/.exec(output)?.[1];
-    await waitUntil(() => address() !== undefined, { what: "Firefox listens", timeoutMs: 90_000 });
-    await use(await tabAt(`${address()}/session`));
-  } finally {
-    firefox.kill();
-    await ended;
-    await rm(profile, { recursive: true, force: true, maxRetries: 5 });
+export class Firefox implements DrivenBrowser<FirefoxPage> {
+  version = "";
+  readonly #profile: string;
+  /** Emits each reply under its command's id, and each uncaught error under its tab's id. */
+  readonly #messages = new EventEmitter();
+  #program: Program | undefined;
+  #socket: WebSocket | undefined;
+  #commands = 0;
+
+  constructor(profile: string) {
+    this.#profile = profile;
   }
-}
 
-async function tabAt(address: string): Promise<FirefoxTab> {
-  const socket = new WebSocket(address).on("error", () => {});
-  await once(socket, "open");
-  /** Sends one command and waits for its reply. Calls must not overlap. */
-  const call = async <Result>(method: string, params: object): Promise<Result> => {
-    socket.send(JSON.stringify({ id: 1, method, params }));
-    const text = String((await once(socket, "message"))[0]);
-    const { result } = JSON.parse(text) as { result?: Result & { type?: string } };
-    if (result === undefined || result.type === "exception") throw new Error(`${method} failed in Firefox: ${text}`);
-    return result;
-  };
-  const session = await call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
-  return openTab(call, session.capabilities.browserVersion);
-}
+  async start(): Promise<void> {
+    const lines = Object.entries(PREFERENCES).map(([name, value]) => `user_pref("${name}", ${value});\n`);
+    await mkdir(this.#profile, { recursive: true });
+    await writeFile(join(this.#profile, "user.js"), lines.join(""));
+    const flags = ["--headless", "--no-remote", "--profile", this.#profile, "--remote-debugging-port", "0"];
+    // Without this variable, Firefox offers its safe mode after it has been killed a few times.
+    this.#program = new Program(FIREFOX!, flags, { ...process.env, MOZ_DISABLE_AUTO_SAFE_MODE: "1" });
+    const address = await this.#program.printed(/listening on (ws:\S+)\s/);
+    this.#socket = new WebSocket(`${address}/session`).on("error", () => {});
+    this.#socket.on("message", (data: Buffer) => {
+      const message = JSON.parse(data.toString()) as Message;
+      const { id, params } = message;
+      if (id !== undefined) this.#messages.emit(String(id), message);
+      else if (params?.type === "javascript") this.#messages.emit(params.source.context ?? "", new Error(params.text));
+    });
+    await once(this.#socket, "open");
+    const session = await this.#call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
+    this.version = session.capabilities.browserVersion;
+    await this.#call("session.subscribe", { events: ["log.entryAdded"] });
+  }
 
-async function openTab(call: Call, version: string): Promise<FirefoxTab> {
-  const { context } = await call<{ context: string }>("browsingContext.create", { type: "tab" });
-  const evaluate = async <Result>(work: (text: string) => Result | Promise<Result>, text = ""): Promise<Result> => {
-    const invocation = `(${String(work)})(${JSON.stringify(text)})`;
-    const expression = `Promise.resolve(${invocation}).then((value) => JSON.stringify({ value }))`;
-    const params = { expression, target: { context }, awaitPromise: true };
-    const { result } = await call<{ result: { value: string } }>("script.evaluate", params);
-    return (JSON.parse(result.value) as { value: Result }).value;
-  };
-  return {
-    version,
-    goto: (url) => call("browsingContext.navigate", { context, url, wait: "complete" }),
-    evaluate,
-    openTab: () => openTab(call, version),
-    count: (selector) => evaluate((all) => document.querySelectorAll(all).length, selector),
-    click: async (selector) => {
-      await call("browsingContext.activate", { context });
-      let point: Point | undefined;
-      const isClickable = async () => (point = await evaluate(clickablePoint, selector)) !== undefined;
-      await waitUntil(isClickable, { what: `${selector} can be clicked`, timeoutMs: 60_000 });
-      const actions = [
-        { type: "pointerMove", ...point },
-        { type: "pointerDown", button: 0 },
-        { type: "pointerUp", button: 0 },
-      ];
-      await call("input.performActions", { context, actions: [{ type: "pointer", id: "mouse", actions }] });
-    },
-    screenshot: async (path) => {
-      await call("browsingContext.activate", { context });
-      const { data } = await call<{ data: string }>("browsingContext.captureScreenshot", { context });
-      await mkdir(dirname(path), { recursive: true });
-      await writeFile(path, data, "base64");
-    },
-  };
-}
+  async newTab(): Promise<Tab<FirefoxPage>> {
+    const { context } = await this.#call<{ context: string }>("browsingContext.create", { type: "tab" });
+    const call = <Result>(method: string, params = {}) => this.#call<Result>(method, { context, ...params });
+    const evaluate = async <Result>(work: (argument: never) => Result, argument?: unknown) => {
+      const invocation = `(${String(work)})(${JSON.stringify(argument)})`;
+      const expression = `Promise.resolve(${invocation}).then((value) => JSON.stringify({ value }))`;
+      const params = { expression, target: { context }, awaitPromise: true };
+      const { result } = await this.#call<{ result: { value: string } }>("script.evaluate", params);
+      return (JSON.parse(result.value) as { value: Awaited<Result> }).value;
+    };
+    return new Tab<FirefoxPage>({
+      goto: (url) => call("browsingContext.navigate", { url, wait: "complete" }),
+      reload: () => call("browsingContext.reload", { wait: "complete" }),
+      evaluate,
+      addInitScript: (script) =>
+        this.#call("script.addPreloadScript", { functionDeclaration: `() => { ${script} }`, contexts: [context] }),
+      on: (_event, listener) => this.#messages.on(context, listener),
+      bringToFront: () => call("browsingContext.activate"),
+      ...webDriverInput(evaluate, (source) => call("input.performActions", { actions: [source] })),
+      screenshot: async (path) => {
+        await call("browsingContext.activate");
+        const { data } = await call<{ data: string }>("browsingContext.captureScreenshot");
+        await mkdir(dirname(path), { recursive: true });
+        await writeFile(path, data, "base64");
+      },
+    });
+  }
 
-type Point = { readonly x: number; readonly y: number };
+  async kill(): Promise<void> {
+    await this.#program?.kill();
+    this.#program = undefined;
+  }
 
-/** Runs in the page. Returns the element's centre if the element is still there two frames later. */
-async function clickablePoint(selector: string): Promise<Point | undefined> {
-  const element = document.querySelector(selector);
-  if (element === null || element.matches(":disabled, [aria-disabled=true]")) return undefined;
-  element.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
-  const { left, top, width, height } = element.getBoundingClientRect();
-  const [x, y] = [Math.round(left + width / 2), Math.round(top + height / 2)];
-  for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
-  return element.contains(document.elementFromPoint(x, y)) ? { x, y } : undefined;
+  close(): Promise<void> {
+    return this.kill();
+  }
+
+  async #call<Result>(method: string, params: object): Promise<Result> {
+    const id = ++this.#commands;
+    this.#socket!.send(JSON.stringify({ id, method, params }));
+    const [reply] = (await once(this.#messages, String(id), { signal: AbortSignal.timeout(CALL_MS) }).catch(() => {
+      throw new Error(`Firefox has not answered ${method} within ${CALL_MS} ms.`);
+    })) as [Message];
+    if (reply.result === undefined || reply.result.type === "exception")
+      throw new Error(`${method} failed in Firefox: ${JSON.stringify(reply)}`);
+    return reply.result as Result;
+  }
 }

@@ -10,6 +10,7 @@ import { Waits } from "../../playwright/waits.ts";
 import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/api.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { RequestReport } from "../../src/core/protocol/message.ts";
+import type { DrivenPage } from "./driven-page.ts";
 
 const READY_MS = 30_000;
 /** This is long because data transfer to a new member yields to the shop's reads, which is slow on a busy machine. */
@@ -91,13 +92,13 @@ export async function refusalOf(attempt: Promise<unknown>): Promise<Refusal> {
   throw new Error("The store accepted a request that it should have refused.");
 }
 
-/** One page and the store that it has opened. */
-export class Tab {
-  readonly page: Page;
+/** One page and the store that it has opened. The methods that declare `this` need a page of Playwright. */
+export class Tab<Driven extends DrivenPage = Page> {
+  readonly page: Driven;
   /** Uncaught errors in the page. */
   readonly uncaught: string[] = [];
 
-  constructor(page: Page) {
+  constructor(page: Driven) {
     this.page = page;
     page.on("pageerror", (error) => this.uncaught.push(error.stack ?? String(error)));
   }
@@ -108,18 +109,18 @@ export class Tab {
   }
 
   /** Waits until the store is open and returns its node id, which does not change while it is open. */
-  async node(): Promise<NodeId> {
+  async node(this: Tab): Promise<NodeId> {
     await this.opened();
     return this.page.evaluate(() => window.tabring!.store.status.node);
   }
 
   /** Waits until the page has opened its store. The store may still be waiting for its cluster. */
-  async opened(): Promise<void> {
+  async opened(this: Tab): Promise<void> {
     await this.page.waitForFunction(() => window.tabring !== undefined, undefined, { timeout: READY_MS });
   }
 
   /** Waits until the shop has written its catalogue. A tab that joins earlier receives its data slowly. */
-  async stocked(): Promise<void> {
+  async stocked(this: Tab): Promise<void> {
     await expect(this.page.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready", { timeout: SETTLED_MS });
   }
 
@@ -213,12 +214,12 @@ export class Tab {
   }
 
   /** Closes the tab as a user would. */
-  close(): Promise<void> {
+  close(this: Tab): Promise<void> {
     return this.page.close({ runBeforeUnload: false });
   }
 
   /** Crashes the renderer, so that the store cannot shut down cleanly, and then closes the page. */
-  kill(): Promise<void> {
+  kill(this: Tab): Promise<void> {
     return crashPages([this.page]);
   }
 
@@ -284,41 +285,9 @@ export class Tabs {
     throw new Error(`No tab runs node ${node}.`);
   }
 
-  /**
-   * Waits until the tabs are online, as the published fixture defines it, and all see the same, even distribution of
-   * tokens. Tabs that join simultaneously claim the same tokens, and correct this only after their views have settled.
-   *
-   * `members` is the number of members that store data. It defaults to the number of open tabs. Links begin on the
-   * server's relay, so this also waits until those between the tabs are direct, unless `relayed` is set.
-   */
-  settled({ members = this.tabs.length, relayed = false, timeoutMs = SETTLED_MS } = {}): Promise<void> {
-    return new Waits().until(`${this.tabs.length} tabs form one cluster of ${members}`, timeoutMs, async () => {
-      const views = await Promise.all(
-        this.tabs.map(({ page }, i) =>
-          page.evaluate(
-            (name) => {
-              const store = window.tabring?.store;
-              return store && { name, status: store.status, nodes: store.nodes() };
-            },
-            `tab ${i + 1}`,
-          ),
-        ),
-      );
-      if (!views.every((view) => view !== undefined)) return [`tab ${views.indexOf(undefined) + 1} has no store.`];
-      const shares = views.map(({ nodes }) => nodes.filter(({ capacity }) => capacity > 0).map(({ tokens }) => tokens));
-      const [agreed = []] = shares;
-      const isEven = agreed.length === members && Math.max(...agreed) - Math.min(...agreed) <= 1;
-      const unsettled = views.flatMap(({ name, status }, i) =>
-        isEven && shares[i]!.join() === agreed.join() && status.partitionsJoining === 0 && status.state !== "alone"
-          ? []
-          : [`${name} sees the tokens ${shares[i]!.join(" ")}. ${status.reason}`],
-      );
-      const own = new Set(views.map(({ status }) => status.node));
-      const indirect = views
-        .filter(({ nodes }) => !relayed && nodes.some(({ node, link }) => link === "relayed" && own.has(node)))
-        .map(({ name }) => `${name} still has a relayed link.`);
-      return [...obstaclesToOnline(views), ...unsettled, ...indirect];
-    });
+  /** See {@link untilSettled}. */
+  settled(options?: Parameters<typeof untilSettled>[1]): Promise<void> {
+    return untilSettled(this.tabs, options);
   }
 
   /** The total number of hints in all open tabs. */
@@ -329,6 +298,46 @@ export class Tabs {
   close(): Promise<void> {
     return this.context.close();
   }
+}
+
+/**
+ * Waits until the tabs are online, as the published fixture defines it, and all see the same, even distribution of
+ * tokens. Tabs that join simultaneously claim the same tokens, and correct this only after their views have settled.
+ *
+ * `members` is the number of members that store data. It defaults to the number of open tabs. Links begin on the
+ * server's relay, so this also waits until those between the tabs are direct, unless `relayed` is set.
+ */
+export function untilSettled(
+  tabs: readonly Tab<DrivenPage>[],
+  { members = tabs.length, relayed = false, timeoutMs = SETTLED_MS } = {},
+): Promise<void> {
+  return new Waits().until(`${tabs.length} tabs form one cluster of ${members}`, timeoutMs, async () => {
+    const views = await Promise.all(
+      tabs.map(({ page }, i) =>
+        page.evaluate(
+          (name) => {
+            const store = window.tabring?.store;
+            return store && { name, status: store.status, nodes: store.nodes() };
+          },
+          `tab ${i + 1}`,
+        ),
+      ),
+    );
+    if (!views.every((view) => view !== undefined)) return [`tab ${views.indexOf(undefined) + 1} has no store.`];
+    const shares = views.map(({ nodes }) => nodes.filter(({ capacity }) => capacity > 0).map(({ tokens }) => tokens));
+    const [agreed = []] = shares;
+    const isEven = agreed.length === members && Math.max(...agreed) - Math.min(...agreed) <= 1;
+    const unsettled = views.flatMap(({ name, status }, i) =>
+      isEven && shares[i]!.join() === agreed.join() && status.partitionsJoining === 0 && status.state !== "alone"
+        ? []
+        : [`${name} sees the tokens ${shares[i]!.join(" ")}. ${status.reason}`],
+    );
+    const own = new Set(views.map(({ status }) => status.node));
+    const indirect = views
+      .filter(({ nodes }) => !relayed && nodes.some(({ node, link }) => link === "relayed" && own.has(node)))
+      .map(({ name }) => `${name} still has a relayed link.`);
+    return [...obstaclesToOnline(views), ...unsettled, ...indirect];
+  });
 }
 
 /** Finds `count` keys that `node` owns, according to the preference lists in `tab`. */

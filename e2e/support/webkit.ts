@@ -3,57 +3,57 @@
  * build of WebKit. The Debian packages are `webkit2gtk-driver` and `xvfb`.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { findWebKit } from "./browser.ts";
-import { waitUntil } from "./tabs.ts";
+import type { DrivenBrowser } from "./driven-browser.ts";
+import type { DrivenPage } from "./driven-page.ts";
+import { webDriverInput } from "./webdriver-input.ts";
+import { Program } from "./program.ts";
+import { Tab, waitUntil } from "./tabs.ts";
 
 const CALL_MS = 60_000;
 
 /** Undefined if WebKit or Xvfb is not installed. */
 export const WEBKIT = findWebKit();
 
-/** The browser's only tab. */
-export interface WebKitTab {
-  readonly version: string;
-  goto(url: string): Promise<void>;
-  reload(): Promise<void>;
-  /** Runs `work` in the page. It cannot use the test's variables; its argument and result are serialized as JSON. */
-  evaluate<Result, Argument = undefined>(
-    work: (argument: Argument) => Result | Promise<Result>,
-    argument?: Argument,
-  ): Promise<Result>;
-}
+/**
+ * Classic WebDriver has no events. Each script therefore returns the page's uncaught errors, from the first script in
+ * that document onwards.
+ */
+const scriptOf = (work: unknown): string => `const [argument, done] = arguments;
+  if (window.uncaughtErrors === undefined) {
+    window.uncaughtErrors = [];
+    addEventListener("error", ({ message }) => uncaughtErrors.push(message));
+    addEventListener("unhandledrejection", ({ reason }) => uncaughtErrors.push(String(reason)));
+  }
+  Promise.resolve(argument).then(${String(work)})
+    .then((value) => ({ value }), (error) => ({ error: String(error) }))
+    .then((outcome) => done(JSON.stringify({ ...outcome, uncaught: uncaughtErrors.splice(0) })));`;
 
-export async function withWebKit(
-  programs: NonNullable<typeof WEBKIT>,
-  use: (tab: WebKitTab) => Promise<void>,
-): Promise<void> {
-  const home = await mkdtemp(join(tmpdir(), "tabring-webkit-"));
-  const started: ChildProcess[] = [];
-  // Each program leads a process group, so that one signal also ends the browser and its helper processes.
-  const kill = (): void => {
-    for (const { pid } of started)
-      try {
-        if (pid !== undefined) process.kill(-pid, "SIGTERM");
-      } catch {
-        // The group has ended already.
-      }
-  };
-  process.once("exit", kill);
-  try {
+/** Its storage is in memory, so a second `start` begins with none. */
+export class WebKit implements DrivenBrowser<DrivenPage> {
+  version = "";
+  readonly #home: string;
+  #display: Program | undefined;
+  #driver: Program | undefined;
+  #address = "";
+  /** A command goes to the session's current tab, so commands wait for each other here. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #currentTab = "";
+
+  constructor(home: string) {
+    this.#home = home;
+  }
+
+  async start(): Promise<void> {
+    const [{ display, driver, browser }, home] = [WEBKIT!, this.#home];
     // -fbdir exposes the screen as the XWD image `Xvfb_screen0`, because the driver's screenshot command hangs.
     const screen = ["-displayfd", "1", "-screen", "0", "1400x1100x24", "-nolisten", "tcp", "-fbdir", home];
-    const display = spawn(programs.display, screen, { detached: true, stdio: ["ignore", "pipe", "ignore"] });
-    started.push(display);
-    const [number] = (await once(display.stdout, "data", { signal: AbortSignal.timeout(CALL_MS) })) as [Buffer];
+    this.#display = new Program(display, screen);
     const env = {
       PATH: process.env["PATH"],
-      DISPLAY: `:${number.toString().trim()}`,
+      DISPLAY: `:${await this.#display.printed(/^(\d+)\n/m)}`,
       HOME: home,
       XDG_RUNTIME_DIR: home,
       LANG: "C.UTF-8",
@@ -63,16 +63,68 @@ export async function withWebKit(
       WEBKIT_DISABLE_COMPOSITING_MODE: "1",
     };
     const port = await freePort();
-    started.push(
-      spawn(programs.driver, [`--port=${port}`, "--host=127.0.0.1"], { env, detached: true, stdio: "ignore" }),
-    );
-    await use(await tabAt(`http://127.0.0.1:${port}`, programs.browser));
-  } finally {
-    const running = started.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
-    kill();
-    process.off("exit", kill);
-    await Promise.all(running.map((each) => once(each, "exit")));
-    await rm(home, { recursive: true, force: true, maxRetries: 5 });
+    this.#driver = new Program(driver, [`--port=${port}`, "--host=127.0.0.1"], env);
+    this.#address = `http://127.0.0.1:${port}`;
+    const listens = (): Promise<boolean> => fetch(`${this.#address}/status`).then(Boolean, () => false);
+    await waitUntil(listens, { what: "WebKitWebDriver listens" });
+    const options = { binary: browser, args: ["--automation"] };
+    const session = await this.#call<{ sessionId: string; capabilities: { browserVersion: string } }>("/session", {
+      capabilities: { alwaysMatch: { timeouts: { script: CALL_MS }, "webkitgtk:browserOptions": options } },
+    });
+    this.version = session.capabilities.browserVersion;
+    this.#address += `/session/${session.sessionId}`;
+  }
+
+  async newTab(): Promise<Tab<DrivenPage>> {
+    // Each tab gets a window of its own, because the driver cannot show a tab that has opened in the background.
+    const { handle } = await this.#call<{ handle: string }>("/window/new", { type: "window" });
+    const call = <Result>(path: string, body = {}) => this.#inTab(handle, () => this.#call<Result>(path, body));
+    await call("/window/rect", { x: 0, y: 0, width: 1_200, height: 800 });
+    const listeners: ((error: Error) => void)[] = [];
+    const evaluate = async <Result>(work: (argument: never) => Result, argument?: unknown) => {
+      const text = await call<string>("/execute/async", { script: scriptOf(work), args: [argument ?? null] });
+      const outcome = JSON.parse(text) as { value: Awaited<Result>; error?: string; uncaught: string[] };
+      for (const message of outcome.uncaught) for (const listener of listeners) listener(new Error(message));
+      if (outcome.error !== undefined) throw new Error(`A script failed in WebKit: ${outcome.error}`);
+      return outcome.value;
+    };
+    return new Tab<DrivenPage>({
+      goto: (url) => call("/url", { url }),
+      reload: () => call("/refresh"),
+      evaluate,
+      on: (_event, listener) => listeners.push(listener),
+      bringToFront: () => this.#inTab(handle, async () => {}),
+      ...webDriverInput(evaluate, (source) => call("/actions", { actions: [source] })),
+    });
+  }
+
+  async kill(): Promise<void> {
+    await this.#driver?.kill();
+    // Xvfb removes its lock file and socket if it may end by itself.
+    await this.#display?.stop();
+    this.#driver = this.#display = undefined;
+  }
+
+  close(): Promise<void> {
+    return this.kill();
+  }
+
+  #inTab<Result>(handle: string, command: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(async () => {
+      if (this.#currentTab !== handle) await this.#call("/window", { handle });
+      this.#currentTab = handle;
+      return command();
+    });
+    this.#queue = result.catch(() => undefined);
+    return result;
+  }
+
+  async #call<Result>(path: string, body: object): Promise<Result> {
+    const request = { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(CALL_MS) };
+    const response = await fetch(this.#address + path, request);
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${path} failed in WebKit: ${text}`);
+    return (JSON.parse(text) as { value: Result }).value;
   }
 }
 
@@ -82,38 +134,4 @@ async function freePort(): Promise<number> {
   const { port } = server.address() as AddressInfo;
   await once(server.close(), "close");
   return port;
-}
-
-async function tabAt(driver: string, binary: string): Promise<WebKitTab> {
-  const call = async <Result>(path: string, body: object): Promise<Result> => {
-    const request = { method: "POST", body: JSON.stringify(body), signal: AbortSignal.timeout(CALL_MS) };
-    const response = await fetch(driver + path, request);
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${path} failed in WebKit: ${text}`);
-    return (JSON.parse(text) as { value: Result }).value;
-  };
-  const listens = (): Promise<boolean> => fetch(`${driver}/status`).then(Boolean, () => false);
-  await waitUntil(listens, { what: "WebKitWebDriver listens" });
-  const alwaysMatch = { timeouts: { script: CALL_MS }, "webkitgtk:browserOptions": { binary, args: ["--automation"] } };
-  const { sessionId, capabilities } = await call<{ sessionId: string; capabilities: { browserVersion: string } }>(
-    "/session",
-    { capabilities: { alwaysMatch } },
-  );
-  const session = `/session/${sessionId}`;
-  await call(`${session}/window/rect`, { x: 0, y: 0, width: 1_400, height: 1_100 });
-  return {
-    version: capabilities.browserVersion,
-    goto: (url) => call(`${session}/url`, { url }),
-    reload: () => call(`${session}/refresh`, {}),
-    evaluate: async <Result, Argument>(work: (argument: Argument) => Result | Promise<Result>, argument?: Argument) => {
-      const script = `const [argument, done] = arguments;
-        Promise.resolve(argument).then(${String(work)})
-          .then((value) => ({ value }), (error) => ({ error: String(error) }))
-          .then((outcome) => done(JSON.stringify(outcome)));`;
-      const text = await call<string>(`${session}/execute/async`, { script, args: [argument ?? null] });
-      const { value, error } = JSON.parse(text) as { value: Result; error?: string };
-      if (error !== undefined) throw new Error(`A script failed in WebKit: ${error}`);
-      return value;
-    },
-  };
 }

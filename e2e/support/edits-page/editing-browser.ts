@@ -1,24 +1,25 @@
 /** A browser with a profile on disk, whose tabs show this folder's page. It keeps the log of each page that ends. */
 
-import type { Page } from "@playwright/test";
 import type { Logged } from "../../../src/testing/edits/edit-log.ts";
-import { BrowserProcess } from "../../chaos/browser-process.ts";
 import { type Link, controlLink, setLink } from "../bad-link.ts";
+import type { DrivenBrowser } from "../driven-browser.ts";
+import type { DrivenPage } from "../driven-page.ts";
+import { waitUntil } from "../tabs.ts";
 
 export class EditingBrowser {
   readonly name: string;
-  readonly process: BrowserProcess;
+  readonly process: DrivenBrowser;
   readonly events: Logged[] = [];
   readonly uncaught: string[] = [];
   /** The pages that have opened their store, and are not about to end. */
-  readonly pages = new Set<Page>();
+  readonly pages = new Set<DrivenPage>();
   readonly #link: URL;
   readonly #tabs: number;
   #loads = 0;
 
-  constructor(name: string, profile: string, link: URL, tabs: number) {
+  constructor(name: string, process: DrivenBrowser, link: URL, tabs: number) {
     this.name = name;
-    this.process = new BrowserProcess(profile);
+    this.process = process;
     this.#link = link;
     this.#tabs = tabs;
   }
@@ -38,7 +39,7 @@ export class EditingBrowser {
     await Promise.all([...this.pages].map((page) => setLink(page, { ...link, sparesOwnTabs: true })));
   }
 
-  async reload(page: Page): Promise<void> {
+  async reload(page: DrivenPage): Promise<void> {
     await this.leave([page]);
     await this.#load(page);
   }
@@ -54,11 +55,15 @@ export class EditingBrowser {
     for (const log of logs) for (const event of JSON.parse(log) as Logged[]) this.events.push(event);
   }
 
-  async #load(page: Page): Promise<void> {
+  async #load(page: DrivenPage): Promise<void> {
     const url = new URL(this.#link);
     url.search = `hasty&device=${this.name}&page=${this.name}${++this.#loads}`;
-    await page.goto(url.href);
-    await page.waitForFunction(() => "edits" in window, undefined, { polling: 50, timeout: 120_000 });
+    await openEditsPage(page, url);
     this.pages.add(page);
   }
+}
+
+export async function openEditsPage(page: DrivenPage, url: URL): Promise<void> {
+  await page.goto(url.href);
+  await waitUntil(() => page.evaluate(() => "edits" in window), { what: "the store is open", timeoutMs: 120_000 });
 }

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { setTimeout as pass } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { type Page, expect } from "@playwright/test";
+import { expect } from "@playwright/test";
 import { type Fault, FaultRunner, type Lane } from "../../../playwright/fault-runner.ts";
 import { ChildServer } from "../../../signaling/testing/child-server.ts";
 import type { GuestInvite, Invite } from "../../../src/api.ts";
@@ -11,8 +11,11 @@ import { Prng } from "../../../src/base/prng.ts";
 import { inviteLink } from "../../../src/open/invite.ts";
 import type { EditLog, Logged } from "../../../src/testing/edits/edit-log.ts";
 import { keysOfRound, titleOfRound } from "../../../src/testing/edits/editing-page.ts";
+import { BrowserProcess } from "../../chaos/browser-process.ts";
 import { HEALTHY, type Link, SILENT } from "../bad-link.ts";
-import { EditingBrowser } from "./editing-browser.ts";
+import type { DrivenBrowser } from "../driven-browser.ts";
+import type { DrivenPage } from "../driven-page.ts";
+import { EditingBrowser, openEditsPage } from "./editing-browser.ts";
 
 const SERVER = fileURLToPath(new URL("server.ts", import.meta.url));
 const SEED = 1;
@@ -26,6 +29,8 @@ export interface Setup {
   readonly keeps: boolean;
   /** The number of tabs of each browser, by its name. */
   readonly tabs: Readonly<Record<string, number>>;
+  /** The kind of each browser, by its name. The default is Playwright's Chromium, whose tabs are always visible. */
+  readonly kinds?: Readonly<Record<string, new (profile: string) => DrivenBrowser>>;
 }
 
 type HostState = "linked" | "only sends" | "cut off" | "closed";
@@ -47,6 +52,7 @@ export class EditingRun {
   readonly #notes: Logged[] = [];
   readonly #keys = new Set<string>();
   readonly #startedAt = Date.now();
+  #acts = 0;
   #server: ChildServer | undefined;
   #ready: Ready | undefined;
 
@@ -97,8 +103,10 @@ export class EditingRun {
   async start(): Promise<void> {
     await this.#startServer();
     const link = inviteLink(this.#ready![this.#setup.role]!, this.#pageAddress);
-    for (const [name, tabs] of Object.entries(this.#setup.tabs))
-      this.browsers.push(new EditingBrowser(name, join(this.#folder, name), link, tabs));
+    for (const [name, tabs] of Object.entries(this.#setup.tabs)) {
+      const Kind = this.#setup.kinds?.[name] ?? BrowserProcess;
+      this.browsers.push(new EditingBrowser(name, new Kind(join(this.#folder, name)), link, tabs));
+    }
     await Promise.all(this.browsers.map((browser) => browser.start()));
     for (const { name } of this.browsers) this.#states.set(name, "linked");
     this.#record("server", this.#setup.keeps ? "linked" : "closed");
@@ -125,6 +133,16 @@ export class EditingRun {
     const browsers = this.browsers.map((browser, i) => lane(browser.name, this.#faultsOf(browser), 2 * i));
     const servers = this.#setup.keeps ? [lane("server", this.#serverFaults, 0)] : [];
     await runner.run([...servers, ...browsers], (stop) => [this.#editUntil(stop)]);
+    const counts = Object.entries(runner.counts).map(([name, count]) => `${count} × ${name}`);
+    console.log(`faults in ${Math.round(runner.elapsedMs / 1_000)} s: ${counts.join(", ")}`);
+  }
+
+  /** The users rest during the middle third of the time, because their messages could mask a late heartbeat. */
+  async editWithoutFaults(durationMs: number): Promise<void> {
+    const thirdMs = Math.ceil(durationMs / 3);
+    await this.#editUntil(AbortSignal.timeout(thirdMs));
+    await pass(thirdMs);
+    await this.#editUntil(AbortSignal.timeout(thirdMs));
   }
 
   /** Updates each key once more, lets every page read it, and reads it with a store that has no cache. */
@@ -133,13 +151,12 @@ export class EditingRun {
     await this.#drain();
     await this.#review(keys);
     for (const key of keys)
-      await this.#prng.pick(this.#pages)!.evaluate((key) => window.edits.user.edit(key, "pure", true), key);
+      await this.#prng.pick(this.pages)!.evaluate((key) => window.edits.user.edit(key, "pure", true), key);
     await this.#drain();
     await this.#review(keys);
-    const refusals = await Promise.all(this.#pages.map((page) => page.evaluate(() => window.edits.user.refusals())));
+    const refusals = await Promise.all(this.pages.map((page) => page.evaluate(() => window.edits.user.refusals())));
     const { page } = await this.browsers[0]!.process.newTab();
-    await page.goto(inviteLink(this.#ready!.member, `${this.#pageAddress}?reader`).href);
-    await page.waitForFunction(() => "edits" in window);
+    await openEditsPage(page, inviteLink(this.#ready!.member, `${this.#pageAddress}?reader`));
     await page.evaluate(() => window.edits.store.ready());
     const finals = await page.evaluate((keys) => Promise.all(keys.map(window.edits.readFinal)), keys);
     for (const browser of this.browsers) await browser.leave();
@@ -154,18 +171,18 @@ export class EditingRun {
     await Promise.all(this.browsers.map(({ process }) => process.close()));
   }
 
-  get #pages(): Page[] {
+  get pages(): DrivenPage[] {
     return this.browsers.flatMap(({ pages }) => [...pages]);
   }
 
   async #editUntil(stop: AbortSignal): Promise<void> {
     const prng = this.#prng;
-    for (let acts = 0; !stop.aborted; acts++) {
-      const round = Math.floor(acts / ACTS_PER_ROUND);
+    while (!stop.aborted) {
+      const round = Math.floor(this.#acts++ / ACTS_PER_ROUND);
       const keys = keysOfRound(round);
       const key = prng.chance(0.1) ? titleOfRound(round) : prng.pick(keys)!;
       this.#keys.add(key);
-      await prng.pick(this.#pages)?.evaluate(
+      await prng.pick(this.pages)?.evaluate(
         ({ keys, key }) => {
           for (const each of keys) window.edits.user.visit(each);
           void window.edits.user.act(key);
@@ -221,10 +238,11 @@ export class EditingRun {
   /** Waits until all pages read and show the same values, and then logs a read of every key in every page. */
   async #review(keys: readonly string[]): Promise<void> {
     for (const key of keys) {
-      const viewsOf = (page: Page) => page.evaluate((key) => window.edits.user.views(key), key);
-      const distinct = async () => [...new Set((await Promise.all(this.#pages.map(viewsOf))).flat().map(String))];
+      const viewsOf = (page: DrivenPage) =>
+        page.evaluate(async (key) => (await window.edits.user.views(key)).map(String), key);
+      const distinct = async () => [...new Set((await Promise.all(this.pages.map(viewsOf))).flat())];
       await expect.poll(distinct, { ...PATIENT, message: `the pages agree on ${key}` }).toHaveLength(1);
-      await Promise.all(this.#pages.map((page) => page.evaluate((key) => window.edits.user.review(key), key)));
+      await Promise.all(this.pages.map((page) => page.evaluate((key) => window.edits.user.review(key), key)));
     }
   }
 
@@ -233,7 +251,7 @@ export class EditingRun {
   }
 
   async #drain(): Promise<void> {
-    const stateOf = (page: Page) =>
+    const stateOf = (page: DrivenPage) =>
       page.evaluate(() => {
         const { store, user } = window.edits;
         const { state, members, reachable, dormant } = store.status;
@@ -245,7 +263,7 @@ export class EditingRun {
           pending: user.pending,
         };
       });
-    const settled = this.#pages.map(() => ({ state: "online", unreachable: 0, dormant: 0, unspread: 0, pending: 0 }));
-    await expect.poll(() => Promise.all(this.#pages.map(stateOf)), PATIENT).toEqual(settled);
+    const settled = this.pages.map(() => ({ state: "online", unreachable: 0, dormant: 0, unspread: 0, pending: 0 }));
+    await expect.poll(() => Promise.all(this.pages.map(stateOf)), PATIENT).toEqual(settled);
   }
 }

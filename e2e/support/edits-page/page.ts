@@ -17,6 +17,7 @@ const store = query.has("login")
 /** The times at which writes have reached their quorum. */
 const acknowledged: number[] = [];
 const events: Logged[] = [];
+const memberChanges: string[] = [];
 let isOpen = true;
 
 const edits = {
@@ -36,6 +37,18 @@ const edits = {
     },
   }),
   readFinal: (key: string) => readFinal(store, key, bucket),
+
+  memberChanges,
+  /** From now on, adds to `memberChanges` whenever this page counts a member as unreachable or dormant. */
+  watchMembers(): void {
+    const check = (): void => {
+      const { members, reachable, dormant } = store.status;
+      if (reachable < members || dormant > 0)
+        memberChanges.push(`${query.get("page")} reaches ${reachable} of ${members} members, with ${dormant} dormant`);
+    };
+    store.on("status", check);
+    store.on("membership", check);
+  },
 
   /** Returns the log as JSON. The user makes no further call, but the store carries on with those in flight. */
   leave(): string {
