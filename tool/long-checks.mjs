@@ -84,7 +84,7 @@ function editsInTabs() {
 }
 
 function classroom() {
-  const args = ["--grep=@full|@long", "--grep-invert=(firefox|webkit)\\.full", "--workers=1"];
+  const args = ["--grep=@full|@long", "--grep-invert=(hidden|firefox|webkit)\\.full", "--workers=1"];
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
 }
 
@@ -94,9 +94,15 @@ async function threeServers() {
   return browserTests(["--project=package", "three-servers"], { ...FULL_SIZE, minutes: 25 });
 }
 
+function hiddenTabs() {
+  const env = { ...FULL_SIZE.env, TABRING_EDIT_SECONDS: "600" };
+  return browserTests(["--project=full", "hidden.full.e2e.ts"], { env, minutes: 100 });
+}
+
 async function otherBrowser(name, requireBrowser) {
   await requireBrowser();
-  return browserTests(["--project=full", `${name}.full.e2e.ts`], FULL_SIZE);
+  const env = { ...FULL_SIZE.env, TABRING_EDIT_SECONDS: "300" };
+  return browserTests(["--project=full", `${name}.full.e2e.ts`], { env });
 }
 
 const STEPS = [
@@ -143,8 +149,13 @@ const STEPS = [
   ["full", "slow browser tests, and those at full size", classroom],
   ["package", "the package, also from git and with source maps", () => program(["e2e/package/run.ts"], FULL_SIZE)],
   ["package", "the starter behind nginx, with every fault on every server", threeServers],
-  ["firefox", "Firefox in a cluster with Chromium", () => otherBrowser("firefox", requireFirefox)],
-  ["webkit", "WebKit in a cluster with Chromium", () => otherBrowser("webkit", requireWebKit)],
+  ["hidden", "the cart, an editor, and four runs of ten minutes of edits, in hidden tabs", hiddenTabs],
+  [
+    "firefox",
+    "the cart, an editor and five minutes of edits, in Firefox with Chromium",
+    () => otherBrowser("firefox", requireFirefox),
+  ],
+  ["webkit", "the shop in WebKit, alone and with Chromium", () => otherBrowser("webkit", requireWebKit)],
   ["terraform", "the manual's recipe for Terraform", () => program(["e2e/package/run-terraform.ts"])],
 ];
 

@@ -33,6 +33,7 @@ jobs:
           - { part: chaos, minutes: 100 }
           - { part: full, minutes: 160 }
           - { part: package, minutes: 40 }
+          - { part: hidden, minutes: 110 }
           - { part: firefox, minutes: 55 }
           - { part: webkit, minutes: 55 }
           - { part: terraform, minutes: 55 }
