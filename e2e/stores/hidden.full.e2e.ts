@@ -53,6 +53,7 @@ for (const { who, throttling, ...cluster } of SETUPS) {
 
   test(`${who}: with four of five tabs hidden, nobody flickers, misses an edit or becomes dormant @full`, () =>
     judgeRun({ ...cluster, ...BROWSERS }, DURATION_MS, async (run) => {
+      await run.reloadOneTab();
       const [visible, ...hidden] = run.pages;
       await visible!.bringToFront();
       const memberChanges = await watchMembers(run);

@@ -57,7 +57,7 @@ export class EditingBrowser {
 
   async #load(page: DrivenPage): Promise<void> {
     const url = new URL(this.#link);
-    url.search = `hasty&device=${this.name}&page=${this.name}${++this.#loads}`;
+    url.search += `&device=${this.name}&page=${this.name}${++this.#loads}`;
     await openEditsPage(page, url);
     this.pages.add(page);
   }

@@ -21,6 +21,8 @@ const SERVER = fileURLToPath(new URL("server.ts", import.meta.url));
 const SEED = 1;
 const ACTS_PER_ROUND = 40;
 const PAUSES_MS = [0, 0, 20, 100, 300, 600];
+/** The judge excuses presence for 25 s after a fault, or 200 s in a hidden tab, and then needs 15 s to judge it. */
+const CALM_END_MS = { visible: 50_000, hidden: 225_000 };
 const PATIENT = { timeout: 120_000, intervals: [100] };
 
 export interface Setup {
@@ -31,6 +33,8 @@ export interface Setup {
   readonly tabs: Readonly<Record<string, number>>;
   /** The kind of each browser, by its name. The default is Playwright's Chromium, whose tabs are always visible. */
   readonly kinds?: Readonly<Record<string, new (profile: string) => DrivenBrowser>>;
+  /** Whether the users also type into a Yjs text, and are present in a room. */
+  readonly types?: boolean;
 }
 
 type HostState = "linked" | "only sends" | "cut off" | "closed";
@@ -102,7 +106,8 @@ export class EditingRun {
 
   async start(): Promise<void> {
     await this.#startServer();
-    const link = inviteLink(this.#ready![this.#setup.role]!, this.#pageAddress);
+    const habits = this.#setup.types === true ? "hasty&typing" : "hasty";
+    const link = inviteLink(this.#ready![this.#setup.role]!, `${this.#pageAddress}?${habits}`);
     for (const [name, tabs] of Object.entries(this.#setup.tabs)) {
       const Kind = this.#setup.kinds?.[name] ?? BrowserProcess;
       this.browsers.push(new EditingBrowser(name, new Kind(join(this.#folder, name)), link, tabs));
@@ -135,6 +140,15 @@ export class EditingRun {
     await runner.run([...servers, ...browsers], (stop) => [this.#editUntil(stop)]);
     const counts = Object.entries(runner.counts).map(([name, count]) => `${count} × ${name}`);
     console.log(`faults in ${Math.round(runner.elapsedMs / 1_000)} s: ${counts.join(", ")}`);
+    if (this.#setup.types !== true) return;
+    const isHidden = await Promise.all(this.pages.map((page) => page.evaluate(() => document.hidden)));
+    await pass(isHidden.includes(true) ? CALM_END_MS.hidden : CALM_END_MS.visible);
+  }
+
+  /** Reloads a tab of the last browser, so that the judge has a closed page that must leave presence. */
+  async reloadOneTab(): Promise<void> {
+    await this.#reload(this.browsers.at(-1)!);
+    await this.#drain();
   }
 
   /** The users rest during the middle third of the time, because their messages could mask a late heartbeat. */
@@ -159,11 +173,12 @@ export class EditingRun {
     await openEditsPage(page, inviteLink(this.#ready!.member, `${this.#pageAddress}?reader`));
     await page.evaluate(() => window.edits.store.ready());
     const finals = await page.evaluate((keys) => Promise.all(keys.map(window.edits.readFinal)), keys);
+    const text = this.#setup.types === true ? await this.#reviewText(page) : undefined;
     for (const browser of this.browsers) await browser.leave();
     const events = [...this.#notes, ...this.browsers.flatMap(({ events }) => events)]
       .map((event) => ({ ...event, at: event.at - this.#startedAt }))
       .sort((a, b) => a.at - b.at);
-    return { disallowed: [], events, finals, refusals: refusals.flat() };
+    return { disallowed: [], events, finals, refusals: refusals.flat(), ...(text !== undefined && { text }) };
   }
 
   async close(): Promise<void> {
@@ -189,6 +204,8 @@ export class EditingRun {
         },
         { keys, key },
       );
+      if (this.#setup.types === true && prng.chance(0.3))
+        await prng.pick(this.pages)?.evaluate(() => window.edits.type());
       await pass(prng.pick(PAUSES_MS));
     }
   }
@@ -244,6 +261,18 @@ export class EditingRun {
       await expect.poll(distinct, { ...PATIENT, message: `the pages agree on ${key}` }).toHaveLength(1);
       await Promise.all(this.pages.map((page) => page.evaluate((key) => window.edits.user.review(key), key)));
     }
+  }
+
+  /** Waits until all pages have saved and show the same text, logs it, and returns what `reader` loads. */
+  async #reviewText(reader: DrivenPage): Promise<string> {
+    const inAll = <Result>(work: () => Result) => Promise.all(this.pages.map((page) => page.evaluate(work)));
+    const state = async () => ({
+      unspread: await inAll(() => window.edits.typist!.unspread),
+      texts: new Set(await inAll(() => window.edits.typist!.text)).size,
+    });
+    await expect.poll(state, PATIENT).toEqual({ unspread: this.pages.map(() => 0), texts: 1 });
+    await inAll(() => window.edits.typist!.review());
+    return reader.evaluate(() => window.edits.readFinalText());
   }
 
   #reload(browser: EditingBrowser): Promise<void> {

@@ -1,8 +1,8 @@
-/** A page whose user edits shared lists when the test says so. The test collects its log. */
+/** A page whose user edits shared lists and a text when the test says so. The test collects its log. */
 
 import { openStore, parseInvite } from "../../../src/index.ts";
 import type { Logged } from "../../../src/testing/edits/edit-log.ts";
-import { BUCKET, EditingPage, readFinal } from "../../../src/testing/edits/editing-page.ts";
+import { BUCKET, EditingPage, type PageOptions, readFinal } from "../../../src/testing/edits/editing-page.ts";
 
 const query = new URLSearchParams(location.search);
 const bucket = query.get("bucket") ?? BUCKET;
@@ -20,23 +20,41 @@ const events: Logged[] = [];
 const memberChanges: string[] = [];
 let isOpen = true;
 
+const options: PageOptions = {
+  page: query.get("page")!,
+  device: query.get("device")!,
+  bucket,
+  isHasty: query.has("hasty"),
+  below: (bound) => Math.floor(Math.random() * bound),
+  isOpen: () => isOpen,
+  // All browsers of a test share this computer's clock.
+  log: (event) => {
+    events.push({ ...event, at: Date.now() });
+    if (event.type === "resolved" && event.reached) acknowledged.push(Date.now());
+  },
+};
+
+// Only the long runs load Yjs.
+const loadTyping = () => import("../../../src/testing/edits/typing-page.ts");
+const typist = query.has("typing") ? new (await loadTyping()).TypingPage(store, options) : undefined;
+typist?.setHidden(document.hidden);
+document.addEventListener("visibilitychange", () => typist?.setHidden(document.hidden));
+let destroyOldProvider: (() => void) | undefined;
+
 const edits = {
   store,
   acknowledged,
-  user: new EditingPage(store, {
-    page: query.get("page")!,
-    device: query.get("device")!,
-    bucket,
-    isHasty: query.has("hasty"),
-    below: (bound) => Math.floor(Math.random() * bound),
-    isOpen: () => isOpen,
-    // All browsers of a test share this computer's clock.
-    log: (event) => {
-      events.push({ ...event, at: Date.now() });
-      if (event.type === "resolved" && event.reached) acknowledged.push(Date.now());
-    },
-  }),
+  user: new EditingPage(store, options),
+  typist,
+  readFinalText: async () => (await loadTyping()).readFinalText(store, bucket),
   readFinal: (key: string) => readFinal(store, key, bucket),
+
+  /** Now and then the editor is mounted again, and its old provider stays until the user's next words. */
+  type(): void {
+    destroyOldProvider?.();
+    destroyOldProvider = options.below(30) === 0 ? typist!.replaceProvider() : undefined;
+    void typist!.act();
+  },
 
   memberChanges,
   /** From now on, adds to `memberChanges` whenever this page counts a member as unreachable or dormant. */

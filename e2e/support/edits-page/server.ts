@@ -1,4 +1,4 @@
-/** `server.ts PORT FOLDER [CAPACITY]`: a server that prints invites for members and for guests who edit the lists. */
+/** `server.ts PORT FOLDER [CAPACITY]`: a server that prints invites for members and for guests who edit. */
 
 import { startServer } from "../../../signaling/store-server.ts";
 import type { GuestInvite } from "../../../src/api.ts";
@@ -14,7 +14,7 @@ const { store, invite, address } = await startServer({
 
 async function inviteGuests(): Promise<GuestInvite> {
   await store.ready();
-  await store.setRole("editor", { write: [`${BUCKET}/`] });
+  await store.setRole("editor", { write: [`${BUCKET}/`], documents: { write: [BUCKET] }, presence: [BUCKET] });
   return store.grant({ role: "editor", expiresMs: 86_400_000 });
 }
 
