@@ -3,7 +3,7 @@
 import { expect as quickly } from "@playwright/test";
 import type { DrivenBrowser } from "../support/driven-browser.ts";
 import { type DrivenPage, clickIn, countIn } from "../support/driven-page.ts";
-import { type Tab, untilSettled, waitUntil } from "../support/tabs.ts";
+import { SETTLED_MS, type Tab, untilSettled, waitUntil } from "../support/tabs.ts";
 import { PATIENT } from "./shop-page.ts";
 
 const expect = quickly.configure(PATIENT);
@@ -61,14 +61,28 @@ export async function openShops(
     const tab = await browser.newTab();
     tabs.push(tab);
     await tab.page.goto(`${link}&cart=${CART}`);
-    await expectCount(tab, `${byId("catalogue")}[data-phase=ready]`, 1);
+    const catalogue = () => dataOf(tab, byId("catalogue"), "phase");
+    await expect.poll(catalogue, { timeout: SETTLED_MS }).toEqual(["ready"]);
     await untilSettled(tabs, links);
     await expectCount(tab, `${byId("cart")}[data-opened=true]`, 1);
   }
   return tabs;
 }
 
+async function split(tab: Shop, here: readonly string[]): Promise<void> {
+  await clickIn(tab.page, byId("fault-choose"));
+  await expect.poll(() => dataOf(tab, byId("side"), "node")).toEqual(expect.arrayContaining([...here]));
+  for (const node of await dataOf(tab, byId("side"), "node"))
+    await clickIn(tab.page, `${byId("side")}[data-node="${node}"] ${byId(here.includes(node) ? "side-1" : "side-2")}`);
+  await clickIn(tab.page, byId("fault-split"));
+}
+
 interface StoryOptions extends Links {
+  /**
+   * Whether the first two tabs, and also the last two, are in different browsers. The buttons that cut and heal act on
+   * the tabs of their own browser, so they are then pressed in both.
+   */
+  readonly inTwoBrowsers?: boolean;
   /** Runs while every tab shows the siblings. */
   readonly duringConflict?: () => Promise<void>;
 }
@@ -76,6 +90,7 @@ interface StoryOptions extends Links {
 /** Needs five tabs that show the empty cart `CART`, in a cluster whose server keeps no data. */
 export async function divideAndMergeCart(tabs: readonly Shop[], options: StoryOptions = {}): Promise<void> {
   const [ada, bela, chidi, dora, emil] = tabs as [Shop, Shop, Shop, Shop, Shop];
+  const { inTwoBrowsers = false } = options;
   const [first, second, third] = (await dataOf(ada, byId("book"), "book")) as [string, string, string];
   const hintsAreDelivered = () =>
     waitUntil(async () => (await Promise.all(tabs.map((tab) => tab.hints()))).every((hints) => hints === 0), {
@@ -89,11 +104,7 @@ export async function divideAndMergeCart(tabs: readonly Shop[], options: StoryOp
 
   // Ada and Bela are on one side, the other three and the server on the other.
   const here: string[] = [(await ada.status())!.node, (await bela.status())!.node];
-  await clickIn(ada.page, byId("fault-choose"));
-  await expect.poll(() => dataOf(ada, byId("side"), "node")).toEqual(expect.arrayContaining(here));
-  for (const node of await dataOf(ada, byId("side"), "node"))
-    await clickIn(ada.page, `${byId("side")}[data-node="${node}"] ${byId(here.includes(node) ? "side-1" : "side-2")}`);
-  await clickIn(ada.page, byId("fault-split"));
+  for (const tab of inTwoBrowsers ? [ada, bela] : [ada]) await split(tab, here);
   for (const tab of tabs) {
     await expectCount(tab, byId("status-cuts"), 1);
     await expectCount(tab, `${byId("status-nodes")}[data-reachable="${tab === ada || tab === bela ? 2 : 3}"]`, 1);
@@ -108,7 +119,7 @@ export async function divideAndMergeCart(tabs: readonly Shop[], options: StoryOp
   await expectCart(bela, [first, second]);
   for (const tab of [dora, emil]) await expectCart(tab, [third]);
 
-  await clickIn(dora.page, byId("fault-heal"));
+  for (const { page } of inTwoBrowsers ? [dora, emil] : [dora]) await clickIn(page, byId("fault-heal"));
   for (const tab of tabs) {
     await expectCount(tab, byId("status-cuts"), 0);
     await expectCount(tab, `${byId("siblings")}[data-count="2"]`, 1);

@@ -99,7 +99,8 @@ else {
     await using firefox = await launch(Firefox);
     await using chromium = await launch(HiddenChromium);
     // Each side of the cut has both browsers, and Firefox merges the siblings.
-    await divideAndMergeCart(await openShops([chromium, firefox, firefox, chromium, firefox], shopOf(tabring)));
+    const tabs = await openShops([chromium, firefox, firefox, chromium, firefox], shopOf(tabring));
+    await divideAndMergeCart(tabs, { inTwoBrowsers: true });
   });
 
   test("editors in Firefox and Chromium share text and cursors over WebRTC @full", async () => {

@@ -14,7 +14,7 @@ import type { DrivenPage } from "./driven-page.ts";
 
 const READY_MS = 30_000;
 /** This is long because data transfer to a new member yields to the shop's reads, which is slow on a busy machine. */
-const SETTLED_MS = 150_000;
+export const SETTLED_MS = 150_000;
 
 declare global {
   interface Window {
