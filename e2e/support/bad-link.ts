@@ -38,6 +38,8 @@ export function setLink(page: DrivenPage, link: Link): Promise<void> {
 
 /** Sent to the page as text, so it must not refer to anything outside its own body. */
 function install(initial: Link): void {
+  // Firefox also runs this in a short-lived document without an address, which may not use any storage.
+  if (location.href === "") return;
   let link = (JSON.parse(sessionStorage.getItem("link") ?? "null") as Link | null) ?? initial;
   const queues = { sendMs: [], receiveMs: [] } as Record<Direction, { at: number; pass: () => void }[]>;
   const sockets = new Set<WebSocket>();

@@ -32,7 +32,19 @@ export interface FirefoxPage extends ScriptedPage {
 interface Message {
   readonly id?: number;
   readonly result?: { readonly type?: string };
-  readonly params?: { readonly type: string; readonly text: string; readonly source: { readonly context?: string } };
+  readonly params?: LogEntry;
+}
+
+interface LogEntry {
+  readonly type: string;
+  readonly text: string;
+  readonly source: { readonly context?: string };
+  readonly stackTrace?: { readonly callFrames: readonly Record<"functionName" | "url" | "lineNumber", string>[] };
+}
+
+function errorOf({ text, stackTrace }: LogEntry): Error {
+  const frames = (stackTrace?.callFrames ?? []).map((it) => `    at ${it.functionName} (${it.url}:${it.lineNumber})`);
+  return Object.assign(new Error(text), { stack: [text, ...frames].join("\n") });
 }
 
 export class Firefox implements DrivenBrowser<FirefoxPage> {
@@ -61,7 +73,7 @@ export class Firefox implements DrivenBrowser<FirefoxPage> {
       const message = JSON.parse(data.toString()) as Message;
       const { id, params } = message;
       if (id !== undefined) this.#messages.emit(String(id), message);
-      else if (params?.type === "javascript") this.#messages.emit(params.source.context ?? "", new Error(params.text));
+      else if (params?.type === "javascript") this.#messages.emit(params.source.context ?? "", errorOf(params));
     });
     await once(this.#socket, "open");
     const session = await this.#call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
