@@ -4,7 +4,9 @@
  */
 
 import { once } from "node:events";
+import { mkdir, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
 import { findWebKit } from "./browser.ts";
 import type { DrivenBrowser } from "./driven-browser.ts";
 import type { DrivenPage } from "./driven-page.ts";
@@ -51,6 +53,10 @@ export class WebKit implements DrivenBrowser<DrivenPage> {
     // -fbdir exposes the screen as the XWD image `Xvfb_screen0`, because the driver's screenshot command hangs.
     const screen = ["-displayfd", "1", "-screen", "0", "1400x1100x24", "-nolisten", "tcp", "-fbdir", home];
     this.#display = new Program(display, screen);
+    // All windows are painted in software, so pages are asked to reduce their motion.
+    const settings = join(home, ".config", "gtk-3.0");
+    await mkdir(settings, { recursive: true });
+    await writeFile(join(settings, "settings.ini"), "[Settings]\ngtk-enable-animations=false\n");
     const env = {
       PATH: process.env["PATH"],
       DISPLAY: `:${await this.#display.printed(/^(\d+)\n/m)}`,
