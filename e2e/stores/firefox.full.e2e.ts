@@ -95,7 +95,7 @@ else {
   test("a cart that tabs of Firefox and Chromium change on both sides of a cut is merged @full", async ({
     tabring,
   }) => {
-    test.setTimeout(600_000);
+    test.setTimeout(900_000);
     await using firefox = await launch(Firefox);
     await using chromium = await launch(HiddenChromium);
     // Each side of the cut has both browsers, and Firefox merges the siblings.

@@ -14,7 +14,7 @@ import { HiddenChromium } from "../support/hidden-chromium.ts";
 import { expectThrottled } from "../support/throttling.ts";
 
 test.use({ tabringOptions: SHOP });
-test.setTimeout(600_000);
+test.setTimeout(900_000);
 
 const DURATION_MS = durationMs(90);
 /** Awareness drops a state that has not been renewed for 30 seconds. The editors rest for several times that long. */

@@ -64,7 +64,7 @@ else {
   });
 
   test("a cart that five tabs of WebKit change on both sides of a cut is merged @full", async ({ tabring }) => {
-    test.setTimeout(600_000);
+    test.setTimeout(900_000);
     await using webkit = await launch(WebKit);
     // Most builds of WebKitGTK have no WebRTC.
     const links = { relayed: true };

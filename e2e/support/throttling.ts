@@ -21,7 +21,7 @@ declare global {
 /** Chromium wakes a hidden tab once a second. After a while it does so once a minute, unless a data channel is open. */
 export type Throttling = "once a second" | "once a minute";
 
-/** The timer would fire 20 times a second. This bound separates a throttled tab from a visible one on a busy machine. */
+/** The timer would fire 20 times a second. Even on a busy machine, a visible tab stays above this bound. */
 const TICKS_PER_SECOND_BOUND = 2;
 const MINUTE_GAP_SECONDS_MIN = 45;
 
