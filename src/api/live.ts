@@ -91,8 +91,8 @@ export interface Entry<Value> {
  */
 export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   /**
-   * False if too few nodes replied, so keys may be missing or stale. Only a bucket with `offline: "keep"` returns an
-   * incomplete list; other buckets reject with an `IncompleteListError`.
+   * False if too few nodes replied, so keys may be missing or stale. A bucket without `offline: "keep"` rejects with
+   * an `IncompleteListError` instead, unless the tabs of this device are enough for its quorum.
    */
   readonly complete?: boolean;
   /** The required nodes that did not reply, as far as they are known. Empty if the list is complete. */

@@ -91,7 +91,9 @@ export class BucketLists<Value> {
           windows.every(({ hasAnswers }) => hasAnswers) ||
           this.#host.device.serves(`${this.#name}/` as Key, this.#options);
         const isKept = this.#options.offline === "keep" && hasSomething;
-        if (state === "offline" && !isKept) throw new IncompleteListError(this.#name, unreached);
+        // A bucket that is not kept offline counts nodes, as its reads do, so this device's tabs can form its quorum.
+        const hasQuorum = windows.every((window) => window.state === "live");
+        if (!hasQuorum && !isKept) throw new IncompleteListError(this.#name, unreached);
         for (const window of windows) window.expire();
         const unreadable: UnreadableEntry[] = [];
         const entries = this.#page(keys, options, (shown) => entryOf(shown, unreadable));
