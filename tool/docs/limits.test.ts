@@ -56,8 +56,8 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   message: [CHANNEL_BYTES_MAX],
   "messages on one channel": from("store/channels", "PER_SECOND", "BURST"),
   "messages from one node": from("core/channels/channel-router", "PER_SECOND", "BURST"),
-  "presence state": from("presence", "STATE_BYTES_MAX"),
-  "others in a presence room": from("presence", "OTHERS_MAX"),
+  "presence state": from("bindings/presence/room", "STATE_BYTES_MAX"),
+  "others in a presence room": from("bindings/presence/peers", "OTHERS_MAX"),
   "parts of a stored Yjs document": from("bindings/yjs/stored-document", "PARTS_MAX", "PART_BYTES"),
 
   "`valueBytes`": [role.valueBytes],

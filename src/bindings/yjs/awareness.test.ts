@@ -19,7 +19,8 @@ async function twoPages(role: "member" | "guest") {
 function observer(store: Store, doc = new Y.Doc(), awareness = new Awareness(doc)) {
   onTestFinished(() => awareness.destroy());
   const provider = new TabringProvider(store, "notes", doc, { awareness });
-  const cursors = () => [...awareness.getStates()].flatMap(([id, { at }]) => (id === doc.clientID ? [] : [at]));
+  const cursors = () =>
+    [...awareness.getStates()].flatMap(([id, { at }]) => (id === doc.clientID ? [] : [at as unknown]));
   const changes: unknown[] = [];
   awareness.on("change", () => changes.push(cursors()));
   return { provider, awareness, cursors, changes };

@@ -182,6 +182,14 @@ export class KeyHistory {
       case "network":
       case "forgets":
       case "note":
+      case "typed":
+      case "saved":
+      case "reads":
+      case "joined":
+      case "left":
+      case "moved":
+      case "sees":
+      case "visibility":
         break;
     }
   }
