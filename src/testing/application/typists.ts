@@ -68,8 +68,10 @@ export class Typists {
     const typist = this.#typists.get(page)!;
     if (prng.chance(0.15)) this.#setHidden(page, !page.clock.isHidden);
     if (prng.chance(0.1)) clock.after(prng.pick([0, 300])!, typist.replaceProvider());
-    typist.act().catch(history.onError);
-    if (prng.chance(0.05)) this.#closeStore(browser, page).catch(history.onError);
+    const closes = prng.chance(0.06);
+    // A provider can call later edits saved only if the earlier ones were saved before its store closed.
+    if (!closes || prng.chance(0.3)) typist.act().catch(history.onError);
+    if (closes) this.#closeStore(browser, page).catch(history.onError);
   }
 
   /** The user does not notice that the store has closed, and types on. */
@@ -89,6 +91,12 @@ export class Typists {
   /** Without faults, most tabs are hidden, one closes, and one replaces its provider. */
   async #stayQuiet(): Promise<void> {
     const [prng, { clock }] = [this.#prng, this.#world];
+    // Guests are answered less often than other pages, so a room of guests alone is the harder case.
+    const withSecret = this.#pages().filter(({ store }) => store!.status.guest === undefined);
+    if (this.#pages().length - withSecret.length >= 2 && prng.chance(0.7)) {
+      for (const page of withSecret) this.#close(page, "closed");
+      this.#world.history.sometimes.count("only guests are present");
+    }
     for (const page of this.#pages()) this.#typists.get(page)!.move();
     await clock.pass(SETTLING_MS);
     const [closing, remounted, ...others] = prng.shuffled(this.#pages());
@@ -98,11 +106,14 @@ export class Typists {
       clock.after(300, typist.replaceProvider());
       typist.move();
     }
-    if (closing !== undefined && others.length > 0)
-      this.#browsers.find(({ pages }) => pages.includes(closing))!.close(closing, prng.pick(["closed", "crashed"])!);
+    if (closing !== undefined && others.length > 0) this.#close(closing, prng.pick(["closed", "crashed"])!);
     await clock.pass(prng.pick(QUIET_MS)!);
     for (const page of this.#pages()) this.#setHidden(page, false);
     await endFaults(this.#world, this.#browsers);
+  }
+
+  #close(page: Page, how: "closed" | "crashed"): void {
+    this.#browsers.find(({ pages }) => pages.includes(page))!.close(page, how);
   }
 
   /** Waits until the open pages have saved everything, and show the same text. */
