@@ -160,24 +160,23 @@ test("arrows, digits and Escape move the sheet, and the focus is never lost", as
 test("a node of the ring has room for a finger", async ({ openLab }) => {
   const page = await openLab(PHONE);
   await page.getByTestId("sheet-handle").tap();
-  const centre = async (node: string) => {
-    const box = (await page.locator(`#ring-node-${node} .body`).boundingBox())!;
-    return { x: box.x + box.width / 2, y: box.y + box.height / 2 };
-  };
+  // The ring resizes only after the sheet has reached its height, and a node that still moves cannot be measured.
+  await assertRing(page, "above the opened sheet");
   for (const node of ["a", "b", "c", "d", "e"]) {
-    const { x, y } = await centre(node);
-    for (const [dx, dy] of [
-      [-21, 0],
-      [21, 0],
-      [0, -21],
-      [0, 21],
-    ] as const) {
-      const hit = await page.evaluate(
-        ([left, above]) => document.elementFromPoint(left, above)?.closest("[data-node]")?.getAttribute("data-node"),
-        [x + dx, y + dy] as const,
-      );
-      expect(hit, `beside ${node}`).toBe(node);
-    }
+    const body = page.locator(`#ring-node-${node} .body`);
+    // A trial waits until the node stands still.
+    await page.locator(`#ring-node-${node}`).tap({ trial: true });
+    const { x, y, hits } = await body.evaluate((element) => {
+      const { left, top: above, width, height: tall } = element.getBoundingClientRect();
+      const centre = { x: left + width / 2, y: above + tall / 2 };
+      const nodeAt = (dx: number, dy: number) =>
+        document
+          .elementFromPoint(centre.x + dx, centre.y + dy)
+          ?.closest("[data-node]")
+          ?.getAttribute("data-node");
+      return { ...centre, hits: [nodeAt(-21, 0), nodeAt(21, 0), nodeAt(0, -21), nodeAt(0, 21)] };
+    });
+    expect(hits, `beside ${node}`).toEqual([node, node, node, node]);
     await page.touchscreen.tap(x, y + 20);
     await expect(page.locator(`#ring-node-${node}`)).toHaveAttribute("aria-pressed", "true");
     await page.getByRole("dialog").getByText("Close").tap();
