@@ -43,7 +43,7 @@ export class Typists {
     const from = this.#editors.events.length;
     for (let left = prng.between(15, 35); left > 0; left--) {
       const browser = prng.pick(browsers)!;
-      this.#act(browser);
+      await this.#act(browser);
       await clock.pass(prng.pick(PAUSES_MS.slice(0, 5))!);
       await strike(browser);
       await clock.pass(prng.pick(PAUSES_MS)!);
@@ -61,7 +61,7 @@ export class Typists {
     this.#editors.judge({ disallowed: [], events, finals: [], refusals: [], text }, ignored);
   }
 
-  #act(browser: Browser): void {
+  async #act(browser: Browser): Promise<void> {
     const [prng, { clock, history }] = [this.#prng, this.#world];
     const page = prng.pick(this.#pages().filter((each) => browser.pages.includes(each)));
     if (page === undefined || browser.isBusy) return;
@@ -71,20 +71,19 @@ export class Typists {
     const closes = prng.chance(0.06);
     // A provider can call later edits saved only if the earlier ones were saved before its store closed.
     if (!closes || prng.chance(0.3)) typist.act().catch(history.onError);
-    if (closes) this.#closeStore(browser, page).catch(history.onError);
+    if (closes) await this.#closeStore(browser, page);
   }
 
-  /** The user does not notice that the store has closed, and types on. */
+  /** The user does not notice that the store has closed, and types on. Faults wait, as they expect open stores. */
   async #closeStore(browser: Browser, page: Page): Promise<void> {
     const [{ clock, history }, typist] = [this.#world, this.#typists.get(page)!];
-    const pause = () => new Promise<void>((resolve) => void clock.after(50, resolve));
     history.note(`the store of ${page.visit.name} closes`);
     page.store!.close().catch(history.onError);
-    await pause();
+    await clock.pass(50);
     typist.type();
     void typist.flush();
     history.sometimes.count("user types after the store has closed");
-    await pause();
+    await clock.pass(50);
     browser.close(page, "closed");
   }
 
