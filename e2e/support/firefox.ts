@@ -42,6 +42,11 @@ interface LogEntry {
   readonly stackTrace?: { readonly callFrames: readonly Record<"functionName" | "url" | "lineNumber", string>[] };
 }
 
+/** Firefox logs a WebSocket that fails to connect in the same way as an uncaught error, although no script threw. */
+const FAILED_SOCKET = /^(Firefox can’t establish a connection to the server at|The connection to) wss?:/;
+
+const isUncaught = ({ type, text }: LogEntry): boolean => type === "javascript" && !FAILED_SOCKET.test(text);
+
 function errorOf({ text, stackTrace }: LogEntry): Error {
   const frames = (stackTrace?.callFrames ?? []).map((it) => `    at ${it.functionName} (${it.url}:${it.lineNumber})`);
   return Object.assign(new Error(text), { stack: [text, ...frames].join("\n") });
@@ -73,7 +78,8 @@ export class Firefox implements DrivenBrowser<FirefoxPage> {
       const message = JSON.parse(data.toString()) as Message;
       const { id, params } = message;
       if (id !== undefined) this.#messages.emit(String(id), message);
-      else if (params?.type === "javascript") this.#messages.emit(params.source.context ?? "", errorOf(params));
+      else if (params !== undefined && isUncaught(params))
+        this.#messages.emit(params.source.context ?? "", errorOf(params));
     });
     await once(this.#socket, "open");
     const session = await this.#call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
