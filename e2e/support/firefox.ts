@@ -39,17 +39,22 @@ interface LogEntry {
   readonly type: string;
   readonly text: string;
   readonly source: { readonly context?: string };
-  readonly stackTrace?: { readonly callFrames: readonly Record<"functionName" | "url" | "lineNumber", string>[] };
 }
 
-/** Firefox logs a WebSocket that fails to connect in the same way as an uncaught error, although no script threw. */
-const FAILED_SOCKET = /^(Firefox can’t establish a connection to the server at|The connection to) wss?:/;
+/**
+ * Firefox logs its own notes, such as those on a failed WebSocket or WebRTC connection, in the same way as an uncaught
+ * error. Each page therefore reports its uncaught errors itself, in a console message with this prefix.
+ */
+const UNCAUGHT = "Uncaught in the page: ";
+const REPORT_UNCAUGHT = `() => {
+  const report = (error) => console.error("${UNCAUGHT}" + String(error) + "\\n" + (error?.stack ?? ""));
+  addEventListener("error", ({ error, message }) => report(error ?? message));
+  addEventListener("unhandledrejection", ({ reason }) => report(reason));
+}`;
 
-const isUncaught = ({ type, text }: LogEntry): boolean => type === "javascript" && !FAILED_SOCKET.test(text);
-
-function errorOf({ text, stackTrace }: LogEntry): Error {
-  const frames = (stackTrace?.callFrames ?? []).map((it) => `    at ${it.functionName} (${it.url}:${it.lineNumber})`);
-  return Object.assign(new Error(text), { stack: [text, ...frames].join("\n") });
+function errorOf({ text }: LogEntry): Error {
+  const stack = text.slice(UNCAUGHT.length);
+  return Object.assign(new Error(stack.split("\n")[0]), { stack });
 }
 
 export class Firefox implements DrivenBrowser<FirefoxPage> {
@@ -78,13 +83,14 @@ export class Firefox implements DrivenBrowser<FirefoxPage> {
       const message = JSON.parse(data.toString()) as Message;
       const { id, params } = message;
       if (id !== undefined) this.#messages.emit(String(id), message);
-      else if (params !== undefined && isUncaught(params))
+      else if (params?.type === "console" && params.text.startsWith(UNCAUGHT))
         this.#messages.emit(params.source.context ?? "", errorOf(params));
     });
     await once(this.#socket, "open");
     const session = await this.#call<{ capabilities: { browserVersion: string } }>("session.new", { capabilities: {} });
     this.version = session.capabilities.browserVersion;
     await this.#call("session.subscribe", { events: ["log.entryAdded"] });
+    await this.#call("script.addPreloadScript", { functionDeclaration: REPORT_UNCAUGHT });
   }
 
   async newTab(): Promise<Tab<FirefoxPage>> {
