@@ -14,7 +14,9 @@ const { store, invite, address } = await startServer({
 
 async function inviteGuests(): Promise<GuestInvite> {
   await store.ready();
-  await store.setRole("editor", { write: [`${BUCKET}/`], documents: { write: [BUCKET] }, presence: [BUCKET] });
+  const rights = { write: [`${BUCKET}/`], documents: { write: [BUCKET] }, presence: [BUCKET] };
+  // A user never unsubscribes, and follows about 100 keys after ten minutes, which is more than the default allows.
+  await store.setRole("editor", { ...rights, limits: { follows: 1_024 } });
   return store.grant({ role: "editor", expiresMs: 86_400_000 });
 }
 

@@ -1,6 +1,6 @@
 /** A user who edits shared lists through the public API, and logs it. Runs in the simulator and in real tabs. */
 
-import type { Bucket, BucketPutResult, Store } from "../../api.ts";
+import type { Bucket, BucketPutResult, Live, Store } from "../../api.ts";
 import type { EditEvent, EditKind, FinalValue, Items, Refusal, Shown } from "./edit-log.ts";
 
 export const BUCKET = "edits";
@@ -35,6 +35,7 @@ export class EditingPage {
   readonly #options: PageOptions;
   readonly #habits = new Map<string, (typeof HABITS)[number]>();
   readonly #live = new Map<string, Items | undefined>();
+  readonly #followed = new Map<string, Live<unknown>>();
   #edits = 0;
   #hasUnsent = false;
   #reachable = "";
@@ -64,9 +65,11 @@ export class EditingPage {
     this.#habits.set(key, habit);
     if (habit === "live value") {
       const live = this.#bucket.live(key);
+      this.#followed.set(key, live);
       live.subscribe(() => this.#show(key, "live", live.current, live.state === "live"));
     } else if (habit === "live list") {
       const live = this.#bucket.live({ prefix: key });
+      this.#followed.set(key, live);
       live.subscribe(([entry]) => this.#show(key, "live", entry?.value, live.state === "live"));
     }
   }
@@ -113,6 +116,9 @@ export class EditingPage {
   /** Reads the key, and returns what the page has of it: that value, and the live one if there is one. */
   async views(key: string): Promise<(Items | undefined)[]> {
     const { value } = await this.#bucket.get(key);
+    // A live value with an error is empty, which would otherwise look like a missed edit.
+    const error = this.#followed.get(key)?.error;
+    if (error !== undefined) throw error;
     return this.#live.has(key) ? [value, this.#live.get(key)] : [value];
   }
 
