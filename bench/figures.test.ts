@@ -1,7 +1,17 @@
 import { describe, expect, test } from "vitest";
 import { encodeMessage } from "../src/wire/codec.ts";
 import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../src/wire/frame.ts";
-import { type Figures, figuresOf, groupingOf, median, percentile, ratios, rounded, spreadOf } from "./figures.ts";
+import {
+  type Figures,
+  figuresOf,
+  groupingOf,
+  hasStoppedRising,
+  median,
+  percentile,
+  ratios,
+  rounded,
+  spreadOf,
+} from "./figures.ts";
 import { FRAME_BYTES, type BaselineMessage, FrameWriter, readFrame } from "./baseline.ts";
 import { messagesIn } from "./traffic.ts";
 
@@ -10,6 +20,12 @@ describe("metrics", () => {
     expect(median([9, 1, 5])).toBe(5);
     expect(median([4, 1, 2, 10])).toBe(3);
     expect(median([])).toBeNaN();
+  });
+
+  test("a rate is steady once two whole spans of rounds differ by at most 5 %", () => {
+    expect(hasStoppedRising([100, 100, 100], 2)).toBe(false);
+    expect(hasStoppedRising([100, 100, 120, 100], 2)).toBe(false);
+    expect(hasStoppedRising([10, 100, 100, 108, 100], 2)).toBe(true);
   });
 
   test("percentiles are measured values", () => {

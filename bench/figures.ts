@@ -28,6 +28,18 @@ export interface Grouping {
   readonly bytesPerRequest: number;
 }
 
+/** A cost compared with a reference cost from the same run. */
+export interface RatioRow {
+  readonly kind: "ratio";
+  readonly what: string;
+  readonly value: number;
+  readonly base: string;
+  readonly baseValue: number;
+  /** The median and the range of the turns' ratios, if the two costs were measured in turns. */
+  readonly ratio?: number;
+  readonly spread?: readonly [number, number];
+}
+
 const FIGURES = ["throughput", "getP50Ms", "getP99Ms", "putP50Ms", "putP99Ms", "cpuMicrosPerRequest"] as const;
 
 /** The middle value, or the mean of the two middle values. NaN for an empty array. */
@@ -83,8 +95,26 @@ export function ratios(ours: readonly Figures[], base: readonly Figures[]): Figu
 
 /** The lowest and the highest ratio of throughput in these rounds. */
 export function spreadOf(ours: readonly Figures[], base: readonly Figures[]): [number, number] {
-  const all = ours.map(({ throughput }, round) => throughput / base[round]!.throughput);
-  return [Math.min(...all), Math.max(...all)];
+  return rangeOf(ours.map(({ throughput }, round) => throughput / base[round]!.throughput));
+}
+
+export const rangeOf = (values: readonly number[]): [number, number] => [Math.min(...values), Math.max(...values)];
+
+/** `values` and `baseValues` hold the same turns of two systems. */
+export function ratioRow(
+  what: string,
+  values: readonly number[],
+  base: string,
+  baseValues: readonly number[],
+): RatioRow {
+  const ratios = values.map((value, turn) => value / baseValues[turn]!);
+  const compared = { ratio: median(ratios), spread: rangeOf(ratios) };
+  return { kind: "ratio", what, value: median(values), base, baseValue: median(baseValues), ...compared };
+}
+
+/** Whether the last `span` rates of consecutive rounds are at most 5 % above the `span` rates before them. */
+export function hasStoppedRising(rates: readonly number[], span: number): boolean {
+  return rates.length >= 2 * span && sum(rates.slice(-span)) <= 1.05 * sum(rates.slice(-2 * span, -span));
 }
 
 export function groupingOf(tabs: readonly Traffic[], requests: number): Grouping {

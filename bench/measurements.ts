@@ -1,6 +1,6 @@
 /** The benchmark's results as data, which is saved, printed as JSON and turned into tables. */
 
-import { rounded } from "./figures.ts";
+import { type RatioRow, rounded } from "./figures.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
 import type { ListsRow } from "./parts/lists.ts";
@@ -11,19 +11,11 @@ import type { OpenRow } from "./parts/open.ts";
 import type { PeerRow } from "./parts/peers.ts";
 import type { ReopenRow } from "./parts/reopen.ts";
 import type { RingRow } from "./parts/rings.ts";
+import type { ScaleRow } from "./parts/scale.ts";
 import type { SimulatedRow } from "./parts/simulated.ts";
 import type { TablesRow } from "./parts/tables.ts";
 import { PARTS, type PartName, UsageError } from "./plan.ts";
 import type { Subject } from "./systems.ts";
-
-/** A cost compared with a reference cost from the same run. */
-export interface RatioRow {
-  readonly kind: "ratio";
-  readonly what: string;
-  readonly value: number;
-  readonly base: string;
-  readonly baseValue: number;
-}
 
 export type Row =
   | RatioRow
@@ -40,6 +32,7 @@ export type Row =
   | PeerRow
   | ReopenRow
   | RingRow
+  | ScaleRow
   | TablesRow
   | DynamoDbRow
   | SimulatedRow;

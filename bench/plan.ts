@@ -32,12 +32,13 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --tables          the same as --parts tables,dynamodb: a table beside a bucket, and the AWS SDK beside dynalite
   --systems LIST    tabring,${PEER_NAMES.join(",")}; the baseline runs with tabring
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
-  --in-flight LIST  concurrent requests: 1,32,128. The parts keys, uncached, rings and scale use the highest,
-                    and dynamodb the lowest two
+  --in-flight LIST  concurrent requests: 1,32,128. The parts keys and uncached use the highest, and dynamodb
+                    the lowest two
+  --per-tab N       rings, scale: concurrent requests of each tab, 8
   --drivers LIST    how many tabs send requests: 3,1
   --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale, tables and
                     dynamodb a tenth
-  --rounds N        3. closed and dynamodb run three times as many
+  --rounds N        3. closed and dynamodb run three times as many, and scale twice as many less one
   --round-ms N      1000. Other durations and the size of a burst are in proportion
   --rates LIST      open: requests per second, 250 to 8000
   --records LIST    reopen: 100000,1000000
@@ -68,6 +69,7 @@ export interface Plan {
   readonly nodes: readonly number[];
   readonly members: readonly number[];
   readonly routed: readonly number[];
+  readonly perTab: number;
   readonly keys: number;
   readonly rounds: number;
   readonly roundMs: number;
@@ -90,6 +92,7 @@ function flagsOf(args: string[]) {
         systems: text,
         workload: text,
         "in-flight": text,
+        "per-tab": text,
         drivers: text,
         keys: text,
         rounds: text,
@@ -148,6 +151,7 @@ export function planOf(args: string[]): Plan {
     nodes: numbers("nodes", 3, 500, quick ? [3, 30] : [3, 10, 30, 100, 300]),
     routed: numbers("routed", 3, 1_000, quick ? [100] : [100, 1_000]),
     members: numbers("members", 3, 500, quick ? [70] : [70, 150]),
+    perTab: number("per-tab", 1, 512, 8),
     keys: number("keys", 100, 1_000_000, quick ? 1_000 : 10_000),
     rounds: number("rounds", 1, 100, 3),
     roundMs: number("round-ms", 100, 60_000, quick ? 500 : 1_000),

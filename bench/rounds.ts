@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { browserTasks } from "./browser-tasks.ts";
 import type { Mix, Sample, Workload } from "./closed-loop.ts";
-import { type Figures, figuresOf, sum } from "./figures.ts";
+import { type Figures, type Grouping, figuresOf, groupingOf, hasStoppedRising, sum } from "./figures.ts";
 import { range } from "./items.ts";
 import type { SystemName } from "./page.ts";
 import type { Plan } from "./plan.ts";
@@ -13,6 +13,7 @@ import { type Cpu, type Tabs, call, totalOf } from "./tabs.ts";
 
 const LOADED_AT_ONCE = 20_000;
 const KEYS_CHECKED = 100;
+const WARM_UP_ROUNDS_MAX = 24;
 
 /** The input of a benchmark part. */
 export interface Job {
@@ -75,6 +76,42 @@ export async function warmUp(job: Job, system: SystemName, keys: number, loaded:
     0,
     (Math.min(plan.roundMs, 1_000) * drivers) / 2,
   );
+}
+
+/** The load of a ring: all tabs send requests, and each has the same number in flight whatever the ring's size. */
+export function ringSettingOf({ plan, tabs }: Job): Setting {
+  const drivers = tabs.pages.length;
+  return { workload: plan.workloads[0]!, inFlight: plan.perTab * drivers, drivers, keys: Math.ceil(plan.keys / 10) };
+}
+
+export interface WarmUp {
+  readonly warmUpMs: number;
+  /** False if the rate was still rising when the warm-up reached its limit. */
+  readonly isSteady: boolean;
+}
+
+/**
+ * Loads the keys, and runs the load until its rate stops rising. Each tab of a large ring handles few requests a
+ * second, so the compiler takes much longer to optimize its code than `prepare` allows.
+ */
+export async function prepareSteadily(job: Job, system: SystemName, setting: Setting): Promise<WarmUp> {
+  const { tabs, plan, progress } = job;
+  await call(tabs.pages[0]!, "load", system, 0, setting.keys);
+  const rates: number[] = [];
+  // The rate of a larger ring rises more slowly, so one slow round would hide the rise in a short span.
+  const isSteady = (): boolean => hasStoppedRising(rates, Math.min(6, setting.drivers));
+  while (!isSteady() && rates.length < WARM_UP_ROUNDS_MAX)
+    rates.push(figuresOf(await play(job, system, setting, 10_000 + rates.length, plan.roundMs), 0).throughput);
+  progress(`${system}, warm-up, ${titleOf(setting)}: ${rates.map(Math.round).join(", ")}/s`);
+  await tabs.rest();
+  return { warmUpMs: rates.length * plan.roundMs, isSteady: isSteady() };
+}
+
+/** Counts the disk and network traffic of one round, which is not timed because counting has a cost. */
+export async function countRound(job: Job, system: "tabring" | "floor", setting: Setting): Promise<Grouping> {
+  await job.tabs.all("count", system);
+  const requests = requestsIn(await play(job, system, setting, 1, job.plan.roundMs));
+  return groupingOf(await job.tabs.all("counted", system), requests);
 }
 
 /** The requests of each driving tab. */

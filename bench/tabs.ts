@@ -53,6 +53,11 @@ export class Tabs {
     this.builtFolder = builtFolder;
   }
 
+  /** Returns an empty set of tabs whose CPU time is measured separately. Both sets close together. */
+  inAnotherBrowser(): Tabs {
+    return Object.assign(new Tabs(this.scope, this.builtFolder), { usesSqlite: this.usesSqlite });
+  }
+
   /** Opens tabs until there are this many. */
   async grow(tabs: number): Promise<void> {
     if (this.#browser === undefined) await this.#launch();

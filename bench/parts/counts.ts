@@ -1,7 +1,7 @@
 /** Counts the messages of simulated rings under overload and while they form. The counts are deterministic. */
 
 import { setImmediate as turn } from "node:timers/promises";
-import type { RatioRow } from "../measurements.ts";
+import type { RatioRow } from "../figures.ts";
 import { formingCost, loadCost } from "../ring-costs.ts";
 import type { Job } from "../rounds.ts";
 

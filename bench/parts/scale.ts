@@ -1,63 +1,102 @@
-/** The costs of a ring of twelve real tabs, compared with a smaller ring, a sharded baseline and bare data channels. */
+/**
+ * Compares a ring of twelve real tabs with a ring of three, and with a sharded baseline. Each of the three has its own
+ * browser, so they can take turns and none is charged for the idle work of another.
+ */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { medians, sum } from "../figures.ts";
+import { type Figures, type Grouping, type RatioRow, medians, rangeOf, ratioRow } from "../figures.ts";
 import { range } from "../items.ts";
-import type { RatioRow } from "../measurements.ts";
-import { type Job, check, playTurn, prepare, printProfile, play, titleOf } from "../rounds.ts";
+import {
+  type CpuSplit,
+  type Job,
+  type Setting,
+  type WarmUp,
+  check,
+  countRound,
+  play,
+  playTurn,
+  prepareSteadily,
+  printProfile,
+  ringSettingOf,
+  titleOf,
+} from "../rounds.ts";
 import { TABS, joinTabring, openShardedBaseline, startSeed } from "../systems.ts";
-import { totalOf } from "../tabs.ts";
+import { type Tabs, totalOf } from "../tabs.ts";
 
-/** Longer than any timer that continues a join. */
-const AT_REST_MS = 3_000;
+const IDLE_TURNS = 2;
 
-/** Opens a new ring, and counts the messages between its tabs until its view no longer changes. */
-async function form({ tabs, progress }: Job, size: number): Promise<number> {
-  progress(`${size} tabs form a ring`);
-  await tabs.clear();
-  const [options] = await Promise.all([startSeed(tabs), tabs.grow(size)]);
-  await tabs.all("count", "tabring");
-  await joinTabring(tabs, options);
-  await tabs.all("viewAtRest", AT_REST_MS);
-  return sum((await tabs.all("counted", "tabring")).map(({ messages }) => messages));
+/** The medians of one system's turns. */
+export interface ScaleRow extends Setting, Figures, CpuSplit, Grouping, WarmUp {
+  readonly kind: "scale";
+  readonly system: "tabring" | "floor";
+  readonly cpuSpread: readonly [number, number];
 }
 
-/** The browser's CPU time per tab and second. */
-async function idleCpuMs({ tabs, plan, progress }: Job): Promise<number> {
-  progress("idle");
+interface Contender {
+  readonly job: Job;
+  readonly system: ScaleRow["system"];
+  readonly setting: Setting;
+  readonly warmUp: WarmUp;
+  readonly turns: (Figures & CpuSplit)[];
+}
+
+async function openTabs(tabs: Tabs, system: ScaleRow["system"], size: number): Promise<void> {
+  if (system === "floor") return openShardedBaseline(tabs, size);
+  const [options] = await Promise.all([startSeed(tabs), tabs.grow(size)]);
+  await joinTabring(tabs, options);
+}
+
+async function warmed(job: Job, system: ScaleRow["system"]): Promise<Contender> {
+  const setting = ringSettingOf(job);
+  return { job, system, setting, warmUp: await prepareSteadily(job, system, setting), turns: [] };
+}
+
+/** The browser's CPU time per tab and second, over the period of anti-entropy and of the scrub. */
+async function idleCpuMs({ tabs, plan }: Job): Promise<number> {
   const { cpu } = await tabs.timed(() => pause(10 * plan.roundMs));
   return (totalOf(cpu) * 1e6) / tabs.pages.length / (10 * plan.roundMs);
 }
 
-export async function* scale(job: Job): AsyncGenerator<RatioRow> {
-  const { tabs, plan } = job;
+export async function* scale(job: Job): AsyncGenerator<ScaleRow | RatioRow> {
+  const { tabs, plan, progress } = job;
   const size = plan.tabs.at(-1)!;
-  const keys = Math.ceil(plan.keys / 10);
-  const setting = { workload: plan.workloads[0]!, inFlight: plan.inFlight.at(-1)!, drivers: size, keys };
-  const cpuMicros = async (system: "tabring" | "floor"): Promise<number> => {
-    await prepare(job, system, keys);
-    const settings = range(0, plan.rounds).map(() => setting);
-    const figures = medians(await playTurn(job, system, settings, 1, plan.roundMs));
-    await check(job, system, keys);
-    return figures.cpuMicrosPerRequest;
-  };
-  const row = (what: string, value: number, base: string, baseValue: number): RatioRow => {
-    return { kind: "ratio", what, value, base, baseValue };
-  };
+  const [fewJob, baselineJob] = [
+    { ...job, tabs: tabs.inAnotherBrowser() },
+    { ...job, tabs: tabs.inAnotherBrowser() },
+  ];
+  progress(`opening ${size} tabs, ${TABS} tabs and the baseline`);
+  await Promise.all([
+    openTabs(tabs, "tabring", size),
+    openTabs(fewJob.tabs, "tabring", TABS).then(() => openTabs(baselineJob.tabs, "floor", size)),
+  ]);
+  const all = [await warmed(baselineJob, "floor"), await warmed(job, "tabring"), await warmed(fewJob, "tabring")];
+  const [baseline, many, few] = all as [Contender, Contender, Contender];
 
-  await openShardedBaseline(tabs, size);
-  await tabs.quiet();
-  const baseline = { idle: await idleCpuMs(job), request: await cpuMicros("floor") };
+  // The large ring is in the middle, so its turn is adjacent to both others. They swap places to cancel any drift.
+  for (const turn of range(1, 2 * plan.rounds))
+    for (const each of turn % 2 === 1 ? all : all.toReversed())
+      each.turns.push(...(await playTurn(each.job, each.system, [each.setting], turn, 2 * plan.roundMs)));
+  const cpuOf = ({ turns }: Contender): number[] => turns.map((turn) => turn.cpuMicrosPerRequest);
+  const what = `CPU µs per request, ${size} tabs with ${plan.perTab} in flight each`;
+  yield ratioRow(what, cpuOf(many), "sharded baseline", cpuOf(baseline));
+  yield ratioRow(what, cpuOf(many), `${TABS} tabs`, cpuOf(few));
 
-  const few = await form(job, TABS);
-  yield row(`messages to form a ring of ${size} tabs`, await form(job, size), `${TABS} tabs`, few);
-  await tabs.rest();
-  yield row(`idle CPU ms per tab and second, ${size} tabs`, await idleCpuMs(job), "bare data channels", baseline.idle);
-  yield row(
-    `CPU µs per request, ${titleOf(setting)} tabs`,
-    await cpuMicros("tabring"),
-    "sharded baseline",
-    baseline.request,
-  );
-  if (plan.profile) await printProfile(job, titleOf(setting), () => play(job, "tabring", setting, 2, 2 * plan.roundMs));
+  progress("idle");
+  const idle = { ours: [] as number[], bare: [] as number[] };
+  for (let turn = 0; turn < IDLE_TURNS; turn++) {
+    const [ours, bare] = await Promise.all([idleCpuMs(job), idleCpuMs(baselineJob)]);
+    idle.ours.push(ours);
+    idle.bare.push(bare);
+  }
+  yield ratioRow(`idle CPU ms per tab and second, ${size} tabs`, idle.ours, "bare data channels", idle.bare);
+
+  for (const each of [few, many, baseline]) {
+    const { system, setting, warmUp, turns } = each;
+    const grouping = await countRound(each.job, system, setting);
+    await check(each.job, system, setting.keys);
+    const cpuSpread = rangeOf(cpuOf(each));
+    yield { kind: "scale", system, ...setting, ...medians(turns), cpuSpread, ...grouping, ...warmUp };
+  }
+  if (plan.profile)
+    await printProfile(job, titleOf(many.setting), () => play(job, "tabring", many.setting, 2, 4 * plan.roundMs));
 }
