@@ -9,7 +9,6 @@
   import { type Invite, fragmentOf, guestInvite } from "../shared/invite.ts";
   import { CatalogueState } from "../state/catalogue.svelte.ts";
   import { ClusterState, type OpenStore } from "../state/cluster.svelte.ts";
-  import { DeviceDisk } from "../state/device-disk.ts";
   import { PhoneAddress } from "../state/phone-address.svelte.ts";
   import { RareBookState } from "../state/rare-book.svelte.ts";
   import { errorWords, isServer, openingWords } from "../shared/words.ts";
@@ -43,7 +42,6 @@
   const cluster = untrack(() => new ClusterState(given.openStore, given.invite));
   const invite = untrack(() => ({ ...given.invite, cart: undefined }));
   const shop = fragmentOf({ cluster: invite.cluster, secret: "", light: true, projected: true });
-  const disk = new DeviceDisk(invite.cluster);
   const address = new PhoneAddress();
   const saved = new SavedPlans();
 
@@ -83,10 +81,7 @@
   void cluster.open();
   void saved.load();
   void taughtClasses().then((all) => keep(all.find((one) => one.invite.cluster === invite.cluster) ?? {}));
-  onDestroy(() => {
-    cluster.dispose();
-    disk.close();
-  });
+  onDestroy(() => cluster.dispose());
 
   $effect(() => {
     if (invite.sameBrowser === true) return;
@@ -105,7 +100,7 @@
     untrack(() => {
       access = new ClassAccess(store, stop.signal);
       // Students can neither write the catalogue nor create the rare book's table, so this page does both for them.
-      void new CatalogueState(store, disk, stop.signal).open();
+      void new CatalogueState().open(store, stop.signal);
       void new RareBookState(store, invite.cluster, stop.signal).follow();
     });
     return () => {

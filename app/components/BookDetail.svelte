@@ -1,5 +1,6 @@
-<!-- One book, read from its own key. -->
+<!-- One book. It is shown as listed on its shelf until it has been read from its own key. -->
 <script lang="ts">
+  import { untrack } from "svelte";
   import { yearText, type Book } from "../shop/books.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
   import { errorWords, price } from "../shared/words.ts";
@@ -15,7 +16,14 @@
   }
   let { catalogue, id, sold, canAdd, add, close }: Props = $props();
 
-  const reading = $derived(catalogue.book(id));
+  /** Undefined while the book's own record is being read. */
+  let read = $state.raw<{ book?: Book | undefined; error?: unknown }>();
+  untrack(() => catalogue.book(id)).then(
+    (book) => (read = { book }),
+    (error: unknown) => (read = { error }),
+  );
+
+  const book = $derived(read?.book ?? catalogue.listed(id));
   const shelf = $derived(catalogue.shelfOf(id));
 
   let dialog = $state<HTMLDialogElement>();
@@ -30,43 +38,44 @@
   data-testid="book-detail"
   data-book={id}
 >
-  {#await reading}
-    <p class="soft">Taking it from the shelf…</p>
-  {:then read}
-    {@const book = read ?? catalogue.listed(id)}
-    {#if book === undefined}
-      <p>This book cannot be read right now. Try again in a moment.</p>
-    {:else}
-      <div class="book">
-        <div class="cover"><Cover title={book.title} author={book.author} cloth={shelf} /></div>
-        <div class="stack">
-          <h2>{book.title}</h2>
-          <p>{book.author}<br /><span class="soft">First published {yearText(book.year)}</span></p>
-          <p class="soft small">
-            {catalogue.shelves[shelf]?.name ?? ""}{sold > 0 ? ` · ${sold} sold` : ""}
-          </p>
-          <p class="lead numbers">{price(book.cents)}</p>
-        </div>
+  {#if book === undefined}
+    <p>
+      {read === undefined ? "Taking it from the shelf…" : "This book cannot be read right now. Try again in a moment."}
+    </p>
+  {:else}
+    <div class="book">
+      <div class="cover"><Cover title={book.title} author={book.author} cloth={shelf} /></div>
+      <div class="stack">
+        <h2>{book.title}</h2>
+        <p>{book.author}<br /><span class="soft">First published {yearText(book.year)}</span></p>
+        <p class="soft small">
+          {catalogue.shelves[shelf]?.name ?? ""}{sold > 0 ? ` · ${sold} sold` : ""}
+        </p>
+        <p class="lead numbers">{price(book.cents)}</p>
       </div>
-      <p class="small soft">
-        {#if read === undefined}As listed on its shelf. No tab that has the book’s own record answers.
-        {:else}Read from the key <code>catalogue/{book.id}</code>. One copy (replica) is enough to answer.{/if}
-      </p>
-      <button
-        class="primary"
-        disabled={!canAdd}
-        data-testid="detail-add"
-        onclick={() => {
-          add(book);
-          dialog?.close();
-        }}
-      >
-        Add to the cart
-      </button>
-    {/if}
-  {:catch error}
-    <p role="alert">{errorWords(error)}</p>
-  {/await}
+    </div>
+    <p class="small soft" data-testid="detail-source">
+      {#if read?.book !== undefined}
+        Read from the key <code>catalogue/{book.id}</code>. One copy (replica) is enough to answer.
+      {:else}
+        As listed on its shelf. {read === undefined
+          ? "Looking for the book’s own record…"
+          : "No tab that answers has a record of this book alone."}
+      {/if}
+    </p>
+    <button
+      class="primary"
+      disabled={!canAdd}
+      data-testid="detail-add"
+      onclick={() => {
+        add(book);
+        dialog?.close();
+      }}
+    >
+      Add to the cart
+    </button>
+  {/if}
+  {#if read?.error !== undefined}<p role="alert">{errorWords(read.error)}</p>{/if}
   <button data-testid="detail-close" onclick={() => dialog?.close()}>Close</button>
 </dialog>
 

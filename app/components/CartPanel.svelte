@@ -16,7 +16,7 @@
 
   interface Props {
     cart: CartState | undefined;
-    catalogue: CatalogueState | undefined;
+    catalogue: CatalogueState;
     cluster: ClusterState;
     /** The id of the shopper's own cart. */
     own: string;
@@ -41,14 +41,14 @@
   const cameBack = $derived(cart?.notice?.kind === "reconciled" ? cart.notice.broughtBack : []);
   const isOwn = $derived(cart === undefined || cart.id === own);
   const unreadable = $derived((cart?.versions.length ?? 0) - (cart?.readable.length ?? 0));
-  const priced = $derived(priceOfCart(cart?.items ?? new Map(), (id) => catalogue?.listed(id)));
+  const priced = $derived(priceOfCart(cart?.items ?? new Map(), (id) => catalogue.listed(id)));
   /** Why checkout is currently unavailable; empty if it is available. */
   const waitsFor = $derived.by(() => {
     if (cart === undefined) return "";
     if (cart.conflicted) return "Choose a version first, so that it is clear what you buy.";
     if (!cart.known) return "You can check out as soon as the cart can be read.";
     if (priced.cents !== undefined) return "";
-    if (catalogue?.phase === "ready") {
+    if (catalogue.phase === "ready") {
       const titles = listed(priced.unpriced.map((id) => catalogue.titleOf(id)));
       return `These books are not sold here: ${titles}. Remove them to check out.`;
     }
@@ -132,8 +132,8 @@
     {:else}
       <ul>
         {#each rows as [id, copies] (id)}
-          {@const title = catalogue?.titleOf(id) ?? id}
-          {@const listing = catalogue?.listed(id)}
+          {@const title = catalogue.titleOf(id)}
+          {@const listing = catalogue.listed(id)}
           <li class="tight" data-testid="cart-item" data-book={id} data-quantity={copies}>
             <div class="what spread">
               <span class="serif">{title}</span>

@@ -1,4 +1,4 @@
-<!-- One shelf of books at a time. While the shelves are being filled, it shows the progress. -->
+<!-- One shelf of books at a time. -->
 <script lang="ts">
   import type { Book } from "../shop/books.ts";
   import type { CatalogueState } from "../state/catalogue.svelte.ts";
@@ -7,7 +7,7 @@
   import Cover from "./Cover.svelte";
 
   interface Props {
-    catalogue: CatalogueState | undefined;
+    catalogue: CatalogueState;
     sold: ReadonlyMap<string, number>;
     canAdd: boolean;
     add: (book: Book) => void;
@@ -20,8 +20,7 @@
   const PAGE = 8;
   let first = $state(0);
 
-  const books = $derived(inWindow(catalogue?.shelves.map((one) => one.books) ?? []));
-  const hasBooks = $derived(books.length > 0);
+  const books = $derived(inWindow(catalogue.shelves.map((one) => one.books)));
 
   /** Interleaves the shelves: the first book of each shelf, then the second of each, and so on. */
   function inWindow(lists: readonly (readonly Book[])[]): readonly Book[] {
@@ -36,7 +35,7 @@
   tabindex="-1"
   aria-labelledby="catalogue-title"
   data-testid="catalogue"
-  data-phase={catalogue?.phase ?? "closed"}
+  data-phase={catalogue.phase}
 >
   <header class="spread">
     <h2 id="catalogue-title" class="minor">Books</h2>
@@ -51,73 +50,45 @@
     {/if}
   </header>
 
-  {#if catalogue === undefined || catalogue.phase === "looking"}
-    {#if catalogue?.fault !== undefined}
-      <p class="card heed small" role="status" data-testid="catalogue-unread">
-        The shelves cannot be read right now: {unreadWords(catalogue.fault)}.
-        {hasBooks ? "These are the books as this device last saw them." : "The books appear when they can be read."}
-      </p>
-    {:else if !hasBooks}<p class="card soft" role="status">Looking through the shelves…</p>{/if}
-  {:else if catalogue.phase === "loading"}
-    <div class="card stack" role="status">
-      <p>Putting the books on the shelves: {catalogue.written} of {catalogue.total}.</p>
-      <progress
-        max={catalogue.total}
-        value={catalogue.written}
-        aria-label="Books on the shelves"
-        data-testid="catalogue-progress"
-      ></progress>
-      {#if catalogue.fault !== undefined}
-        <p class="small" data-testid="catalogue-halts">
-          Paused; it continues by itself. {errorWords(catalogue.fault)}
-        </p>
-      {/if}
-    </div>
-  {:else if catalogue.phase === "waiting" && !hasBooks}
-    <p class="card soft" role="status">
-      Another tab is putting the books on the shelves. They appear here when it is done.
+  <ul class="books">
+    {#each books.slice(first, first + PAGE) as book, i (book.id)}
+      <li data-testid="book" data-book={book.id}>
+        <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title}">
+          <Cover title={book.title} author={book.author} cloth={catalogue.shelfOf(book.id)} />
+        </button>
+        <div class="about">
+          <h3>{book.title}</h3>
+          <p class="small soft">{price(book.cents)} · {book.author}</p>
+          {#if (sold.get(book.id) ?? 0) > 0}
+            <p class="small soft" data-testid="sold" data-count={sold.get(book.id)}>{sold.get(book.id)} sold</p>
+          {/if}
+        </div>
+        <button
+          class="add"
+          class:primary={suggestsAdd && i === 0}
+          data-testid="add-to-cart"
+          disabled={!canAdd}
+          onclick={() => add(book)}
+          aria-label="Add {book.title} to the cart"
+        >
+          Add
+        </button>
+      </li>
+    {/each}
+  </ul>
+  {#if catalogue.fault !== undefined && catalogue.phase === "loading"}
+    <p class="card heed small" role="status" data-testid="catalogue-halts">
+      The shelves are not stored yet; the shop keeps trying. {errorWords(catalogue.fault)}
     </p>
-  {/if}
-  {#if catalogue !== undefined && hasBooks}
-    <ul class="books">
-      {#each books.slice(first, first + PAGE) as book, i (book.id)}
-        <li data-testid="book" data-book={book.id}>
-          <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title}">
-            <Cover title={book.title} author={book.author} cloth={catalogue.shelfOf(book.id)} />
-          </button>
-          <div class="about">
-            <h3>{book.title}</h3>
-            <p class="small soft">{price(book.cents)} · {book.author}</p>
-            {#if (sold.get(book.id) ?? 0) > 0}
-              <p class="small soft" data-testid="sold" data-count={sold.get(book.id)}>{sold.get(book.id)} sold</p>
-            {/if}
-          </div>
-          <button
-            class="add"
-            class:primary={suggestsAdd && i === 0}
-            data-testid="add-to-cart"
-            disabled={!canAdd}
-            onclick={() => add(book)}
-            aria-label="Add {book.title} to the cart"
-          >
-            Add
-          </button>
-        </li>
-      {/each}
-    </ul>
+  {:else if catalogue.fault !== undefined}
+    <p class="card heed small" role="status" data-testid="catalogue-unread">
+      The shelves cannot be read right now: {unreadWords(catalogue.fault)}. These are the books that came with this
+      page.
+    </p>
   {/if}
 </section>
 
 <style>
-  progress {
-    width: 100%;
-    height: 0.75rem;
-    accent-color: var(--act);
-  }
-  /* A warning must not push the books out of sight. */
-  .heed {
-    order: 1;
-  }
   header {
     align-items: center;
   }

@@ -51,9 +51,9 @@
   const name = cluster.invite.cluster;
   const disk = new DeviceDisk(name);
   const watch = new CartWatch(cluster);
+  const catalogue = new CatalogueState();
   markTabsOf(name);
 
-  let catalogue = $state.raw<CatalogueState>();
   let session = $state.raw<SessionState>();
   let sales = $state.raw<SalesState>();
   let rare = $state.raw<RareBookState>();
@@ -69,7 +69,7 @@
     cluster.usable && cluster.phase === "open" && !stopped && notice === undefined ? cluster.store : undefined,
   );
   const isUnread = $derived(
-    (catalogue?.phase === "looking" && catalogue.fault !== undefined) || (cart?.opened === true && !cart.known),
+    (catalogue.phase === "looking" && catalogue.fault !== undefined) || (cart?.opened === true && !cart.known),
   );
   const canAdd = $derived(cart?.opened === true && running !== undefined);
   const waitsLong = $derived(cluster.usable && cluster.status?.state === "waiting");
@@ -115,10 +115,9 @@
     untrack(() => {
       followTabMarks(store, stop.signal);
       cart = undefined;
-      catalogue = new CatalogueState(store, disk, stop.signal);
       sales = new SalesState(store, stop.signal);
       rare = new RareBookState(store, name, stop.signal);
-      void catalogue.open();
+      void catalogue.open(store, stop.signal);
       void sales.follow();
       void rare.follow();
       void openCart(store, stop.signal);
@@ -163,7 +162,7 @@
   }
 
   function titleOf(id: string): string {
-    return catalogue?.titleOf(id) ?? id.replaceAll("-", " ");
+    return catalogue.titleOf(id);
   }
 
   function add(book: Book): void {
@@ -317,7 +316,7 @@
   </button>
 {/if}
 
-{#if looking !== undefined && catalogue !== undefined}
+{#if looking !== undefined}
   {#key looking}
     <BookDetail
       {catalogue}

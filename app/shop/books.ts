@@ -2,7 +2,7 @@
  * The books that the shop sells, by shelf: title, author, year of first publication, price in euro cents. All
  * are in the public domain. A negative year is BCE; for old works it is the year that scholars usually give.
  *
- * This list is written into the store once. After that, the shop reads the catalogue from the store.
+ * This list is written into the store once. A page shows it until it has read the catalogue from the store.
  */
 
 export interface Book {

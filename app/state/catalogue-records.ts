@@ -1,6 +1,7 @@
 /**
- * The catalogue's records in the store: one key per book, one index per shelf so that browsing needs few reads, and a
- * marker that shows that the catalogue is complete.
+ * The catalogue's records in the store: one key per shelf with all its books, and a marker that shows that the shelves
+ * are complete. A book also gets a key of its own when a member first looks at it. Writing all of those in advance would
+ * take seconds, and every tab that joins would have to copy them.
  *
  * The bucket reads with R=1 and writes with W=N (`shop-buckets.ts`). A put's operation id is derived from its key, so
  * two tabs that write the same book produce a single write.
@@ -10,7 +11,7 @@
 
 import type { Bucket, Codec, Store } from "../../src/api.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
-import type { Book } from "../shop/books.ts";
+import type { Book, Shelf } from "../shop/books.ts";
 import { md5Hex } from "./hash.ts";
 import { keptPut } from "./kept-put.ts";
 import { bookCodec, markerCodec, shelfCodec, type Marker, type StoredShelf } from "./records.ts";
@@ -34,6 +35,11 @@ export class CatalogueRecords {
     this.#books = bucketOf(store, bookCodec);
     this.#shelves = bucketOf(store, shelfCodec);
     this.#markers = bucketOf(store, markerCodec);
+  }
+
+  /** Guests may only read the catalogue. */
+  get isWritable(): boolean {
+    return this.#store.status.guest === undefined;
   }
 
   marker(): Promise<Marker | undefined> {
@@ -101,6 +107,6 @@ function bucketOf<Value>(store: Store, codec: Codec<Value>): Bucket<Value> {
 }
 
 /** All books by id, each with the index of its shelf. */
-export function indexed(shelves: readonly StoredShelf[]): ReadonlyMap<string, { book: Book; shelf: number }> {
+export function indexed(shelves: readonly Shelf[]): ReadonlyMap<string, { book: Book; shelf: number }> {
   return new Map(shelves.flatMap(({ books }, shelf) => books.map((book) => [book.id, { book, shelf }] as const)));
 }

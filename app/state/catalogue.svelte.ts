@@ -1,22 +1,18 @@
 /**
- * The page's state for the catalogue.
+ * The page's state for the catalogue. The page shows its built-in shelves until it has read the stored ones, so that a
+ * visitor can shop while the catalogue is being written or read.
  *
  * It starts in "looking" (for the completion marker). If the marker is missing, it moves to "loading" (this tab writes
- * the catalogue) or "waiting" (another tab in this browser does or, for a guest, the teacher's page). It ends in
- * "ready".
- *
- * Loading can be interrupted at any point and resumed by any tab, because a shelf that has an index is complete.
- * Failures are retried indefinitely. Meanwhile, the page shows the shelves as this device last read them.
+ * the shelves) or "waiting" (another tab in this browser does or, for a guest, the teacher's page). It ends in
+ * "ready". Failures are retried indefinitely. Any tab can repeat an interrupted load, because the puts are idempotent.
  *
  * Limits: {@link AT_ONCE} concurrent requests.
  */
 
 import type { Store } from "../../src/api.ts";
 import { NotReadyError, OverloadedError, QuorumError } from "../../src/base/errors.ts";
-import { books, shelves, type Book } from "../shop/books.ts";
+import { books, shelves, type Book, type Shelf } from "../shop/books.ts";
 import { CatalogueRecords, indexed } from "./catalogue-records.ts";
-import type { DeviceDisk } from "./device-disk.ts";
-import type { StoredShelf } from "./records.ts";
 import { overAll, pause } from "./waiting.ts";
 
 const AT_ONCE = 6;
@@ -25,55 +21,47 @@ const RETRY_MS = 1_000;
 export type CataloguePhase = "looking" | "waiting" | "loading" | "ready";
 
 export class CatalogueState {
-  readonly #records: CatalogueRecords;
-  readonly #store: Store;
-  readonly #disk: DeviceDisk;
-  readonly #signal: AbortSignal;
-  readonly #isGuest: boolean;
+  #records: CatalogueRecords | undefined;
 
   phase: CataloguePhase = $state("looking");
-  shelves: readonly StoredShelf[] = $state.raw([]);
+  shelves: readonly Shelf[] = $state.raw(shelves);
   /** Why the last attempt to read or write the catalogue failed; undefined after a success. */
   fault: unknown = $state.raw(undefined);
-  /** While loading, how many of the books are written. */
-  written = $state(0);
-  readonly total = books.length;
   readonly #index = $derived(indexed(this.shelves));
-
-  constructor(store: Store, disk: DeviceDisk, signal: AbortSignal) {
-    this.#records = new CatalogueRecords(store, signal);
-    this.#store = store;
-    this.#disk = disk;
-    this.#isGuest = store.status.guest !== undefined;
-    this.#signal = signal;
-  }
 
   /**
    * Reads the catalogue, writing it first if no tab has done so. Retries until it succeeds or the signal is aborted.
-   * Never rejects.
+   * Never rejects. Call it again for a store that has been reopened.
    */
-  async open(): Promise<void> {
-    this.shelves = (await this.#disk.read<StoredShelf[]>("shelves")) ?? [];
-    while (!this.#signal.aborted && this.phase !== "ready") {
+  async open(store: Store, signal: AbortSignal): Promise<void> {
+    const records = (this.#records = new CatalogueRecords(store, signal));
+    this.phase = "looking";
+    this.fault = undefined;
+    while (!signal.aborted) {
       try {
-        const found = await this.#read();
-        if (found === undefined) await this.#loadOrWait();
-        else this.#show(found);
+        const found = await read(records, store, signal);
+        this.fault = undefined;
+        if (found !== undefined) {
+          this.shelves = found;
+          this.phase = "ready";
+          return;
+        }
+        await this.#loadOrWait(records, store, signal);
       } catch (error) {
-        if (!passes(error) && !this.#signal.aborted)
-          console.warn("The catalogue could not be read or written. Trying again after", error);
+        if (signal.aborted) return;
+        if (!passes(error)) console.warn("The catalogue could not be read or written. Trying again after", error);
         this.fault = error;
-        await pause(RETRY_MS, this.#signal);
+        await pause(RETRY_MS, signal);
       }
     }
   }
 
-  /** The book as listed on its shelf; undefined until it is known. */
+  /** The book as listed on its shelf; undefined if the shop does not sell it. */
   listed(id: string): Book | undefined {
     return this.#index.get(id)?.book;
   }
 
-  /** The index of the book's shelf; 0 until it is known. */
+  /** The index of the book's shelf; 0 if the shop does not sell it. */
   shelfOf(id: string): number {
     return this.#index.get(id)?.shelf ?? 0;
   }
@@ -82,91 +70,51 @@ export class CatalogueState {
     return this.listed(id)?.title ?? id.replaceAll("-", " ");
   }
 
-  /** Reads the book's own record; undefined if it cannot be read. Rewrites the record if the cluster has lost it. */
+  /** Reads the book's own record, and writes it first if the cluster has none. Undefined if it cannot be read. */
   async book(id: string): Promise<Book | undefined> {
+    const records = this.#records;
     try {
-      const [book, listed] = [await this.#records.book(id), this.listed(id)];
-      if (book !== undefined || listed === undefined || this.#isGuest) return book;
-      await this.#records.putBook(listed);
-      return await this.#records.book(id);
+      const book = await records?.book(id);
+      const listed = this.listed(id);
+      if (book !== undefined || listed === undefined || !records?.isWritable) return book;
+      await records.putBook(listed);
+      return await records.book(id);
     } catch (error) {
       if (passes(error)) return undefined;
       throw error;
     }
   }
 
-  /** Returns undefined if records must be written: in a new cluster, or one that has continued without some tabs. */
-  async #read(): Promise<readonly StoredShelf[] | undefined> {
-    const marker = await this.#records.marker();
-    if (marker === undefined) return undefined;
-    const found: StoredShelf[] = [];
-    await overAll(marker.shelves, AT_ONCE, this.#signal, async (id) => {
-      const shelf = await this.#records.shelf(id);
-      if (shelf !== undefined) found.push(shelf);
-      else if (this.#store.status.state !== "online" || !shelves.some((own) => own.id === id))
-        throw new NotReadyError(`The shelf ${id} has not arrived yet.`);
-    });
-    this.#signal.throwIfAborted();
-    if (found.length < marker.shelves.length) return undefined;
-    return marker.shelves.flatMap((id) => found.find((shelf) => shelf.id === id) ?? []);
-  }
-
-  #show(found: readonly StoredShelf[]): void {
-    if (JSON.stringify(found) !== JSON.stringify(this.shelves)) {
-      this.shelves = found;
-      void this.#disk.write({ shelves: found });
-    }
-    this.phase = "ready";
-    this.fault = undefined;
-  }
-
   /**
    * Only one tab per browser loads the catalogue. It holds a lock, which is released if the tab closes. Meanwhile, the
    * other tabs poll for the marker.
    */
-  async #loadOrWait(): Promise<void> {
+  async #loadOrWait(records: CatalogueRecords, store: Store, signal: AbortSignal): Promise<void> {
     const work = async (isFree: boolean): Promise<void> => {
-      if (!isFree) {
-        this.phase = "waiting";
-        this.fault = undefined;
-        await pause(RETRY_MS, this.#signal);
-      } else if ((await this.#read()) === undefined) {
-        this.phase = "loading";
-        await this.#load();
-      }
+      signal.throwIfAborted();
+      this.phase = isFree ? "loading" : "waiting";
+      if (!isFree) return pause(RETRY_MS, signal);
+      await overAll(shelves, AT_ONCE, signal, (shelf) => records.putShelf({ ...shelf, books: [...shelf.books] }));
+      signal.throwIfAborted();
+      await records.putMarker({ shelves: shelves.map((shelf) => shelf.id), books: books.length });
     };
-    await (this.#isGuest ? work(false) : withLock(`tabring-catalogue-${this.#disk.cluster}`, work));
+    await (records.isWritable ? withLock(`tabring-catalogue-${store.status.cluster}`, work) : work(false));
   }
+}
 
-  async #load(): Promise<void> {
-    this.written = 0;
-    for (const shelf of shelves) {
-      if ((await this.#records.shelf(shelf.id)) === undefined) {
-        await overAll(shelf.books, AT_ONCE, this.#signal, async (book) => {
-          await this.#withRetries(() => this.#records.putBook(book));
-          this.written += 1;
-        });
-        if (this.#signal.aborted) return;
-        await this.#withRetries(() => this.#records.putShelf({ ...shelf, books: [...shelf.books] }));
-      } else this.written += shelf.books.length;
-    }
-    const ids = shelves.map((shelf) => shelf.id);
-    await this.#withRetries(() => this.#records.putMarker({ shelves: ids, books: books.length }));
-  }
-
-  async #withRetries(work: () => Promise<void>): Promise<void> {
-    for (;;) {
-      try {
-        await work();
-        this.fault = undefined;
-        return;
-      } catch (error) {
-        if (!passes(error) || this.#signal.aborted) throw error;
-        this.fault = error;
-        await pause(RETRY_MS, this.#signal);
-      }
-    }
-  }
+/** Returns undefined if records must be written: in a new cluster, or one that has continued without some tabs. */
+async function read(records: CatalogueRecords, store: Store, signal: AbortSignal): Promise<Shelf[] | undefined> {
+  const marker = await records.marker();
+  const found: Shelf[] = [];
+  await overAll(marker?.shelves ?? [], AT_ONCE, signal, async (id) => {
+    const shelf = await records.shelf(id);
+    if (shelf !== undefined) found.push(shelf);
+    else if (store.status.state !== "online" || !shelves.some((own) => own.id === id))
+      throw new NotReadyError(`The shelf ${id} has not arrived yet.`);
+  });
+  signal.throwIfAborted();
+  if (marker === undefined || found.length < marker.shelves.length) return undefined;
+  return marker.shelves.flatMap((id) => found.find((shelf) => shelf.id === id) ?? []);
 }
 
 /** Web Locks are unavailable over plain HTTP. Loading the catalogue twice is harmless. */

@@ -1,6 +1,6 @@
 /**
- * The shop's local storage, separate from the node's and also available to light clients: the carts and shelves as last
- * shown, and which cart to open. All tabs in a browser share it, except while they are cut.
+ * The shop's local storage, separate from the node's and also available to light clients: the carts as last shown,
+ * and which cart to open. All tabs in a browser share it, except while they are cut.
  *
  * No method rejects. If storage is blocked or full, reads return nothing and `write` returns false.
  */
@@ -64,7 +64,7 @@ export class DeviceDisk {
   /** Deletes all data for this cluster and closes the database. */
   async forget(): Promise<void> {
     // This waits for entries that are being adopted, which would otherwise come back.
-    await this.read("shelves");
+    await this.read("own-cart");
     this.#side?.close();
     tabCutOf(this.cluster).healAll();
     // An array sorts after every string.

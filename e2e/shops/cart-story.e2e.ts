@@ -93,7 +93,7 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   const left = (await Promise.all(cluster.tabs.map((tab) => owns(tab, "catalogue/edition-1")))).indexOf(false);
   const tab = cluster.tabs[left]!;
   const { page } = tab;
-  // A node deletes a partition's records only after giving the partition up. Until then the tab would show the books.
+  // A node deletes a partition's records only after giving the partition up. Until then the tab could read the shelves.
   const hasDropped = (): Promise<boolean> =>
     page.evaluate(async () => {
       const { record, hints } = await window.tabring!.store.inspector.recordsOf("catalogue/edition-1");
@@ -110,7 +110,7 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   }
   const total = await page.getByTestId("cart-total").textContent();
   for (const other of cluster.tabs.filter((each) => each !== tab)) await cluster.closeTab(other);
-  // Delete the local caches, to simulate a device that has never seen these carts or the books.
+  // Delete the local caches, to simulate a device that has never seen these carts.
   await page.evaluate(async () => {
     for (const name of ["tabring-device", `tabring/${window.tabring!.store.status.cluster}/device`])
       await new Promise((done) => (indexedDB.deleteDatabase(name).onsuccess = () => done(true)));
@@ -122,22 +122,21 @@ test("with one of five tabs open no cart looks empty or free, and all is there w
   await expect(page.getByTestId("cart-empty")).toHaveCount(0);
   // This tab may hold a hint for the cart. It may show the hint's contents, but must not present them as the whole
   // cart.
-  await expect(page.getByTestId("cart")).not.toContainText("€");
+  await expect(page.getByTestId("cart-total").filter({ hasText: "€" })).toHaveCount(0);
   await expect(page.locator("[data-testid=check-out]:enabled")).toHaveCount(0);
-  await expect(page.getByTestId("catalogue-unread")).toBeVisible();
+  await expect(page.getByTestId("catalogue-unread")).toContainText("the books that came with this page");
   await expect(page.getByTestId(knowsSales ? "nothing-sold" : "bestsellers-unread")).toBeVisible();
   await assertAccessible(page, "[data-testid=cart]");
   await portray(tab, "unread");
 
   await openCart(tab, mine);
   await expect(page.getByTestId("cart-item")).toHaveCount(1);
-  await expect(page.getByTestId("cart-total")).toHaveText("not known yet");
-  await expect(page.getByTestId("check-out")).toBeDisabled();
-  await expect(page.getByTestId("check-out-waits")).toContainText("has not been read yet");
+  await expect(page.getByTestId("cart-total")).toHaveText(total!);
 
   for (let i = 0; i < 4; i++) await cluster.openTab();
   await tab.page.bringToFront();
-  await expect(page.getByTestId("cart-total")).toHaveText(total!, { timeout: 60_000 });
+  await tab.stocked();
+  await expect(page.getByTestId("catalogue-unread")).toHaveCount(0);
   await expect(page.getByTestId("check-out")).toBeEnabled();
   await openCart(tab, theirs);
   await expect(page.getByTestId("cart-item")).toHaveCount(1);

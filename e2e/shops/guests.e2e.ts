@@ -334,7 +334,7 @@ if (FULL) {
     const invite = { ...newInvite(), sameBrowser: true };
     await teacher.evaluate((cluster) => sessionStorage.setItem(`tabring-founding-${cluster}`, "yes"), invite.cluster);
     await teacher.evaluate((fragment) => void (location.hash = fragment), fragmentOf(invite));
-    await teacher.getByTestId("add-to-cart").first().waitFor();
+    await expect(teacher.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready");
     await teacher.getByTestId("home").click();
     await teacher.getByRole("button", { name: "Teach with" }).click();
     const ada = await follow(teacher, "Try it as a student");

@@ -21,7 +21,7 @@ export async function click(tab: Tab, target: Locator | string): Promise<void> {
 }
 
 export async function booksOf({ page }: Tab): Promise<[string, string, string, ...string[]]> {
-  await page.getByTestId("book").first().waitFor();
+  await page.locator("[data-testid=add-to-cart]:enabled").first().waitFor();
   const books = await page
     .getByTestId("book")
     .evaluateAll((all: HTMLElement[]) => all.map(({ dataset }) => dataset["book"]));

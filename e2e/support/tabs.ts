@@ -119,7 +119,7 @@ export class Tab<Driven extends DrivenPage = Page> {
     await this.page.waitForFunction(() => window.tabring !== undefined, undefined, { timeout: READY_MS });
   }
 
-  /** Waits until the shop has written its catalogue. A tab that joins earlier receives its data slowly. */
+  /** Waits until the shop has read its catalogue from the store. It shows its built-in books before that. */
   async stocked(this: Tab): Promise<void> {
     await expect(this.page.getByTestId("catalogue")).toHaveAttribute("data-phase", "ready", { timeout: SETTLED_MS });
   }
