@@ -13,6 +13,7 @@ import {
   spreadOf,
 } from "./figures.ts";
 import { FRAME_BYTES, type BaselineMessage, FrameWriter, readFrame } from "./baseline.ts";
+import { messagesByKind } from "./message-log.ts";
 import { messagesIn } from "./traffic.ts";
 
 describe("metrics", () => {
@@ -120,4 +121,15 @@ test("whole and partial messages in a frame of a link are counted", () => {
   expect(messagesIn(sender.frame(NO_NOTES, FRAME_BYTES_MAX))).toBe(1);
   expect(messagesIn(sender.frame(NO_NOTES, FRAME_BYTES_MAX))).toBe(1);
   expect(messagesIn(controlFrame(NO_NOTES))).toBe(0);
+});
+
+test("a message counts once, whether one end of its link logged it or both", () => {
+  const logs = [
+    { "a b ping": 2, "server a ping": 1, "b a gossip": 5 },
+    { "a b ping": 2, "b a gossip": 4 },
+  ];
+  expect(messagesByKind(logs)).toEqual([
+    ["gossip", 5],
+    ["ping", 3],
+  ]);
 });

@@ -3,6 +3,8 @@
 import { type RatioRow, rounded } from "./figures.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
+import type { FormingRow } from "./parts/forming.ts";
+import type { JoinRow } from "./parts/join.ts";
 import type { ListsRow } from "./parts/lists.ts";
 import type { ClosedMembersRow, CrowdRow, RoutedRow } from "./parts/crowds.ts";
 import type { DynamoDbRow } from "./parts/dynamodb.ts";
@@ -33,6 +35,8 @@ export type Row =
   | ReopenRow
   | RingRow
   | ScaleRow
+  | JoinRow
+  | FormingRow
   | TablesRow
   | DynamoDbRow
   | SimulatedRow;

@@ -9,9 +9,11 @@ import { finishDeferredWork, journalRow } from "./deferred-work.ts";
 import { sum } from "./figures.ts";
 import { Baseline, type Shard } from "./baseline.ts";
 import { Items, keyIn, keyOf, range, versionIn } from "./items.ts";
+import { type MessageLog, logMessages } from "./message-log.ts";
 import { type OpenRound, type OpenSample, openLoop } from "./open-loop.ts";
 import { Receipts } from "./receipts.ts";
 import { type Replica, baselineReplica, peerReplica, tabringReplica } from "./replicas.ts";
+import { directLinksOf, isSettled } from "./settled.ts";
 import { type Keeping, TABLE, systemOf } from "./table-load.ts";
 import { startCounting, type Traffic, watchCommits } from "./traffic.ts";
 
@@ -41,6 +43,7 @@ export class BenchPage {
   readonly #replicas = new Map<SystemName, Replica>();
   #traffic: { stop(): Traffic } | undefined;
   #messagesBefore = 0;
+  #messageLog: MessageLog | undefined;
   #clockOffset = 0;
   #sightings: Sighting[] = [];
   /** The highest version shown, by key. */
@@ -56,6 +59,7 @@ export class BenchPage {
 
   async openTabring(options: OpenStoreOptions): Promise<void> {
     this.store = await openStore(options);
+    if (this.#messageLog !== undefined) this.#messageLog = logMessages(this.store);
     this.#replicas.set("tabring", tabringReplica(this.store));
   }
 
@@ -63,22 +67,12 @@ export class BenchPage {
     this.peer = await peerReplica(script, server, this.receipts);
   }
 
-  /** Whether this tab has direct links to this many members, and each partition is on its owners and nowhere else. */
   settled(members: number): boolean {
-    const { store } = this;
-    if (store?.status.state !== "online") return false;
-    const { parameters, partitionsOwned, partitionsHeld } = store.status;
-    const keepers = store.nodes().filter((node) => node.capacity > 0);
-    return (
-      keepers.length === members &&
-      partitionsOwned === partitionsHeld &&
-      sum(keepers.map((node) => node.partitionsHeld)) === parameters!.partitions * Math.min(parameters!.n, members) &&
-      keepers.every((node) => node.partitionsHeld > 0 && (node.self || node.link === "webrtc"))
-    );
+    return this.store !== undefined && isSettled(this.store, members);
   }
 
   directLinks(): number {
-    return this.store!.nodes().filter(({ link }) => link === "webrtc").length;
+    return directLinksOf(this.store!);
   }
 
   ringInWords(): string {
@@ -308,6 +302,15 @@ export class BenchPage {
     const traffic = this.#traffic!.stop();
     const baselineMessages = (this.floor?.messagesSent ?? 0) - this.#messagesBefore;
     return name === "floor" ? { ...traffic, messages: baselineMessages } : traffic;
+  }
+
+  /** Logs the messages of the store that this tab opens next. */
+  logMessages(): void {
+    this.#messageLog = {};
+  }
+
+  loggedMessages(): MessageLog {
+    return this.#messageLog!;
   }
 
   hintsWritten(): number {

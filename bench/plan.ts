@@ -17,6 +17,8 @@ export const PARTS = [
   "lists",
   "rings",
   "scale",
+  "join",
+  "forming",
   "counts",
   "tables",
   "dynamodb",
@@ -42,13 +44,14 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --round-ms N      1000. Other durations and the size of a burst are in proportion
   --rates LIST      open: requests per second, 250 to 8000
   --records LIST    reopen: 100000,1000000
-  --tabs LIST       rings: 3,6,12. scale takes the highest
+  --tabs LIST       rings: 3,6,12. scale and forming take the highest
   --nodes LIST      simulated: 3,10,30,100,300
   --routed LIST     crowds: simulated nodes with the link limit, 100,1000
   --members LIST    crowds: 70,150
   --quick           small sizes and short rounds
   --profile         closed, live, rings, scale: also where the first tab spends its time; tables: the leader;
-                    keys: the browser process
+                    keys: the browser process; join: the last tab and the first
+  --sources         join: bundles the page from src/, which saves building the package but gives more files
   --sqlite          makes Chromium store IndexedDB in SQLite instead of LevelDB
   --json            prints one JSON object as the last line instead of the tables
   --write           also updates bench/results.*, docs/performance.md and its chart
@@ -74,6 +77,7 @@ export interface Plan {
   readonly rounds: number;
   readonly roundMs: number;
   readonly profile: boolean;
+  readonly sources: boolean;
   readonly sqlite: boolean;
   readonly json: boolean;
   readonly write: boolean;
@@ -107,6 +111,7 @@ function flagsOf(args: string[]) {
         tables: flag,
         quick: flag,
         profile: flag,
+        sources: flag,
         sqlite: flag,
         json: flag,
         write: flag,
@@ -119,7 +124,7 @@ function flagsOf(args: string[]) {
 }
 
 export function planOf(args: string[]): Plan {
-  const { tables, quick, profile, sqlite, json, write, help, from, ...given } = flagsOf(args);
+  const { tables, quick, profile, sources, sqlite, json, write, help, from, ...given } = flagsOf(args);
   type Flag = keyof typeof given;
   const names = <Name extends string>(flag: Flag, all: readonly Name[], usual = all): readonly Name[] => {
     const chosen: readonly string[] = given[flag]?.split(",") ?? usual;
@@ -156,6 +161,7 @@ export function planOf(args: string[]): Plan {
     rounds: number("rounds", 1, 100, 3),
     roundMs: number("round-ms", 100, 60_000, quick ? 500 : 1_000),
     profile,
+    sources,
     sqlite,
     json,
     write,

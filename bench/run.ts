@@ -16,6 +16,8 @@ import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
 import { closed, keys, uncached } from "./parts/closed.ts";
 import { converged } from "./parts/converged.ts";
+import { forming } from "./parts/forming.ts";
+import { join } from "./parts/join.ts";
 import { lists } from "./parts/lists.ts";
 import { live } from "./parts/live.ts";
 import { open } from "./parts/open.ts";
@@ -48,6 +50,8 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   lists,
   rings,
   scale,
+  join,
+  forming,
   tables,
   // These parts are imported lazily, because loading the SDK or the simulator takes seconds.
   async *dynamodb(job) {

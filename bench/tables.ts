@@ -235,6 +235,22 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       frames: (row) => row.framesPerRequest,
       transactions: (row) => row.transactionsPerRequest,
     }),
+    "A new tab, ms from its navigation": table(rowsOf(all, "join"), {
+      newcomer: (row) => row.tabs,
+      system: (row) => nameOf(row.system),
+      "scripts loaded": (row) => row.scripts,
+      "store opened": (row) => row.opened,
+      "first direct link": (row) => row.firstLink,
+      "all links": (row) => row.allLinks,
+      "key shown": (row) => row.shown,
+      online: (row) => row.online,
+      joined: (row) => row.joined,
+    }),
+    "Messages to form a ring": table(rowsOf(all, "forming"), {
+      kind: (row) => row.message,
+      [`${rowsOf(all, "forming")[0]?.tabs} tabs`]: (row) => row.count,
+      "three tabs": (row) => row.fewCount,
+    }),
     "Costs of scale": table(rowsOf(all, "ratio"), {
       cost: (row) => row.what,
       measured: (row) => row.value,

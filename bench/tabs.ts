@@ -60,12 +60,16 @@ export class Tabs {
 
   /** Opens tabs until there are this many. */
   async grow(tabs: number): Promise<void> {
+    while (this.pages.length < tabs) await this.add();
+  }
+
+  /** Opens one more tab, at this address relative to a new origin. */
+  async add(path = ""): Promise<Page> {
     if (this.#browser === undefined) await this.#launch();
-    while (this.pages.length < tabs) {
-      const site = await serve(this.builtFolder);
-      this.scope.defer(() => site.close());
-      this.pages.push(await this.#open(site.address));
-    }
+    const site = await serve(this.builtFolder);
+    this.scope.defer(() => site.close());
+    this.pages.push(await this.#open(site.address + path));
+    return this.pages.at(-1)!;
   }
 
   /** Closes all tabs as a user does, without a call of `store.close`. */
