@@ -121,8 +121,10 @@ export async function buildLazyChunk(
     edits.remove(statement.start, statement.end);
   }
   const [chunk, parameters] = [withSuffix(path, "lazy"), passed.join(", ")];
-  edits.trim().prepend([...packageImports, `export default (${parameters}) => {\n`].join("\n"));
-  edits.append(`\nreturn { ${returned.join(", ")} };\n};`);
+  // The parentheses tell JavaScript engines that the function is about to run, so they compile it while they parse the
+  // file. Otherwise they parse the whole chunk again at the call, on the main thread.
+  edits.trim().prepend([...packageImports, `export default (function (${parameters}) {\n`].join("\n"));
+  edits.append(`\nreturn { ${returned.join(", ")} };\n});`);
   const imported = `import(${specifier(path, chunk)})`;
   const load = `export default () => ${imported}.then((lazy$) => lazy$.default(${parameters}));`;
   return [
