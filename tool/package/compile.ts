@@ -1,7 +1,7 @@
 /**
- * Compiles each source file into one module of the package. Besides removing types and comments, it makes three changes
- * that reduce what a page loads: dynamic imports go through lazy chunks, simple-peer comes without polyfills, and the
- * `memory` getters are removed.
+ * Compiles each source file into one module of the package. Besides removing types and comments, it makes four changes
+ * that reduce what a page loads: dynamic imports go through lazy chunks, simple-peer comes without polyfills, the
+ * `memory` getters are removed, and the calls that compute a module's constants are marked as pure.
  */
 
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { buildLazyChunk, redirectDynamicImports, staticImportsOf } from "./lazy-
 import { reachable } from "./reachable.ts";
 import { PREBUILT, slimSimplePeer } from "./slim-simple-peer.ts";
 import { type Mapped, generated, traced, withEdits } from "./source-maps.ts";
-import { ROOT, type Source, importOf, nameOf, parse } from "./syntax.ts";
+import { ROOT, type Node, type Source, importOf, nameOf, nodesOf, parse } from "./syntax.ts";
 
 const SLIM = "simple-peer-slim.js";
 
@@ -30,6 +30,7 @@ export async function compile(hasMaps: boolean): Promise<Map<string, Mapped>> {
       if (node.type === "ImportExpression" && importOf(node, source.path) === PREBUILT)
         edits.update(node.start, node.end, `import("./${SLIM}")`);
     removeMemoryGetters(source, edits);
+    markConstantsPure(source, edits);
     modules.set(source.path, withEdits(source.transpiled, edits));
   }
   const atStart = staticImportsOf(sources, "src/index.js");
@@ -76,4 +77,20 @@ function removeComments({ text, comments }: Source, edits: MagicString): void {
 function removeMemoryGetters({ nodes }: Source, edits: MagicString): void {
   for (const node of nodes)
     if (node.type === "MethodDefinition" && nameOf(node.key) === "memory") edits.remove(node.start, node.end);
+}
+
+/** The syntax between a module and the calls in the values of its constants. */
+const AROUND_CONSTANTS =
+  /^(Program|ExportNamedDeclaration|VariableDeclarat(ion|or)|(Object|Array)Expression|Property)$/;
+
+/**
+ * Lets bundlers drop an unused constant such as `const ping = message(...)`. A mark on the called function does not
+ * suffice, because a lazy chunk receives that function as an argument. A call that a module makes for its effect must
+ * therefore be a statement of its own.
+ */
+function markConstantsPure({ program }: Source, edits: MagicString): void {
+  const enters = (node: Node): boolean =>
+    node.type === "CallExpression" ? node.callee.type === "Identifier" : AROUND_CONSTANTS.test(node.type);
+  for (const node of nodesOf(program, enters))
+    if (node.type === "CallExpression") edits.appendLeft(node.start, "/* @__PURE__ */ ");
 }
