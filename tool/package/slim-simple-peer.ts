@@ -1,6 +1,7 @@
 /**
  * Builds simple-peer as an ES module without the polyfills of Node's streams, which are four fifths of its prebuilt
- * bundle. The package, the demo and the browser tests use this module wherever the source imports that bundle.
+ * bundle, and without the features that Tabring does not use. The package, the demo and the browser tests use this
+ * module wherever the source imports that bundle.
  */
 
 import { readFileSync } from "node:fs";
@@ -12,6 +13,21 @@ export const PREBUILT = "simple-peer/simplepeer.min.js";
 /** The names that simple-peer gives its imports. `queueMicrotask` is a global, and only the stream uses `Buffer`. */
 const IMPORTED = "debug getBrowserRTC randombytes stream queueMicrotask errCode { Buffer }";
 const REQUIRE = /^const (.+) = require\(.*\n/gm;
+/** Patterns suffice, because simple-peer is formatted in the "standard" style. */
+const METHOD = /^ {2}(\w+) \(.*\) \{\n[^]*?^ {2}\}$/gm;
+const DEBUG_CALL = /^ +this\._debug\([^]*?\)\n/gm;
+
+/** The methods that are left empty, because `simple-peer-connection.ts` only negotiates a data channel. */
+const UNUSED = new Set([
+  // Audio and video.
+  ...["addStream", "addTrack", "addTransceiver", "removeStream", "removeTrack", "replaceTrack"],
+  ...["_onTrack", "_requestMissingTransceivers"],
+  // The stream.
+  ...["_onFinish", "_onInterval", "_write"],
+  // These poll each new connection's statistics for the event `connect`. Tabring waits for the channel's `open`.
+  ...["_maybeReady", "getStats"],
+  "_debug",
+]);
 
 export async function slimSimplePeer(): Promise<string> {
   const { resolve } = createRequire(import.meta.url);
@@ -23,8 +39,14 @@ export async function slimSimplePeer(): Promise<string> {
   return [
     `/*! simple-peer\n\n${read("simple-peer/LICENSE").trim()}\n*/`,
     standIns.code.replaceAll(/^export /gm, ""),
-    source.replaceAll(REQUIRE, "").replace("module.exports = Peer", "export default Peer"),
+    withoutUnused(source).replaceAll(REQUIRE, "").replace("module.exports = Peer", "export default Peer"),
   ].join("\n");
+}
+
+function withoutUnused(source: string): string {
+  return source
+    .replaceAll(METHOD, (method, name: string) => (UNUSED.has(name) ? `  ${name} () {}` : method))
+    .replaceAll(DEBUG_CALL, "");
 }
 
 /** For builds and tests that start from the source. */
