@@ -34,6 +34,8 @@ export function preconnect(cluster: string, seeds: readonly string[], isMember: 
   if (seeds.length === 0 || seeds.includes(SAME_BROWSER)) return [];
   // The transport's `open` reports any failure.
   linkCode().catch(() => {});
+  // Otherwise this request would wait for the member's code and its disk.
+  if (isMember) preloadWebRtc();
   // A client starts with a single server; see `server-choice.ts`.
   return (isMember ? seeds : [serverMemory(cluster, seeds).read()?.home ?? seeds[0]!]).map(openEarly);
 }
