@@ -73,7 +73,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 133_000, guest: 207_000, light: 189_000, member: 293_000, groups: 78_000 };
+const BYTES_MAX = { start: 133_000, guest: 207_000, light: 189_000, member: 289_500, groups: 78_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";
@@ -175,6 +175,12 @@ test("each role loads only its own code, within its limit, and no archives or ta
   expect(lazy.length).toBeGreaterThan(0);
   const atStart = start.map(({ fileName }) => fileName);
   expect(lazy.flatMap(({ imports }) => imports).filter((name) => atStart.includes(name))).toEqual([]);
+});
+
+test("a member loads one copy of a message's format, although several of its chunks import that module", async () => {
+  const member = loadedWith(await storeChunks(), ...ROLES.member);
+  for (const field of ["the outcome of a listing", "wanted nodes"])
+    expect(member.filter(({ code }) => code.includes(field)).length, field).toBe(1);
 });
 
 test("a guest loads no WebRTC, room, repair or file upload", async () => {

@@ -23,6 +23,7 @@ const COPIED = new Set([
   "src/base/rolling-window.js",
   "src/core/backup/history-ledger.js",
   "src/core/backup/partition-reader.js",
+  "src/core/follow/known-ranges.js",
   "src/core/load/load-plan.js",
   "src/core/load/load.js",
   "src/core/membership/membership-plan.js",
@@ -47,7 +48,6 @@ const OF_GUESTS = new Set(["src/open/open-guest.js", "src/core/light-client.js",
 /** Much of these stateless modules serves only members. The other chunks get a copy, so that guests do not load it. */
 const COPIED_FOR_MEMBERS = new Set([
   "src/browser/slots.js",
-  "src/core/follow/known-ranges.js",
   "src/core/forgetting/markers.js",
   "src/core/forgetting/settings.js",
   "src/core/membership/acquaintance.js",
