@@ -33,9 +33,10 @@ export function preconnect(cluster: string, seeds: readonly string[], isMember: 
   if (seeds.includes(SAME_BROWSER)) roomCode().catch(() => {});
   if (seeds.length === 0 || seeds.includes(SAME_BROWSER)) return [];
   // The transport's `open` reports any failure.
-  linkCode().catch(() => {});
-  // Otherwise this request would wait for the member's code and its disk.
-  if (isMember) preloadWebRtc();
+  const links = linkCode().catch(() => {});
+  // A member loads WebRTC while it opens its disk. An earlier request would delay its own code, because a browser opens
+  // only six HTTP/1.1 connections, and the role's chunks use them all.
+  if (isMember) void links.then(preloadWebRtc);
   // A client starts with a single server; see `server-choice.ts`.
   return (isMember ? seeds : [serverMemory(cluster, seeds).read()?.home ?? seeds[0]!]).map(openEarly);
 }
