@@ -1,4 +1,4 @@
-/** The chart in docs/performance.md: four bar charts on an opaque background, with a light and a dark theme. */
+/** The first chart in docs/performance.md: four bar charts on an opaque background, with a light and a dark theme. */
 
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
@@ -76,14 +76,26 @@ function renderPanel({ title, unit, bars }: Panel, place: number): string[] {
   ];
 }
 
-export function chartOf(all: readonly Measurement[]): string {
-  const [width, height] = [2 * PANEL.width, 2 * PANEL.height];
+interface Canvas {
+  readonly width: number;
+  readonly height: number;
+  readonly title: string;
+  /** Rules in addition to the two themes. */
+  readonly style?: string;
+}
+
+export function svgOf({ width, height, title, style = "" }: Canvas, elements: readonly string[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">`,
-    "<title>Tabring beside the baseline and other libraries, driven from three tabs</title>",
-    `<style>${STYLE}</style>`,
+    `<title>${title}</title>`,
+    `<style>${STYLE}${style}</style>`,
     `<rect class="page" width="${width}" height="${height}" rx="6"/>`,
-    ...panelsOf(all).flatMap(renderPanel),
+    ...elements,
     "</svg>\n",
   ].join("\n");
+}
+
+export function chartOf(all: readonly Measurement[]): string {
+  const title = "Tabring beside the baseline and other libraries, driven from three tabs";
+  return svgOf({ width: 2 * PANEL.width, height: 2 * PANEL.height, title }, panelsOf(all).flatMap(renderPanel));
 }

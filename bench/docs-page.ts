@@ -1,21 +1,23 @@
 /**
  * Publishes measurements: `bench/results.json` and `bench/results.md` get all of them, and `docs/performance.md` gets
- * a chart and one table. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
+ * charts and two tables. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
  */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { busiestChartOf } from "./busiest-chart.ts";
 import { chartOf } from "./chart.ts";
 import { librariesOf } from "./manual-tables.ts";
 import { type Measurement, fromFile, merged, toFile } from "./measurements.ts";
 import { PARTS } from "./plan.ts";
 import { conditionsOf, summaryOf } from "./summary.ts";
-import { tablesOf } from "./tables.ts";
+import { serviceLevelsOf, tablesOf } from "./tables.ts";
 
 export const FILES = {
   data: new URL("results.json", import.meta.url),
   results: new URL("results.md", import.meta.url),
   manual: new URL("../docs/performance.md", import.meta.url),
   chart: new URL("../docs/performance.svg", import.meta.url),
+  busiestChart: new URL("../docs/busiest-node.svg", import.meta.url),
 };
 
 /** Returns the non-empty tables with their titles. */
@@ -44,7 +46,7 @@ export function withSection(page: string, title: string, text: string): string {
 }
 
 export function filledManual(page: string, all: readonly Measurement[]): string {
-  return withSection(page, "Libraries", librariesOf(all));
+  return withSection(withSection(page, "Libraries", librariesOf(all)), "Service level", serviceLevelsOf(all));
 }
 
 /** Parts that were not measured again keep their published results. */
@@ -57,5 +59,6 @@ export function writeDocs(newer: readonly Measurement[]): void {
   writeFileSync(FILES.manual, manual);
   writeFileSync(FILES.results, results);
   writeFileSync(FILES.chart, chartOf(all));
+  writeFileSync(FILES.busiestChart, busiestChartOf(all));
   writeFileSync(FILES.data, toFile(all));
 }

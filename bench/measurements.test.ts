@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { busiestChartOf } from "./busiest-chart.ts";
 import { chartOf } from "./chart.ts";
 import { FILES, filledManual, filledResults } from "./docs-page.ts";
 import { stolenShare } from "./host.ts";
@@ -11,7 +12,9 @@ import { latenciesOf } from "./parts/live.ts";
 import { simulate } from "./parts/simulated.ts";
 import { PARTS, UsageError, planOf } from "./plan.ts";
 import { billed } from "./rounds.ts";
-import { conditionsOf, summaryOf } from "./summary.ts";
+import { RATE_MIN, type Trial, nextRate, serviceLevelOf } from "./rate-search.ts";
+import { conditionsOf } from "./summary.ts";
+import { serviceLevelsOf } from "./tables.ts";
 
 const CONDITIONS = { machine: "", processors: 2, load: 0, date: "", rounds: 1, roundMs: 1, seconds: 1 };
 const measurement = (changes: Partial<Measurement>): Measurement => ({
@@ -63,10 +66,21 @@ test("a new measurement replaces only the same part's result, and only if it suc
   expect(merged([open], [failed])).toEqual([open, failed]);
 });
 
-test("the highest rate is below the first one that missed, also after saving", () => {
-  const load = { kind: "open", system: "tabring", workload: "a", drivers: 3 };
-  const rows = [10, 299, Infinity, 20].map((p999Ms, i) => ({ ...load, perSecond: 250 << i, p999Ms }) as Row);
-  expect(summaryOf(fromFile(toFile([measurement({ rows })])))).toMatch(/highest rate[^|]*\| 500 /);
+test("the service level is below the first rate that missed, also after saving", () => {
+  const roundsOf = (closesOne: boolean, tails: number[]) =>
+    tails.map(
+      (p999Ms, i) => ({ kind: "open", system: "tabring", tabs: 3, closesOne, perSecond: 250 << i, p999Ms }) as Row,
+    );
+  const rows = [...roundsOf(false, [10, 299, Infinity, 20]), ...roundsOf(true, [300])];
+  expect(serviceLevelsOf(fromFile(toFile([measurement({ rows })])))).toMatch(/Tabring +\| 3 +\| 500 +\| under 250 /);
+});
+
+test.each([30, 60, 290, 400, 1_700])("the search finds a service level of %i from a guess of 400", (level) => {
+  const trials: Trial[] = [];
+  for (let rate = nextRate(trials, 400); rate !== undefined; rate = nextRate(trials, 400))
+    trials.push({ perSecond: rate, p999Ms: rate <= level ? 100 : 1_000 });
+  expect(serviceLevelOf(trials)).toBeLessThanOrEqual(level < RATE_MIN ? 0 : level);
+  expect(serviceLevelOf(trials)).toBeGreaterThanOrEqual(level < RATE_MIN ? 0 : level / 1.12);
 });
 
 test("a measurement with much CPU steal time is reported as disturbed", () => {
@@ -79,11 +93,12 @@ test("a measurement with much CPU steal time is reported as disturbed", () => {
   ]);
 });
 
-test("the published pages and the chart show the saved results", () => {
+test("the published pages and the charts show the saved results", () => {
   const all = fromFile(readFileSync(FILES.data, "utf8"));
   const page = readFileSync(FILES.manual, "utf8");
   expect(page).toBe(filledManual(page, all));
   expect(readFileSync(FILES.chart, "utf8")).toBe(chartOf(all));
+  expect(readFileSync(FILES.busiestChart, "utf8")).toBe(busiestChartOf(all));
   const results = readFileSync(FILES.results, "utf8");
   expect(results).toBe(filledResults(results, all));
   expect(() => filledManual(page.replace(/(<!-- Libraries[^]*?)<!-- end -->/, "$1"), all)).toThrow(

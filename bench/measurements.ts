@@ -1,6 +1,7 @@
 /** The benchmark's results as data, which is saved, printed as JSON and turned into tables. */
 
 import { type RatioRow, rounded } from "./figures.ts";
+import type { BusiestRow } from "./parts/busiest.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
 import type { FormingRow } from "./parts/forming.ts";
@@ -39,7 +40,8 @@ export type Row =
   | FormingRow
   | TablesRow
   | DynamoDbRow
-  | SimulatedRow;
+  | SimulatedRow
+  | BusiestRow;
 
 /** The results of one benchmark part for one system. */
 export interface Measurement {

@@ -4,12 +4,12 @@ import { expect, test } from "vitest";
 import { OverloadedError } from "../src/index.ts";
 import type { System } from "./closed-loop.ts";
 import { Items, WrongItemError } from "./items.ts";
-import { type OpenSample, openFiguresOf, openLoop } from "./open-loop.ts";
+import { type OpenRound, type OpenSample, openFiguresOf, openLoop } from "./open-loop.ts";
 
 const items = Items.of({});
 
 /** `stallMs` is added to the first sleep. */
-function run(changes: Partial<System>, stallMs = 0): Promise<OpenSample> {
+function run(changes: Partial<System>, stallMs = 0, round: Partial<OpenRound> = {}): Promise<OpenSample> {
   let now = 0;
   const sleep = async (ms: number): Promise<void> => {
     await new Promise(setImmediate);
@@ -22,7 +22,7 @@ function run(changes: Partial<System>, stallMs = 0): Promise<OpenSample> {
   };
   return openLoop(
     system,
-    { workload: "a", keys: 10, seed: 1, perSecond: 1_000, durationMs: 1_000 },
+    { workload: "a", keys: 10, seed: 1, perSecond: 1_000, durationMs: 1_000, ...round },
     { now: () => now, sleep },
   );
 }
@@ -33,6 +33,13 @@ test("a tab that stalls sends the same requests, and their latency counts from t
   expect(openFiguresOf([smooth]).p999Ms).toBeLessThanOrEqual(1);
   expect(stalled.asked).toEqual(smooth.asked);
   expect(openFiguresOf([stalled]).p999Ms).toBeGreaterThanOrEqual(400);
+});
+
+test("a loop gives up only when more requests were late than its patience allows", async () => {
+  const patience = { lateMs: 300, lateMax: 4 };
+  const [patient, impatient] = [await run({}, 250, { patience }), await run({}, 400, { patience })];
+  expect([patient.hasGivenUp, impatient.hasGivenUp]).toEqual([false, true]);
+  expect(impatient.asked.puts).toBeLessThan(patient.asked.puts / 2);
 });
 
 test.each([

@@ -16,6 +16,8 @@ const BURST_MAX = 1_024;
 export interface OpenRound extends Mix {
   readonly perSecond: number;
   readonly durationMs: number;
+  /** If given, the loop gives up once more than `lateMax` requests have failed or have taken `lateMs`. */
+  readonly patience?: { readonly lateMs: number; readonly lateMax: number };
 }
 
 export interface OpenSample extends Sample {
@@ -24,6 +26,7 @@ export interface OpenSample extends Sample {
   readonly lastCalls: readonly number[];
   /** The number of failed requests by error code, or under "unanswered". */
   readonly misses: Readonly<Record<string, number>>;
+  readonly hasGivenUp: boolean;
 }
 
 export interface LoopClock {
@@ -31,7 +34,13 @@ export interface LoopClock {
   sleep(ms: number): Promise<unknown>;
 }
 
-export async function openLoop(system: System, round: OpenRound, clock: LoopClock): Promise<OpenSample> {
+/** When `stop` aborts, the loop sends no more requests, but still waits for the responses. */
+export async function openLoop(
+  system: System,
+  round: OpenRound,
+  clock: LoopClock,
+  stop?: AbortSignal,
+): Promise<OpenSample> {
   const request = requestsOf(system, round);
   const random = Prng.fromNumber(round.seed).fork();
   const gapMs = (): number => (-Math.log(1 - random.uint32() / 2 ** 32) * 1_000) / round.perSecond;
@@ -40,6 +49,8 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
   const misses: Record<string, number> = {};
   let wrong: Error | undefined;
   let unanswered = 0;
+  const { lateMs, lateMax } = round.patience ?? { lateMs: Infinity, lateMax: Infinity };
+  let late = 0;
   const send = async (dueAt: number): Promise<void> => {
     const calledAt = clock.now();
     const { reads, answer } = request();
@@ -49,8 +60,10 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
     try {
       await answer;
       latencies[kind].push(clock.now() - dueAt);
+      if (clock.now() - dueAt >= lateMs) late++;
       if (dueAt > endAt - round.durationMs / 3) latencies.lastCalls.push(clock.now() - calledAt);
     } catch (error) {
+      late++;
       if (error instanceof WrongItemError) wrong = error;
       const { code, name } = error as Error & { readonly code?: unknown };
       const why = typeof code === "string" ? code : name;
@@ -60,7 +73,8 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
   };
   const startedAt = clock.now();
   const endAt = startedAt + round.durationMs;
-  for (let dueAt = startedAt + gapMs(); dueAt < endAt;) {
+  let dueAt = startedAt + gapMs();
+  while (dueAt < endAt && late <= lateMax && stop?.aborted !== true) {
     await clock.sleep(dueAt - clock.now());
     const until = Math.min(clock.now(), endAt);
     for (let sent = 0; dueAt <= until && sent < BURST_MAX; sent++, dueAt += gapMs()) void send(dueAt);
@@ -68,7 +82,8 @@ export async function openLoop(system: System, round: OpenRound, clock: LoopCloc
   for (const until = clock.now() + DRAIN_MS; unanswered > 0 && clock.now() < until;) await clock.sleep(5);
   if (wrong !== undefined) throw wrong;
   if (unanswered > 0) misses["unanswered"] = unanswered;
-  return { elapsedMs: Math.max(round.durationMs, clock.now() - startedAt), ...latencies, asked, misses };
+  const elapsedMs = Math.max(Math.min(dueAt, endAt), clock.now()) - startedAt;
+  return { elapsedMs, ...latencies, asked, misses, hasGivenUp: late > lateMax };
 }
 
 export interface OpenFigures {

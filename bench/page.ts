@@ -44,6 +44,7 @@ export class BenchPage {
   #traffic: { stop(): Traffic } | undefined;
   #messagesBefore = 0;
   #messageLog: MessageLog | undefined;
+  #openRound: AbortController | undefined;
   #clockOffset = 0;
   #sightings: Sighting[] = [];
   /** The highest version shown, by key. */
@@ -120,7 +121,12 @@ export class BenchPage {
   }
 
   async runOpen(name: SystemName, round: OpenRound): Promise<OpenSample> {
-    return openLoop(this.#replica(name), round, { now: () => performance.now(), sleep });
+    this.#openRound = new AbortController();
+    return openLoop(this.#replica(name), round, { now: () => performance.now(), sleep }, this.#openRound.signal);
+  }
+
+  stopOpen(): void {
+    this.#openRound?.abort();
   }
 
   // Tables compared with buckets

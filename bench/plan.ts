@@ -24,6 +24,7 @@ export const PARTS = [
   "dynamodb",
   "crowds",
   "simulated",
+  "busiest",
 ] as const;
 export type PartName = (typeof PARTS)[number];
 
@@ -36,16 +37,16 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --workload LIST   YCSB's a (half reads) and b (95 % reads)
   --in-flight LIST  concurrent requests: 1,32,128. The parts keys and uncached use the highest, and dynamodb
                     the lowest two
-  --per-tab N       rings, scale: concurrent requests of each tab, 8
+  --per-tab N       rings, scale and the warm-up of open: concurrent requests of each tab, 8
   --drivers LIST    how many tabs send requests: 3,1
-  --keys N          10000. keys, uncached and lists also take ten times as many; peers, rings, scale, tables and
-                    dynamodb a tenth
+  --keys N          10000. keys, uncached and lists also take ten times as many; open, peers, rings, scale, tables
+                    and dynamodb a tenth
   --rounds N        3. closed and dynamodb run three times as many, and scale twice as many less one
   --round-ms N      1000. Other durations and the size of a burst are in proportion
-  --rates LIST      open: requests per second, 250 to 8000
   --records LIST    reopen: 100000,1000000
-  --tabs LIST       rings: 3,6,12. scale and forming take the highest
+  --tabs LIST       rings: 3,6,12. scale and forming take the highest, and open the lowest and the highest
   --nodes LIST      simulated: 3,10,30,100,300
+  --busiest LIST    busiest: simulated nodes, 3,12,100,1000
   --routed LIST     crowds: simulated nodes with the link limit, 100,1000
   --members LIST    crowds: 70,150
   --quick           small sizes and short rounds
@@ -54,7 +55,7 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --sources         join: bundles the page from src/, which saves building the package but gives more files
   --sqlite          makes Chromium store IndexedDB in SQLite instead of LevelDB
   --json            prints one JSON object as the last line instead of the tables
-  --write           also updates bench/results.*, docs/performance.md and its chart
+  --write           also updates bench/results.*, docs/performance.md and its charts
   --from FILE       reads saved results instead of measuring`;
 
 export class UsageError extends Error {}
@@ -66,11 +67,11 @@ export interface Plan {
   /** In descending order. The other arrays of numbers are ascending. */
   readonly drivers: readonly number[];
   readonly inFlight: readonly number[];
-  readonly rates: readonly number[];
   readonly records: readonly number[];
   readonly tabs: readonly number[];
   readonly nodes: readonly number[];
   readonly members: readonly number[];
+  readonly busiest: readonly number[];
   readonly routed: readonly number[];
   readonly perTab: number;
   readonly keys: number;
@@ -101,11 +102,11 @@ function flagsOf(args: string[]) {
         keys: text,
         rounds: text,
         "round-ms": text,
-        rates: text,
         records: text,
         tabs: text,
         nodes: text,
         members: text,
+        busiest: text,
         routed: text,
         from: text,
         tables: flag,
@@ -150,10 +151,10 @@ export function planOf(args: string[]): Plan {
     workloads: names("workload", ["a", "b"]),
     drivers: numbers("drivers", 1, 3, quick ? [3] : [1, 3]).reverse(),
     inFlight: numbers("in-flight", 1, 4_096, [1, 32, 128]),
-    rates: numbers("rates", 10, 50_000, [250, 500, 1_000, 2_000, 4_000, 8_000]),
     records: numbers("records", 100, 10_000_000, quick ? [1_000, 10_000] : [100_000, 1_000_000]),
     tabs: numbers("tabs", 3, 32, quick ? [3, 6] : [3, 6, 12]),
     nodes: numbers("nodes", 3, 500, quick ? [3, 30] : [3, 10, 30, 100, 300]),
+    busiest: numbers("busiest", 3, 1_000, quick ? [3, 12] : [3, 12, 100, 1_000]),
     routed: numbers("routed", 3, 1_000, quick ? [100] : [100, 1_000]),
     members: numbers("members", 3, 500, quick ? [70] : [70, 150]),
     perTab: number("per-tab", 1, 512, 8),

@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { browserTasks } from "./browser-tasks.ts";
 import type { Mix, Sample, Workload } from "./closed-loop.ts";
-import { type Figures, type Grouping, figuresOf, groupingOf, hasStoppedRising, sum } from "./figures.ts";
+import { type Figures, type Grouping, figuresOf, groupingOf, hasStoppedRising, median, sum } from "./figures.ts";
 import { range } from "./items.ts";
 import type { SystemName } from "./page.ts";
 import type { Plan } from "./plan.ts";
@@ -59,15 +59,19 @@ export async function prepare(job: Job, system: SystemName, keys: number): Promi
   await job.tabs.rest();
 }
 
-/** Like `prepare`, but skips the first `loaded` keys and does not wait for deferred work. */
-export async function warmUp(job: Job, system: SystemName, keys: number, loaded: number): Promise<void> {
-  const { tabs, plan } = job;
+async function loadKeys({ tabs, progress }: Job, system: SystemName, keys: number, loaded: number): Promise<void> {
   for (const from of range(loaded, keys, LOADED_AT_ONCE)) {
-    job.progress(`${system}: loading, ${from} of ${keys} keys`);
+    progress(`${system}: loading, ${from} of ${keys} keys`);
     await call(tabs.pages[0]!, "load", system, from, Math.min(keys, from + LOADED_AT_ONCE), isPeer(system) ? 64 : 256);
   }
   // The other libraries read only from the local tab, which may not have the key yet.
   if (isPeer(system)) await tabs.quiet();
+}
+
+/** Like `prepare`, but skips the first `loaded` keys and does not wait for deferred work. */
+export async function warmUp(job: Job, system: SystemName, keys: number, loaded: number): Promise<void> {
+  const { tabs, plan } = job;
+  await loadKeys(job, system, keys, loaded);
   const drivers = tabs.pages.length;
   await play(
     job,
@@ -86,6 +90,8 @@ export function ringSettingOf({ plan, tabs }: Job): Setting {
 
 export interface WarmUp {
   readonly warmUpMs: number;
+  /** The requests per second of the last rounds. */
+  readonly warmRate: number;
   /** False if the rate was still rising when the warm-up reached its limit. */
   readonly isSteady: boolean;
 }
@@ -96,7 +102,7 @@ export interface WarmUp {
  */
 export async function prepareSteadily(job: Job, system: SystemName, setting: Setting): Promise<WarmUp> {
   const { tabs, plan, progress } = job;
-  await call(tabs.pages[0]!, "load", system, 0, setting.keys);
+  await loadKeys(job, system, setting.keys, 0);
   const rates: number[] = [];
   // The rate of a larger ring rises more slowly, so one slow round would hide the rise in a short span.
   const isSteady = (): boolean => hasStoppedRising(rates, Math.min(6, setting.drivers));
@@ -104,7 +110,7 @@ export async function prepareSteadily(job: Job, system: SystemName, setting: Set
     rates.push(figuresOf(await play(job, system, setting, 10_000 + rates.length, plan.roundMs), 0).throughput);
   progress(`${system}, warm-up, ${titleOf(setting)}: ${rates.map(Math.round).join(", ")}/s`);
   await tabs.rest();
-  return { warmUpMs: rates.length * plan.roundMs, isSteady: isSteady() };
+  return { warmUpMs: rates.length * plan.roundMs, warmRate: median(rates.slice(-3)), isSteady: isSteady() };
 }
 
 /** Counts the disk and network traffic of one round, which is not timed because counting has a cost. */

@@ -63,13 +63,16 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
   async *crowds(job) {
     yield* (await import("./parts/crowds.ts")).crowds(job);
   },
+  async *busiest(job) {
+    yield* (await import("./parts/busiest.ts")).busiest(job);
+  },
   async *simulated(job) {
     yield* (await import("./parts/simulated.ts")).simulated(job);
   },
 };
 
 function subjectsOf(part: PartName, { systems }: Plan): readonly Subject[] {
-  if (part === "live" || part === "converged") return systems;
+  if (part === "open" || part === "live" || part === "converged") return systems;
   return systems.filter((subject) => (subject === "tabring") !== (part === "peers"));
 }
 

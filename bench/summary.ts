@@ -5,7 +5,6 @@ import { STOLEN_MAX } from "./host.ts";
 import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import { BATCH } from "./parts/converged.ts";
-import { BOUND_MS, holds } from "./parts/open.ts";
 import { type Setting, isPeer } from "./rounds.ts";
 import { NONE, nameOf, several, shown, table } from "./tables.ts";
 
@@ -19,11 +18,6 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
     several(...["a", "b"].map((workload) => rows.filter((row) => row.workload === workload).map(figure)[0]));
   const closed = (inFlight: number) => own(rowsOf(all, "closed")).filter((row) => row.inFlight === inFlight);
   const single = drivers === 1 ? rowsOf(all, "closed").find((row) => row.inFlight === 1)?.ratio : undefined;
-
-  const highest = (system: SystemName): number | undefined => {
-    const rows = own(rowsOf(all, "open")).filter((row) => row.system === system && row.workload === "a");
-    return rows.length === 0 ? undefined : (rows.findLast((_, i) => rows.slice(0, i + 1).every(holds))?.perSecond ?? 0);
-  };
 
   const live = own(rowsOf(all, "live"))
     .filter((row) => !row.isEarly)
@@ -56,8 +50,6 @@ function linesOf(all: readonly Measurement[], drivers: number): Line[] {
       ofBoth(closed(128), (row) => row.ratio.cpuMicrosPerRequest),
     ],
     ["one in flight, p50 × baseline, get / put", several(single?.getP50Ms, single?.putP50Ms)],
-    [`highest rate with p99.9 under ${BOUND_MS} ms, A`, shown(highest("tabring"))],
-    ["the same for the baseline", shown(highest("floor"))],
     ["put to visible elsewhere × baseline", shown(over(liveOf("tabring"), liveOf("floor")))],
     ["put to visible elsewhere × best other library", beside(over(liveOf("tabring"), quickest?.p50Ms), quickest)],
     ["converged writes × best other library", converged(1, "perSecond")],

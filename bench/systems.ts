@@ -24,10 +24,16 @@ export async function openSystems(tabs: Tabs, subject: Subject): Promise<readonl
     await openPeer(tabs, subject);
     return [subject];
   }
-  await tabs.all("openBaseline");
-  await link(tabs.pages, "floor");
+  await openBaseline(tabs);
   await joinTabring(tabs, await startSeed(tabs));
   return ["tabring", "floor"];
+}
+
+/** Opens the baseline in three tabs, each of which stores every key. */
+export async function openBaseline(tabs: Tabs): Promise<void> {
+  await tabs.grow(TABS);
+  await tabs.all("openBaseline");
+  await link(tabs.pages, "floor");
 }
 
 /** Opens `of` tabs with a sharded baseline, in which three of the tabs own each key. */
@@ -47,17 +53,23 @@ export async function startSeed({ scope }: Pick<Tabs, "scope">): Promise<OpenSto
   return { ...parseInvite(invite)!, seeds: [`ws://${new URL(invite).host}/signal`] };
 }
 
+function waitFor(page: Page, condition: (count: number) => boolean, count: number): Promise<unknown> {
+  return page.waitForFunction(condition, count, LINKING).catch(async (cause: unknown) => {
+    throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
+  });
+}
+
 /** Opens a store in each tab, and waits until the ring has settled. */
-export async function joinTabring({ pages }: Tabs, options: OpenStoreOptions): Promise<void> {
-  const waitFor = (page: Page, condition: (count: number) => boolean, count: number) =>
-    page.waitForFunction(condition, count, LINKING).catch(async (cause: unknown) => {
-      throw new Error(`The ring did not settle. One tab sees: ${await call(page, "ringInWords")}`, { cause });
-    });
-  for (const [earlier, page] of pages.entries()) {
+export async function joinTabring(tabs: Tabs, options: OpenStoreOptions): Promise<void> {
+  for (const [earlier, page] of tabs.pages.entries()) {
     await call(page, "openTabring", options);
     // If many tabs negotiate their links at once on a small machine, some time out and stay relayed by the server.
     await waitFor(page, (others) => window.bench.directLinks() >= others, earlier);
   }
+  await untilSettled(tabs);
+}
+
+export async function untilSettled({ pages }: Tabs): Promise<void> {
   for (const page of pages) await waitFor(page, (members) => window.bench.settled(members), pages.length);
 }
 

@@ -7,9 +7,11 @@ import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import type { Compared } from "./parts/closed.ts";
 import type { DynamoDbRow, EndpointFigures } from "./parts/dynamodb.ts";
+import type { OpenRow } from "./parts/open.ts";
 import type { SimulatedRow } from "./parts/simulated.ts";
 import type { RequestName, TablesRow } from "./parts/tables.ts";
 import type { IdleFigures, Setting } from "./rounds.ts";
+import { BOUND_MS, serviceLevelOf } from "./rate-search.ts";
 
 type Cell = string | number | undefined;
 type Columns<Row> = Readonly<Record<string, (row: Row) => Cell>>;
@@ -69,6 +71,22 @@ export const bothEndpoints =
 const costOf = ({ messages, bytes, micros }: SimulatedRow["idle"]): string => several(messages, bytes, micros);
 const perThousand = (bytes: number, keys: number): string => several(bytes / 1e6, bytes / keys);
 
+/** One row for each system and number of tabs. */
+export function serviceLevelsOf(all: readonly Measurement[]): string {
+  const rounds = rowsOf(all, "open");
+  const levelOf = ({ system, tabs }: OpenRow, closesOne: boolean): Cell => {
+    const own = rounds.filter((row) => row.system === system && row.tabs === tabs && row.closesOne === closesOne);
+    if (own.length === 0) return undefined;
+    return serviceLevelOf(own) || `under ${shown(Math.min(...own.map(({ perSecond }) => perSecond)))}`;
+  };
+  return table([...new Map(rounds.map((row) => [`${row.system} ${row.tabs}`, row])).values()], {
+    system: (row) => nameOf(row.system),
+    tabs: (row) => row.tabs,
+    "requests/s": (row) => levelOf(row, false),
+    "while one tab closes": (row) => levelOf(row, true),
+  });
+}
+
 /** All tables, by title. */
 export function tablesOf(all: readonly Measurement[]): Record<string, string> {
   const [closed, peers, reopened, rings] = [
@@ -123,10 +141,12 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
         ),
       },
     ),
-    "Open loop": table(rowsOf(all, "open"), {
-      ...SYSTEM,
+    [`Highest rate with p99.9 under ${BOUND_MS} ms`]: serviceLevelsOf(all),
+    "Open loop, each round": table(rowsOf(all, "open"), {
+      system: (row) => nameOf(row.system),
+      tabs: (row) => `${row.tabs}${row.closesOne ? ", one closed" : ""}`,
       "due/s": (row) => row.perSecond,
-      rounds: (row) => `${row.rounds} × ${row.durationMs / 1_000} s`,
+      requests: (row) => row.requests,
       "answered/s": (row) => row.answeredPerSecond,
       "p99.9 ms": (row) => (Number.isFinite(row.p999Ms) ? row.p999Ms : "missed"),
       "accepted p50 / p99.9": (row) => several(row.acceptedP50Ms, row.acceptedP999Ms),
@@ -306,6 +326,14 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
       "per request": (row) => costOf(row.request),
       "one join, per node": (row) => costOf(row.join),
       "join, s": (row) => row.joinMs / 1_000,
+    }),
+    "Messages of one simulated node, per 1,000 requests to the ring": table(rowsOf(all, "busiest"), {
+      nodes: (row) => row.nodes,
+      partitions: (row) => row.partitions,
+      requests: (row) => row.requests,
+      "busiest node": (row) => 1_000 * row.busiest,
+      mean: (row) => 1_000 * row.mean,
+      "busiest × mean": (row) => row.busiest / row.mean,
     }),
     "An idle tab, in one second": table(idle, {
       tabs: (row) => row.tabs,

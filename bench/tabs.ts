@@ -46,6 +46,7 @@ export class Tabs {
   /** Whether Chromium keeps IndexedDB in SQLite. Must be set before the first tab opens. */
   usesSqlite = false;
   #browser: { readonly context: BrowserContext; readonly inspector: CDPSession } | undefined;
+  #closedAddress: string | undefined;
   #errors = 0;
 
   constructor(scope: Scope, builtFolder: string) {
@@ -75,6 +76,19 @@ export class Tabs {
   /** Closes all tabs as a user does, without a call of `store.close`. */
   async clear(): Promise<void> {
     await Promise.all(this.pages.splice(0).map((page) => page.close()));
+  }
+
+  /** Closes the last tab as a user does. */
+  async closeLast(): Promise<void> {
+    const page = this.pages.pop()!;
+    this.#closedAddress = page.url();
+    await page.close();
+  }
+
+  /** Opens the tab that `closeLast` closed again, with the same origin and so the same database. */
+  async reopenLast(): Promise<Page> {
+    this.pages.push(await this.#open(this.#closedAddress!));
+    return this.pages.at(-1)!;
   }
 
   /** Closes all tabs, and opens the address of the first again. */

@@ -4,14 +4,13 @@ import type { Figures } from "../figures.ts";
 import type { SystemName } from "../page.ts";
 import { type Job, type Setting, check, playTurn, prepare, settingsOf } from "../rounds.ts";
 import { openSystems } from "../systems.ts";
-import { type OpenRow, climb } from "./open.ts";
 
 export interface PeerRow extends Setting, Figures {
   readonly kind: "peer";
   readonly system: SystemName;
 }
 
-export async function* peers(job: Job): AsyncGenerator<PeerRow | OpenRow> {
+export async function* peers(job: Job): AsyncGenerator<PeerRow> {
   const { tabs, plan, subject: system } = job;
   const keys = Math.ceil(plan.keys / 10);
   await openSystems(tabs, system);
@@ -20,5 +19,4 @@ export async function* peers(job: Job): AsyncGenerator<PeerRow | OpenRow> {
   const figures = await playTurn(job, system, settings, 1, plan.roundMs / 2);
   await check(job, system, keys);
   for (const [i, setting] of settings.entries()) yield { kind: "peer", system, ...setting, ...figures[i]! };
-  for (const drivers of plan.drivers) yield* await climb(job, { system, drivers, keys, durationMs: plan.roundMs }, 1);
 }
