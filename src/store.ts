@@ -94,6 +94,7 @@ import { StoreMembership } from "./store/membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
 import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
 import { type Validator, validatorIn } from "./store/schema.ts";
+import { ExpectedLinks } from "./store/expected-links.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
 import { StoreTables } from "./store/tables/store-tables.ts";
 import { decodeContext, encodeContext } from "./wire/context.ts";
@@ -128,6 +129,7 @@ export class TabringStore implements Store {
   #closure: Closure = { why: "", data: "kept" };
   #refusals!: Refusals;
   #statusQueued = false;
+  readonly #expectedLinks = new ExpectedLinks(() => this.#queueStatus());
   #ring: Ring | undefined;
   #canary: RunningCanary | undefined;
   #departure: StoreEvents["departed"] | undefined;
@@ -534,8 +536,9 @@ export class TabringStore implements Store {
 
   get status(): StoreStatus {
     const closure = this.#closing === undefined ? undefined : this.#closure;
+    const node = this.#driver.inspect();
     const status = statusOf(
-      this.#driver.inspect(),
+      node,
       this.#parts,
       closure,
       this.#refusals.verdict,
@@ -543,6 +546,7 @@ export class TabringStore implements Store {
       this.#buckets.device.loss ?? this.#driver.diskRefusal,
       this.#driver.tables?.status,
       this.#buckets.device.contact.links.count(),
+      this.#expectedLinks.members(closure === undefined ? node : undefined, this.#parts),
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
     return plainCopy({ ...(this.#parts.guest?.status(status, backlog, closure?.why) ?? status), ...this.#outdated });
@@ -705,6 +709,7 @@ export class TabringStore implements Store {
     this.#closing ??= (async () => {
       this.#closure = { why, data };
       this.#canary?.stop();
+      this.#expectedLinks.stop();
       this.#detachCut?.();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([

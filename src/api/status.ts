@@ -26,9 +26,11 @@ export interface StoreStatus {
    * The node's overall state. Dormant members are ignored when determining it.
    * - "starting": the node is opening its storage.
    * - "waiting": the node has not met a member of its cluster yet, or is a guest that members refuse.
-   * - "joining": the node is a member, but is still copying partitions or comparing them with other replicas.
+   * - "joining": the node is a member, but is still copying partitions or comparing them with other replicas. For up
+   *   to ten seconds, it can also be making its first link to another member that is running.
    * - "leaving": the node is transferring its data to other nodes before it leaves permanently.
-   * - "online": all members are reachable.
+   * - "online": all members are reachable, or only slow to answer. `reachable` does not count the slow ones. A member
+   *   that stays silent for a few seconds is unreachable.
    * - "degraded": some members are unreachable, or this node's disk rejects new data.
    * - "alone": no member on another device is reachable. In a cluster of one device, it means that no other tab is,
    *   and a single member is "online".

@@ -5,6 +5,7 @@ import type { StoreStatus } from "../api.ts";
 import { MemoryCluster, nodeId } from "../memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
 import { testCluster } from "../testing.ts";
+import { FIRST_LINK_MS } from "./expected-links.ts";
 
 let cluster: MemoryCluster | undefined;
 afterEach(() => cluster?.close());
@@ -92,6 +93,63 @@ test("a node that is alone, or is leaving while others are down, reports that", 
   await cluster!.open(2);
   await cluster!.clock.during(leaving);
   expect(first.status.reason).toMatch(/it has left the cluster\. Other nodes hold all/);
+});
+
+/** Collects the states that the store announces, without repetitions. */
+function statesOf(store: TabringStore): string[] {
+  const states: string[] = [];
+  store.on("status", ({ state }) => void (states.at(-1) === state || states.push(state)));
+  return states;
+}
+
+test.each([
+  [2, "alone"],
+  [3, "degraded"],
+])('among %i nodes, a silent member leaves the state "online" until it is down, and then "%s"', async (size, end) => {
+  cluster = new MemoryCluster("test");
+  // The nodes are tabs of one device. A device that hears no other device is "alone" sooner.
+  cluster.partsOf = () => ({ zone: "laptop" });
+  for (let n = 1; n <= size; n++) await cluster.open(n);
+  await cluster.clock.pass(20_000);
+  const first = cluster.stores[0]!;
+  const states = statesOf(first);
+  const reachability = () => first.nodes().find(({ node }) => node === nodeId(2))!.reachability;
+  for (const other of [1, 3]) cluster.hub.cut(nodeId(other), nodeId(2));
+  while (reachability() === "up") await cluster.clock.pass(100);
+  expect(reachability()).toBe("suspect");
+  expect(stateOf(first)).toEqual(["online", `${size - 1} of ${size} nodes are reachable. 1 node is slow to answer.`]);
+  expect(states).not.toContain(end);
+  await cluster.clock.pass(10_000);
+  expect(reachability()).toBe("down");
+  expect(states.at(-1)).toBe(end);
+});
+
+/** Restarts the first of three nodes, while the third is closed or cannot be linked. */
+async function restartedWithout(third: "closed" | "cut"): Promise<TabringStore> {
+  const [first, , last] = (await clusterOf(3)) as [TabringStore, TabringStore, TabringStore];
+  await first.close();
+  if (third === "closed") await last.close();
+  else cluster!.hub.cut(nodeId(1), nodeId(3));
+  return cluster!.open(1);
+}
+
+test('a node is "joining" while its first link to a running member is being made, and then "online"', async () => {
+  const first = await restartedWithout("cut");
+  expect(stateOf(first)).toEqual(["joining", "This node is connecting to 1 other node."]);
+  const states = statesOf(first);
+  cluster!.hub.heal();
+  await cluster!.clock.pass(2 * FIRST_LINK_MS);
+  expect(states.filter((state) => state !== "joining")).toEqual(["online"]);
+});
+
+test('a node announces "degraded" when its first link to a running member has taken too long', async () => {
+  const states = statesOf(await restartedWithout("cut"));
+  await cluster!.clock.pass(FIRST_LINK_MS - 4_000);
+  expect(states.at(-1)).toBe("degraded");
+});
+
+test('a node is "degraded" at once if a member that it has never heard is not running', async () => {
+  expect(stateOf(await restartedWithout("closed"))).toEqual(["degraded", "2 of 3 nodes are reachable."]);
 });
 
 test("the status of a closed light client does not mention data", async () => {

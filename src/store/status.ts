@@ -151,6 +151,7 @@ export function statusOf(
   diskRefusal: string | undefined,
   tables?: StoreStatus["tables"],
   contact: Contact = "unlinked",
+  expectedLinks: ReadonlySet<NodeId> = new Set(),
 ): StoreStatus {
   const view = node?.view;
   const known = node === undefined ? [] : nodesOf(node, () => undefined, 0);
@@ -163,6 +164,14 @@ export function statusOf(
   const isLight = parts.light === true;
   const others = keepers.filter((info) => !info.self);
   const isAlone = !others.some((info) => info.reachability === "up");
+  // A suspect member is linked, and usually only busy. If it stays silent, the failure detector soon calls it down.
+  const late = others.filter((info) => info.reachability === "suspect").length;
+  const connecting =
+    isLight || faults.includes("cut")
+      ? 0
+      : others.filter((info) => info.reachability === "down" && expectedLinks.has(info.node)).length;
+  const missing = keepers.length - reachable - late - connecting;
+  const reachMessage = `${reachable} of ${count(keepers.length, "node")} are reachable.`;
 
   const stateWithReason = (): [StoreStatus["state"], string] => {
     if (closure !== undefined)
@@ -181,7 +190,9 @@ export function statusOf(
     if (owed > 0) return ["joining", `Copying ${count(owed, "partition")} to this node.`];
     if (keepers.length === 0)
       return ["alone", dormant > 0 ? "No node that holds data is online." : "No node of this cluster keeps data yet."];
-    if (isAlone && others.length > 0) {
+    if (connecting > 0 && (missing === 0 || isAlone))
+      return ["joining", `This node is connecting to ${count(connecting, "other node")}.`];
+    if (isAlone && others.length > 0 && (isLight || late === 0)) {
       if (isLight) return ["alone", `None of ${count(others.length, "node")} is reachable from this light client.`];
       const isOne = others.length === 1;
       return [
@@ -192,11 +203,12 @@ export function statusOf(
     // An offline device soon declares the others dormant, which must not make it look online.
     if (contact === "offline" || (contact === "alone" && reachable < keepers.length))
       return ["alone", "No node on another device is reachable."];
-    if (reachable < keepers.length)
-      return ["degraded", `${reachable} of ${count(keepers.length, "node")} are reachable.`];
+    if (missing > 0) return ["degraded", reachMessage];
     // A member that has just joined or returned holds its partitions before it may answer reads of them.
     if (node.phase === "joining")
       return ["joining", "This node is comparing its data with other replicas before it serves reads."];
+    if (late > 0)
+      return ["online", `${reachMessage} ${count(late, "node")} ${late === 1 ? "is" : "are"} slow to answer.`];
     if (isLight && keepers.length === 1) return ["online", "The cluster's one member is reachable."];
     return [
       "online",
