@@ -2,10 +2,18 @@
 
 import { mount } from "svelte";
 import App from "./App.svelte";
+import { registerWorkerWhenQuiet } from "./offline/worker-registration.ts";
 import type { OpenStore } from "./state/cluster.svelte.ts";
 import "./app.css";
 
-const openStore: OpenStore = async (options) => (await import("../src/index.ts")).openStore(options);
+const storeCode = () => import("../src/index.ts");
+
+const openStore: OpenStore = async (options) => {
+  const store = await (await storeCode()).openStore(options);
+  registerWorkerWhenQuiet();
+  store.on("status", registerWorkerWhenQuiet);
+  return store;
+};
 
 const target = document.getElementById("app");
 if (target === null) throw new Error("index.html has no element with the id app");
@@ -13,7 +21,9 @@ if (target === null) throw new Error("index.html has no element with the id app"
 if (location.protocol !== "file:") {
   target.replaceChildren();
   mount(App, { target, props: { openStore } });
-  // Browsers reject service workers over plain HTTP or with an untrusted certificate. A reload then needs the server.
-  if (import.meta.env.PROD && "serviceWorker" in navigator)
-    navigator.serviceWorker.register("service-worker.js").catch(() => undefined);
+  // Each of these would otherwise be requested only after the one before it has run. Whoever needs one reports its
+  // failure. The links of a class and of a shared cart open other pages first.
+  if (/^#\/shop\?(?!.*&(class|teach|view)\b)/.test(location.hash))
+    void Promise.allSettled([import("./shop/Shop.svelte"), storeCode(), import("./state/cart.svelte.ts")]);
+  registerWorkerWhenQuiet();
 }

@@ -9,7 +9,7 @@
  *
  * Multiple versions are a conflict. The shopper either picks a merge strategy or keeps shopping and gets the default.
  *
- * This module is loaded after the shop opens, because it needs Yjs.
+ * This module is loaded apart from the shop, because it needs Yjs.
  */
 
 import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/api.ts";

@@ -255,8 +255,8 @@ export class ClusterState {
   }
 
   #listen(store: Store, signal: AbortSignal): void {
-    store.on("status", () => this.#take(store), { signal });
-    store.on("membership", () => this.#take(store), { signal });
+    // The store announces its status whenever its members change. Reading `store.status` would compute it again.
+    store.on("status", (status) => this.#take(store, status), { signal });
     store.on("trace", ({ note }) => this.#note(note), { signal });
     store.on("refused", (refusal) => this.#refused(refusal), { signal });
     // The cluster removed this tab and continued without it. The tab has handed over its data, so it can rejoin.
@@ -291,8 +291,8 @@ export class ClusterState {
     if (this.store !== undefined && this.invite.grant === undefined) void setShopBuckets(this.store);
   }
 
-  #take(store: Store): void {
-    const [status, cuts] = [store.status, store.faults.current];
+  #take(store: Store, status = store.status): void {
+    const cuts = store.faults.current;
     this.#faultChannel?.introduce(status.node);
     const nodes = store.nodes();
     // One peer rejected this tab but another accepted it, so the first peer was not part of the cluster.
