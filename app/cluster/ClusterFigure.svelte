@@ -68,7 +68,7 @@
   const isList = $derived(nodes.length > STACKED_MAX && nodes[0]!.name !== undefined);
   // A string, so that the layout is not computed again for every frame of an animation.
   const groups = $derived(nodes.map(({ group = 0 }) => group).join());
-  const { em, places, cuts } = $derived(
+  const { em, places, cuts, clearance } = $derived(
     arrange?.({ width, height }) ??
       clusterLayout(
         groups === "" ? [] : groups.split(",").map(Number),
@@ -172,6 +172,7 @@
           {node}
           at={centres.get(node.id)!}
           {isList}
+          {clearance}
           labelWidth={labelWidth ?? (isList ? LIST_CELL.width - 2.7 : cellWidth)}
         />
       {/each}

@@ -1,18 +1,26 @@
 <!-- One node of `ClusterFigure`: its letter in its colour, its rank for a key, and its labels. -->
 <script lang="ts">
-  import type { Point } from "./cluster-layout.ts";
+  import type { ClusterLayout, Point } from "./cluster-layout.ts";
   import type { FigureNode } from "./cluster-picture.ts";
   import NodeTag from "./NodeTag.svelte";
 
-  type Props = { node: FigureNode; at: Point; labelWidth: number; isList: boolean };
-  let { node, at, labelWidth, isList }: Props = $props();
+  type Props = {
+    node: FigureNode;
+    at: Point;
+    labelWidth: number;
+    isList: boolean;
+    clearance: ClusterLayout["clearance"];
+  };
+  let { node, at, labelWidth, isList, clearance }: Props = $props();
 
-  const { letter, name, state, rank, tags = [] } = $derived(node);
+  let labelHeight = $state(0);
+
+  const { letter, name, state: health, rank, tags = [] } = $derived(node);
   const description = $derived(
     [
       `${node.shape === "server" ? "Server" : "Node"} ${letter}`,
       name,
-      state === "down" ? "crashed" : state,
+      health === "down" ? "crashed" : health,
       (node.group ?? 0) > 0 && "cut off",
       rank && `${rank.role}, number ${rank.number} of the walk`,
     ]
@@ -23,7 +31,7 @@
 </script>
 
 <div
-  class="node {node.shape} {state}"
+  class="node {node.shape} {health}"
   class:isList
   class:isNamed={letter.length > 2}
   class:isButton={node.attributes?.role === "button"}
@@ -36,9 +44,14 @@
   {...node.attributes}
 >
   <span class="body" style:--letters={letter.length}>{letter}</span>
-  {#if state === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
+  {#if health === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
   {#if rank}<span class="badge {rank.role}" class:onLeft={node.labelSide === "left"}>{rank.number}</span>{/if}
-  <span class="labels {node.labelSide ?? ''}" style:width="{labelWidth}em">
+  <span
+    class="labels {node.labelSide ?? ''}"
+    style:width="{labelWidth}em"
+    style:--clearance="{clearance?.(at, labelHeight) ?? 0}px"
+    bind:clientHeight={labelHeight}
+  >
     {#if name !== undefined}<bdi>{name}</bdi>{/if}
     <span class="tags" data-tags={node.id}>
       {#each tags as tag, i (i)}<NodeTag {...tag} />{/each}
@@ -185,11 +198,11 @@
     translate: 0 -50%;
   }
   .right {
-    left: calc(100% + 0.65em);
+    left: max(100% + 0.65em, 50% + var(--clearance));
     text-align: left;
   }
   .left {
-    right: calc(100% + 0.65em);
+    right: max(100% + 0.65em, 50% + var(--clearance));
     left: auto;
     text-align: right;
   }

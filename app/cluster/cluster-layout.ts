@@ -20,6 +20,8 @@ export interface ClusterLayout {
   readonly places: readonly Point[];
   /** The x of each cut between two groups. */
   readonly cuts: readonly number[];
+  /** For labels of this height beside the node at `place`: their least distance from its centre, to clear the backdrop. */
+  readonly clearance?: (place: Point, height: number) => number;
 }
 
 /** The centres of cells, from 0 to 1 in both directions. */

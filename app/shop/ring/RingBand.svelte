@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { FigureNode } from "../../cluster/cluster-picture.ts";
   import { SIZE, arcsOf, pointAt, sector, text } from "../../lab/bench/ring-geometry.ts";
-  import { type RingLayout, enlarged, slotsOf } from "./ring-layout.ts";
+  import { BAND, MARKED_BAND, type RingLayout, enlarged, slotsOf } from "./ring-layout.ts";
 
   interface Props {
     layout: RingLayout;
@@ -37,7 +37,7 @@
 
 <g transform="translate({centre.x - SIZE / 2} {centre.y - SIZE / 2})">
   {#each arcsOf(firsts) as { owner, from, to } (from)}
-    {@const half = (owner === marked ? 0.9 : 0.5) * em}
+    {@const half = (owner === marked ? MARKED_BAND : BAND) * em}
     <path
       class="arc"
       class:marked={owner === marked}

@@ -24,6 +24,8 @@ const TAIL = 0.04;
 /** In em: the width of a node's labels, and the room for half a node and the key's name. */
 export const LABEL_WIDTH = 8.2;
 const [SIDE, TOP, BOTTOM] = [2.2, 2.6, 1.9];
+/** In em: how far the partitions reach to each side of the radius, and those that are marked. */
+export const [BAND, MARKED_BAND] = [0.5, 0.9];
 
 export interface RingLayout extends ClusterLayout {
   readonly centre: Point;
@@ -41,7 +43,12 @@ export function ringLayout(count: number, { width, height }: Size): RingLayout {
     x: centre.x + radius * Math.sin(2 * Math.PI * share),
     y: centre.y - radius * Math.cos(2 * Math.PI * share),
   }));
-  return { em, centre, radius, places: [...places, centre], cuts: [] };
+  // Above and below its middle, the ring bulges out beside a node, into the first or last line of the node's labels.
+  const clearance = ({ x, y }: Point, labelHeight: number): number => {
+    const nearestY = Math.max(0, Math.abs(y - centre.y) - labelHeight / 2);
+    return Math.sqrt(Math.max(0, (radius + (MARKED_BAND + 0.1) * em) ** 2 - nearestY ** 2)) - Math.abs(x - centre.x);
+  };
+  return { em, centre, radius, places: [...places, centre], cuts: [], clearance };
 }
 
 /** Maps a number of partitions from the key to a share, such that each of the `nodes` stands on its first partition. */
