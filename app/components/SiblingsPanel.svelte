@@ -6,12 +6,13 @@
   import { type Quantities, quantitiesEqual } from "../../src/reconcile/quantities.ts";
   import type { CartReports } from "../shop/ring/cart-reports.svelte.ts";
   import { labelOf } from "../shop/ring/cart-ring.ts";
-  import { clockText } from "../../src/lab/views/paper-clock.ts";
+  import { clockWords } from "../shop/ring/version-clock.ts";
   import type { CartState } from "../state/cart.svelte.ts";
   import type { Version } from "../state/cart-versions.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { goTo } from "./focus.ts";
   import { MERGE_CHOICES } from "./merge-choices.ts";
+  import { revealed } from "./revealed.ts";
   import TabNames from "./TabNames.svelte";
   import { count, timeOfDay } from "../shared/words.ts";
   import { namedAmong, outcomeWords, STRATEGY_IDEAS, STRATEGY_NAMES, isHarm } from "./strategy-words.ts";
@@ -75,56 +76,59 @@
   data-testid="siblings"
   data-count={cart.versions.length}
 >
-  <div>
-    <h2 id="siblings-title">{readable.length > 0 ? "Which cart is right?" : "This cart cannot be read"}</h2>
-    {#if cart.versions.length > 1}
-      <p>
-        This cart was changed in tabs that had not heard from each other. So there are {cart.versions.length} versions (siblings).
-        The shop keeps {cart.versions.length === 2 ? "both" : "all"} and asks you.
-      </p>
-    {/if}
-    {#if readable.length < cart.versions.length}
-      <p data-testid="siblings-unreadable">
-        This page cannot read {count(cart.versions.length - readable.length, "version")}. Another program may have
-        written something else under the cart’s key, or a newer page wrote it: reload to find out. Your choice below
-        replaces what cannot be read.
-      </p>
-    {/if}
-  </div>
+  <div class="versions stack" data-testid="siblings-versions" {@attach revealed}>
+    <div data-testid="siblings-explanation">
+      <h2 id="siblings-title">{readable.length > 0 ? "Which cart is right?" : "This cart cannot be read"}</h2>
+      {#if cart.versions.length > 1}
+        <p>
+          This cart was changed in tabs that had not heard from each other. So there are {cart.versions.length} versions (siblings).
+          The shop keeps {cart.versions.length === 2 ? "both" : "all"} and asks you.
+        </p>
+      {/if}
+      {#if readable.length < cart.versions.length}
+        <p data-testid="siblings-unreadable">
+          This page cannot read {count(cart.versions.length - readable.length, "version")}. Another program may have
+          written something else under the cart’s key, or a newer page wrote it: reload to find out. Your choice below
+          replaces what cannot be read.
+        </p>
+      {/if}
+    </div>
 
-  <ul class="tiles" style:--tile="9.5rem">
-    {#each cart.versions as version, i (version.operation)}
-      {@const clock = reports?.clockOf(version.operation)}
-      <li
-        class="card stack"
-        data-testid="sibling"
-        data-operation={version.operation}
-        data-nodes={nodesOf(version).join(" ")}
-      >
-        <div>
-          <h3>
-            Version {i + 1}
-            {#if clock}<code data-testid="sibling-clock">{clockText(clock, labelOf)}</code>{/if}
-          </h3>
-          <p class="small">
-            {#if version.cart !== undefined}Saved by <strong>{version.cart.by}</strong>{:else}Saved{/if}
-            {#if version.dots.length > 0}
-              through <TabNames {cluster} nodes={nodesOf(version)} />
-            {/if}
-            at {timeOfDay(version.atMs)}
-          </p>
-        </div>
-        {#if version.cart !== undefined}
-          {@render items(version.cart.items)}
-          {#each removedIn(i) as { item, copies } (item)}
-            <p class="small bad" data-testid="sibling-removed">Removed here: {copies} × {titleOf(item)}</p>
-          {/each}
-        {:else}
-          <p class="small" role="alert">{version.fault?.message}</p>
-        {/if}
-      </li>
-    {/each}
-  </ul>
+    <ul class="tiles" style:--tile="8.5rem">
+      {#each cart.versions as version, i (version.operation)}
+        {@const clock = clockWords(reports?.clockOf(version.operation), version.dots, labelOf)}
+        <li
+          class="card stack"
+          data-testid="sibling"
+          data-operation={version.operation}
+          data-nodes={nodesOf(version).join(" ")}
+        >
+          <div>
+            <h3>
+              Version {i + 1}
+              <code data-testid="sibling-clock" data-whole={clock.note === undefined}>{clock.text}</code>
+            </h3>
+            <p class="small">
+              {#if version.cart !== undefined}Saved by <strong>{version.cart.by}</strong>{:else}Saved{/if}
+              {#if version.dots.length > 0}
+                through <TabNames {cluster} nodes={nodesOf(version)} />
+              {/if}
+              at {timeOfDay(version.atMs)}
+            </p>
+            {#if clock.note}<p class="small soft">{clock.note}</p>{/if}
+          </div>
+          {#if version.cart !== undefined}
+            {@render items(version.cart.items)}
+            {#each removedIn(i) as { item, copies } (item)}
+              <p class="small bad" data-testid="sibling-removed">Removed here: {copies}&nbsp;× {titleOf(item)}</p>
+            {/each}
+          {:else}
+            <p class="small" role="alert">{version.fault?.message}</p>
+          {/if}
+        </li>
+      {/each}
+    </ul>
+  </div>
   {#if cart.comparison !== undefined}
     {@const comparison = cart.comparison}
     <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
@@ -173,6 +177,23 @@
 </section>
 
 <style>
+  /* The top of the card belongs in view too, and `--covered` is the height of a ring that sticks above it. */
+  section .versions {
+    scroll-margin-block: calc(var(--covered, 0rem) + var(--gap)) var(--gap);
+  }
+  /* Two versions stand side by side on a phone too, so that they can be compared. */
+  @media (max-width: 35.99rem) {
+    h3 code {
+      display: block;
+    }
+    .versions .tiles {
+      gap: var(--gap-s);
+    }
+    .versions .card {
+      gap: var(--gap-s);
+      padding: var(--gap-s);
+    }
+  }
   .items li {
     display: flex;
     gap: var(--gap-s);

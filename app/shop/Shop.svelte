@@ -60,6 +60,7 @@
   let cart = $state.raw<CartState>();
   let own = $state("");
   let looking = $state<string>();
+  let isConflictInView = $state(false);
   let loadError = $state.raw<unknown>();
 
   const cartKey = $derived(cart === undefined || cart.id === "" ? undefined : `carts/${cart.id}`);
@@ -159,6 +160,15 @@
   function switchTo(id: string): void {
     rememberCart(disk, { own, open: id });
     void cart?.open(invite.grant === undefined || id === own ? id : CLASS_CARTS + id);
+  }
+
+  function watchConflict(panel: HTMLElement): () => void {
+    const observer = new IntersectionObserver((entries) => (isConflictInView = entries.at(-1)!.isIntersecting));
+    observer.observe(panel);
+    return () => {
+      observer.disconnect();
+      isConflictInView = false;
+    };
   }
 
   function titleOf(id: string): string {
@@ -268,7 +278,9 @@
       <div class="ring"><RingPanel {cluster} {cart} {cartKey} {watch} suggested={step.control} /></div>
       <div class="shopping">
         {#if cart !== undefined && canAdd && cart.conflicted}
-          <div class="siblings"><SiblingsPanel {cart} {cluster} reports={watch.reports} {titleOf} /></div>
+          <div class="siblings" {@attach watchConflict}>
+            <SiblingsPanel {cart} {cluster} reports={watch.reports} {titleOf} />
+          </div>
         {/if}
         <div class="shelf">
           <Catalogue
@@ -308,8 +320,9 @@
   {#if notice === undefined}<StatusDetails {cluster} />{/if}
 </main>
 
-{#if cart !== undefined && cart.opened && notice === undefined}
-  <button class="to-cart" onclick={() => goTo("cart")}>
+<!-- The button floats, and would cover the text of a conflict. -->
+{#if cart !== undefined && cart.opened && notice === undefined && !isConflictInView}
+  <button class="to-cart" data-testid="to-cart" onclick={() => goTo("cart")}>
     Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}<small>
         several versions
       </small>{:else if cart.progress !== undefined}<small>{keptWord(cart.progress, cluster.status?.node)}</small>{/if}

@@ -132,6 +132,7 @@ export async function divideAndMergeCart(tabs: readonly Shop[], options: StoryOp
   for (const tab of tabs) {
     expect((await tab.get(KEY)).operations).toEqual(operations);
     expect((await dataOf(tab, byId("sibling"), "operation")).sort()).toEqual(operations);
+    await expectCount(tab, `${byId("sibling-clock")}[data-whole=true]`, 2);
   }
   await options.duringConflict?.();
 

@@ -148,11 +148,23 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
   await second.page.bringToFront();
   await assertAccessible(second.page);
 
+  await second.page.setViewportSize(PHONE);
+  await expect(second.page.getByTestId("to-cart")).toBeVisible();
   await click(first, "Heal");
   await expect(first.page.getByTestId("ring-headline")).toContainText("The cluster: 2 tabs, 1 server", PATIENT);
   await expect(first.page.getByTestId("sibling-removed")).toHaveCount(1, PATIENT);
   await expect(first.page.getByTestId("sibling-clock")).toHaveText(["[A:1 B:1]", "[A:2]"]);
   await expect(onRing(first, server).locator("[data-tag=sibling]")).toHaveCount(2);
+  await expectInSight(first.page.getByTestId("siblings-versions"));
+  await expect(first.page.getByTestId("fault-heal")).toBeFocused();
+
+  await second.page.bringToFront();
+  await expectInSight(second.page.getByTestId("siblings-explanation"));
+  await expect(second.page.getByTestId("to-cart")).toHaveCount(0);
+  await second.page.getByTestId("details").scrollIntoViewIfNeeded();
+  await expect(second.page.getByTestId("to-cart")).toContainText("several versions");
+  await second.page.setViewportSize(LAPTOP);
+
   const highlighted = first.page.getByTestId("siblings").locator("button.primary");
   await expect(guide(first)).toContainText(`Choose “${await highlighted.innerText()}”`);
   await portray(first, "siblings", "siblings");

@@ -36,6 +36,11 @@ export interface Outline {
   }[];
 }
 
+export interface VersionClock {
+  readonly operation: string;
+  readonly clock: Clock;
+}
+
 export interface KeyReport {
   readonly key: string;
   /** The nodes for which the sender keeps a hint, and those hints in the same order. */
@@ -43,6 +48,11 @@ export interface KeyReport {
   readonly hints?: readonly Outline[];
   /** The sender's own record. Absent if the sender does not say. */
   readonly copy?: Outline;
+  /**
+   * The last version that the sender has held without siblings. A fallback deletes its hint after the handoff, and may
+   * be the only node that knows this clock.
+   */
+  readonly lastAlone?: VersionClock | undefined;
   /** What has happened at the sender since its last report. */
   readonly events?: readonly KeyEvent[];
 }
@@ -51,9 +61,15 @@ type Message = Partial<KeyReport> | null;
 
 /** By node id and operation id. */
 const ownClocks = new LatestMap<string, Clock>(WATCHERS_MAX);
+/** By node id and key. */
+const lastAlone = new LatestMap<string, VersionClock>(WATCHERS_MAX);
 
-function outlineOf(node: string, { clock, siblings }: DvvSet): Outline {
-  if (siblings.length === 1) ownClocks.set(node + siblings[0]!.operation, clock);
+function outlineOf(node: string, key: string, { clock, siblings }: DvvSet): Outline {
+  if (siblings.length === 1) {
+    const { operation } = siblings[0]!;
+    ownClocks.set(node + operation, clock);
+    lastAlone.set(node + key, { operation, clock });
+  }
   const versions = siblings.map(({ operation, dots, at }) => {
     const own = ownClocks.get(node + operation);
     return { operation, dots, at, ...(own && { clock: own }) };
@@ -67,8 +83,9 @@ async function reportOf(store: Store, key: string, events: readonly KeyEvent[] =
   return {
     key,
     targets: hints.map(({ target }) => target),
-    hints: hints.map((hint) => outlineOf(node, hint.record.set)),
-    copy: outlineOf(node, record?.set ?? EMPTY),
+    copy: outlineOf(node, key, record?.set ?? EMPTY),
+    hints: hints.map((hint) => outlineOf(node, key, hint.record.set)),
+    lastAlone: lastAlone.get(node + key),
     events,
   };
 }

@@ -5,6 +5,7 @@ import type { Clock, Dot } from "../../../src/core/replica/dvvset.ts";
 import type { Arrival, Happening, OwnRequest } from "./happenings.ts";
 
 const ARRIVALS_MAX = 128;
+const CLOCKS_MAX = 128;
 /** The reports of a repair's two ends arrive within this time of each other. */
 const PAIRING_MS = 700;
 
@@ -18,6 +19,8 @@ export class CartReports {
   /** The last report of each node. It is out of date if this tab no longer reaches the node. */
   byNode: ReadonlyMap<string, KeyReport> = $state.raw(new Map());
   #arrivals: readonly Arrival[] = $state.raw([]);
+  /** By operation id. A clock outlives the report that named it, because a node forgets it in a handoff or a reload. */
+  #clocks: ReadonlyMap<string, Clock> = $state.raw(new Map());
   /** The id under which this tab's last write was stored. A guest's store changes the id that the page gave. */
   #ownOperation: string | undefined = $state();
   readonly #self: string;
@@ -36,10 +39,9 @@ export class CartReports {
     return nodes.flatMap((holder) => this.byNode.get(holder)?.targets.map((target) => ({ holder, target })) ?? []);
   }
 
-  /** A version's own clock, if a node has held that version without siblings. */
+  /** A version's own clock, if a node has reported that it held the version without siblings, as a copy or a hint. */
   clockOf(operation: string): Clock | undefined {
-    const versions = [...this.byNode.values()].flatMap(({ copy }) => copy?.versions ?? []);
-    return versions.find((version) => version.operation === operation && version.clock)?.clock;
+    return this.#clocks.get(operation);
   }
 
   arrivalsOf(given: string, isGuest = false): Arrival[] {
@@ -56,8 +58,17 @@ export class CartReports {
 
   onReport(node: string, report: KeyReport): void {
     this.byNode = new Map(this.byNode).set(node, report);
+    this.#takeClocks(report);
     for (const event of report.events ?? []) this.#onEvent(node, event, report);
     this.#judgeRead(node, report.copy);
+  }
+
+  #takeClocks({ copy, hints = [], lastAlone }: KeyReport): void {
+    const versions = [...[copy, ...hints].flatMap((outline) => outline?.versions ?? []), lastAlone];
+    const news = versions.flatMap((it) =>
+      it?.clock && !this.#clocks.has(it.operation) ? [[it.operation, it.clock] as const] : [],
+    );
+    if (news.length > 0) this.#clocks = new Map([...this.#clocks, ...news].slice(-CLOCKS_MAX));
   }
 
   #onEvent(node: string, event: KeyEvent, report: KeyReport): void {
