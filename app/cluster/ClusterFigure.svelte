@@ -167,7 +167,7 @@
         {/each}
       </svg>
       <!-- Nodes appear once the box is measured. They would otherwise slide in from its corner. -->
-      {#each width > 0 ? nodes : [] as node (node.id)}
+      {#each width > 0 && height > 0 ? nodes : [] as node (node.id)}
         <ClusterNode
           {node}
           at={centres.get(node.id)!}

@@ -9,7 +9,7 @@
     at: Point;
     labelWidth: number;
     isList: boolean;
-    clearance: ClusterLayout["clearance"];
+    clearance?: ClusterLayout["clearance"];
   };
   let { node, at, labelWidth, isList, clearance }: Props = $props();
 

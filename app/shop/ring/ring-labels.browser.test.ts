@@ -23,7 +23,7 @@ function drawRing(box: Size, count: number, tags: readonly Tag[]): () => string[
   const figure = mount(ClusterFigure, { target, props: { label: "", nodes, arrange, labelWidth: LABEL_WIDTH } });
   onTestFinished(() => unmount(figure).then(() => target.remove()));
 
-  const { centre, radius, em } = ringLayout(count, box);
+  const { centre, radius, em, places } = ringLayout(count, box);
   return () => {
     const origin = target.getBoundingClientRect();
     const [x, y] = [origin.x + centre.x, origin.y + centre.y];
@@ -31,6 +31,7 @@ function drawRing(box: Size, count: number, tags: readonly Tag[]): () => string[
       const label = target.querySelectorAll(".labels")[i]?.getBoundingClientRect();
       const name = `node ${i + 1} of ${count} with ${tags.length} tags`;
       if (label === undefined) return `${name} is not drawn`;
+      if (Math.abs(label.y + label.height / 2 - origin.y - places[i]!.y) > 1) return `${name} is not in its place`;
       if (label.left < origin.left || label.right > origin.right) return `${name} leaves the figure`;
       const distance = Math.hypot(
         Math.max(label.left - x, 0, x - label.right),
