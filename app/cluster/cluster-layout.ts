@@ -20,7 +20,7 @@ export interface ClusterLayout {
   readonly places: readonly Point[];
   /** The x of each cut between two groups. */
   readonly cuts: readonly number[];
-  /** For labels of this height beside the node at `place`: their least distance from its centre, to clear the backdrop. */
+  /** How far to the side of `place` a node's labels of this height must begin, to clear the backdrop. */
   readonly clearance?: (place: Point, height: number) => number;
 }
 

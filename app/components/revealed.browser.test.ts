@@ -27,7 +27,7 @@ test("with reduced motion, a part is in view at once", () => {
   expect(revealBelow("button", "reduce").isInView()).toBe(true);
 });
 
-test("a part that is higher than the window is shown from its beginning, also when the page is scrolled past it", () => {
+test("a part that is higher than the window is shown from its beginning, also from below", () => {
   const { box, part } = revealBelow("button", "reduce", 2 * innerHeight);
   box.scrollTop = box.scrollHeight;
   revealed(part);

@@ -1,7 +1,7 @@
 /**
  * The catalogue's records in the store: one key per shelf with all its books, and a marker that shows that the shelves
- * are complete. A book also gets a key of its own when a member first looks at it. Writing all of those in advance would
- * take seconds, and every tab that joins would have to copy them.
+ * are complete. A book also gets a key of its own when a member first looks at it. Writing all of those in advance
+ * would take seconds, and every tab that joins would have to copy them.
  *
  * The bucket reads with R=1 and writes with W=N (`shop-buckets.ts`). A put's operation id is derived from its key, so
  * two tabs that write the same book produce a single write.

@@ -17,7 +17,7 @@ import { range } from "../items.ts";
 import { Scope } from "../scope.ts";
 import { type Moment, RECORD_TIMELINE, holdsSince, msIn, timelineOf } from "./timeline.ts";
 
-/** A tab that is online can return to "joining" while the tokens are being balanced, which takes less time than this. */
+/** While the tokens are being balanced, a tab that is online returns to "joining" at shorter intervals. */
 const STEADY_MS = 3_000;
 const POLL_MS = 500;
 const WAIT_MS_MAX = 180_000;

@@ -9,7 +9,7 @@ export interface ClockWords {
   readonly note?: string;
 }
 
-/** A record keeps each sibling's dots, but only the join of their clocks. Without `clock`, the dots are all there is. */
+/** A record keeps each sibling's dots, but only the join of their clocks. Without `clock`, this shows the dots. */
 export function clockWords(
   clock: Clock | undefined,
   dots: readonly Dot[],
