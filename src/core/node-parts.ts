@@ -73,6 +73,7 @@ import { KeyReservations } from "./requests/key-reservations.ts";
 import { GetCoordinator } from "./requests/get-coordinator.ts";
 import { Hedging } from "./requests/hedging.ts";
 import { PutCoordinator } from "./requests/put-coordinator.ts";
+import { ReadTargets } from "./requests/read-targets.ts";
 import { arbiterFor } from "./requests/update-arbiter.ts";
 import { getQuorum, putQuorum, underPolicy } from "./requests/request-quorum.ts";
 import { unwritten } from "./requests/sole-attempts.ts";
@@ -143,6 +144,7 @@ export class NodeParts {
   readonly history: HistoryLedger | undefined;
   readonly historyPruner: HistoryPruner | undefined;
   readonly hedging: Hedging;
+  readonly readTargets: ReadTargets;
   readonly membership: LocalMembership;
   readonly replica: Replica;
   readonly replicaServer: ReplicaServer;
@@ -202,6 +204,7 @@ export class NodeParts {
     this.#host = host;
     this.#seeds = options.seeds;
     this.hedging = new Hedging(options.config.hedges);
+    this.readTargets = new ReadTargets(env);
     this.recorder = new StatisticsRecorder(env);
     this.limits = new PeerLimits(env);
     this.admission = new Admission(env, { resume: (work) => this.#resume(work) });
@@ -302,6 +305,9 @@ export class NodeParts {
       isReady: (key) =>
         env.listOf(key) !== undefined && this.membership.self !== undefined && host.phase() !== "starting",
       mayCoordinate: (what) => this.eligibility.mayCoordinate(what),
+      readsDirectly: ({ key, r, pr }) =>
+        host.phase() === "member" &&
+        this.readTargets.readsDirectly(env.listOf(key)!, getQuorum(env.ring!.view, key, r, pr)),
       preferred: (what) =>
         what.kind === "put" ? (this.fence.coordinatorFor(what.key) ?? arbiterFor(env, what.write)) : undefined,
       coordinate: (request, what, timeoutMs) => {
@@ -325,7 +331,15 @@ export class NodeParts {
     });
     const served = (key: Key) => this.onServed(key);
     this.puts = new PutCoordinator(env, this.hedging, this.replica, this.requests, served);
-    this.gets = new GetCoordinator(env, this.hedging, this.replica, this.replicaServer, this.requests, served);
+    this.gets = new GetCoordinator(
+      env,
+      this.hedging,
+      this.readTargets,
+      this.replica,
+      this.replicaServer,
+      this.requests,
+      served,
+    );
     this.reservations = new KeyReservations(env, this.replica, this.requests, {
       coordinate: (request, what, timeoutMs) => this.#startCoordinator(request, what, timeoutMs),
       forward: (request, what, plan, timeoutMs) => {
@@ -532,14 +546,16 @@ export class NodeParts {
     if (what.kind === "get") this.reapWatch.touched(what.key);
     this.recorder.count("coordinated");
     const { key } = what;
-    if (!list.counted.includes(this.#env.self) && !list.owners.includes(this.#env.self))
-      this.recorder.count("stood-in");
-    if (what.kind === "get") this.gets.start(request, key, getQuorum(view, key, what.r, what.pr), list, timeoutMs);
-    else {
+    let standsIn = !list.counted.includes(this.#env.self) && !list.owners.includes(this.#env.self);
+    if (what.kind === "get") {
+      const read = this.gets.start(request, key, getQuorum(view, key, what.r, what.pr), list, timeoutMs);
+      standsIn &&= read === "full";
+    } else {
       const write = underPolicy(view, key, what.write);
       this.fence.onCoordinatedPut(key, write);
       this.puts.start(request, key, write, list, putQuorum(view, key, write), timeoutMs);
     }
+    if (standsIn) this.recorder.count("stood-in");
   }
 
   /** Resumes background work that admission control had paused. */

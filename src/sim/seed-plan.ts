@@ -32,6 +32,7 @@ const GRACE = 0x6a_ace1;
 const KEEPERS = 0x4e_e9e5;
 const LINKS = 0x11_a4c5;
 export const LOAD_SEED = 0x10_ad0e;
+const READS = 0x2e_ad5;
 const VERSIONS = 0x0b_51_0ae3;
 
 export interface PlanOptions {
@@ -114,6 +115,7 @@ export function sampleBucketSeed(
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: sampleLoad(seed, plan, without),
+    fullReadsPerSecond: Prng.fromNumber(seed ^ READS).pick([0, 0.25, Infinity])!,
   };
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? NO_LIGHTS : drawnLights;
@@ -169,6 +171,7 @@ export function describePlan({ cluster, lights, versions, batchMs }: SeedPlan): 
     [`${linksMax} links`]: linksMax < defaultConfig.linksMax,
     bytes: cluster.usesCodec,
     [`${lights.opens.length} light clients`]: lights.opens.length > 0,
+    "partial reads": cluster.config.fullReadsPerSecond < Infinity,
     batches: batchMs !== undefined,
     [`dormancy=${dormantAfterMs}`]: dormantAfterMs !== undefined,
     "mixed versions": versions.isMixed,

@@ -235,7 +235,9 @@ export class SettledCluster {
     if (!(yield* this.#isBack(victim)))
       throw new InvariantViolation("convergence", `${simulator.nameOf(victim)} did not return`);
     let result: ClientResult | undefined;
-    this.#env.callers.get(other, key, (answer) => (result = answer));
+    // A partial read repairs only the replicas that it asks, so a node that makes them must be told to ask all.
+    const r = simulator.configOf(other).fullReadsPerSecond < Infinity ? owners.length : undefined;
+    this.#env.callers.get(other, key, (answer) => (result = answer), r);
     const until = simulator.now + RETURN_MS;
     while (result === undefined && simulator.now < until) yield simulator.now + 100;
     yield simulator.now + MEND_MS + this.#env.timerLatenessMs;

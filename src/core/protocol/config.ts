@@ -118,6 +118,11 @@ export interface Config {
   readonly hedges: boolean;
   /** How long a get that has been answered waits for further replies, in order to find stale replicas. */
   readonly readRepairMs: Millis;
+  /**
+   * How many gets per second ask all N replicas. Further gets ask only R; see `read-targets.ts`. Stores set it.
+   * Infinity, the default in simulations, is the paper's behaviour.
+   */
+  readonly fullReadsPerSecond: number;
   /** How often the node gossips with a random peer (paper, section 4.8: every second). */
   readonly gossipMs: Millis;
   /** Peers in a gossip round (paper: 1; other systems use up to 3). At least 1. */
@@ -344,6 +349,7 @@ export const defaultConfig: Config = {
   slowReplyMs: 400,
   hedges: true,
   readRepairMs: 2_000,
+  fullReadsPerSecond: Number.POSITIVE_INFINITY,
   gossipMs: 1_000,
   gossipFanOut: 1,
   loadFromPerSecond: 16,

@@ -1,7 +1,7 @@
 /**
  * Tracks the requests that wait for an answer at this node, from local clients and from peers that forwarded them. A
  * quorum member coordinates a request itself, except for a put whose context names another coordinator (paper, section
- * 5). Any other node forwards the request.
+ * 5). Any other node forwards the request, except for a partial read (`read-targets.ts`).
  *
  * States of a request: rejected or accepted; queued (`request-queue.ts`); coordinated here or forwarded; forwarded once
  * more if the local disk fails or the key has moved; answered, or abandoned by the client.
@@ -33,6 +33,8 @@ export interface ClientRequestsActions {
   isReady(key: Key): boolean;
   /** Whether this node can coordinate the request as a quorum member rather than as a fallback. */
   mayCoordinate(what: ForwardedRequest): boolean;
+  /** Whether this node, which is no quorum member, asks the replicas itself for its client's get. */
+  readsDirectly?(what: ForwardedRequest & { readonly kind: "get" }): boolean;
   /** A coordinator that takes precedence over this node and over the caller's choice; see `Fence.coordinatorFor`. */
   preferred?(what: ForwardedRequest): NodeId | undefined;
   coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void;
@@ -229,6 +231,8 @@ export class ClientRequests {
     if (caller.pinnedTo === this.#env.self && !this.#isLight) return this.#node.coordinate(own, what, timeoutMs);
     const prefer = preferred ?? caller.prefer;
     if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
+    if (what.kind === "get" && this.#node.readsDirectly?.(what) === true)
+      return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");
     caller.what = this.#repeatable(what);
     caller.choseDot = caller.what !== what;

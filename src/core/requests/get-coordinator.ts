@@ -1,6 +1,7 @@
 /**
  * Coordinates gets (paper, section 5). States:
  *
+ *   partial     Only under load: R quorum members are asked, until one of them fails or is late (`read-targets.ts`).
  *   collecting  All quorum members are asked, including this node. Replies are merged as they arrive.
  *   hedged      R replies have not arrived in the usual time, so fallbacks are asked as well.
  *   answered    R replies have arrived. The client has all concurrent versions and their context.
@@ -29,6 +30,7 @@ import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ReplicaGetReply, RequestFailure, RequestReport, WriteAge } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
+import type { ReadTargets } from "./read-targets.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
 import type { KnownVersion, Replica } from "../replica/replica.ts";
@@ -46,13 +48,17 @@ interface Get {
   readonly request: RequestId;
   readonly key: Key;
   readonly startedAt: Millis;
+  /** The quorum members that a partial read has not asked. */
+  standby: readonly NodeId[];
+  /** When the last quorum members were asked. Their time to reply counts from here. */
+  askedAt: Millis;
   deadline: Millis;
   timer: Timer | undefined;
   /** This node's version when the get started. A "same" reply refers to it, even if the key has changed since. */
   had: KnownVersion | undefined;
   /** This node is reading a copy whose version it does not know, so the others hold back a large record. */
   isUnread: boolean;
-  /** This node has read its copy and found none. The record may be on its way here, so one more copy is enough. */
+  /** This node has no copy to compare with, so a large record is fetched from one node only. */
   isLacking: boolean;
   /** This node's copy is large, and no digest can confirm it. Only the copies that the quorum needs are fetched. */
   isIncomparable: boolean;
@@ -101,6 +107,7 @@ interface Get {
 export class GetCoordinator {
   readonly #env: Environment;
   readonly #hedging: Hedging;
+  readonly #targets: ReadTargets;
   readonly #replica: Pick<Replica, "merge" | "peek" | "ages">;
   readonly #server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">;
   readonly #clients: Pick<ClientRequests, "onAnswer" | "onProgress">;
@@ -112,6 +119,7 @@ export class GetCoordinator {
   constructor(
     env: Environment,
     hedging: Hedging,
+    targets: ReadTargets,
     replica: Pick<Replica, "merge" | "peek" | "ages">,
     server: Pick<ReplicaServer, "readOwn" | "largeWriteAt">,
     clients: Pick<ClientRequests, "onAnswer" | "onProgress">,
@@ -119,6 +127,7 @@ export class GetCoordinator {
   ) {
     this.#env = env;
     this.#hedging = hedging;
+    this.#targets = targets;
     this.#replica = replica;
     this.#server = server;
     this.#clients = clients;
@@ -153,21 +162,27 @@ export class GetCoordinator {
     }));
   }
 
-  /** Starts a get. `request` is a local request id; `ClientRequests.onAnswer` is called with it exactly once. */
-  start(request: RequestId, key: Key, quorum: Quorum, list: PreferenceList, timeoutMs: Millis): void {
+  /**
+   * Starts a get, and returns the kind of read. `request` is a local request id; `ClientRequests.onAnswer` is called
+   * with it exactly once.
+   */
+  start(request: RequestId, key: Key, quorum: Quorum, list: PreferenceList, timeoutMs: Millis): "full" | "partial" {
     const { self, now } = this.#env;
-    const { slowReplyMs } = this.#env.config;
     const { n, replicas: r } = quorum;
     const known = this.#replica.peek(key);
+    const isHolder = list.counted.includes(self);
+    const standby = this.#targets.standbyOf(list, quorum);
     const get: Get = {
       request,
       key,
       startedAt: now,
+      standby,
+      askedAt: now,
       deadline: now + timeoutMs,
       timer: undefined,
       had: comparable(known),
-      isUnread: known === undefined && list.counted.includes(self),
-      isLacking: false,
+      isUnread: known === undefined && isHolder,
+      isLacking: standby.length > 0 && !isHolder,
       isIncomparable: isIncomparable(known?.set),
       held: [],
       fetch: undefined,
@@ -191,10 +206,23 @@ export class GetCoordinator {
       answered: false,
     };
     this.#gets.set(request, get);
-    const delayMs = this.#hedging.delayMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
-    this.#wake(get, "get-slow", now + delayMs);
     this.#hedging.earn();
-    for (const node of list.counted) {
+    this.#askMembers(
+      get,
+      list,
+      standby.length === 0 ? list.counted : list.counted.filter((node) => !standby.includes(node)),
+    );
+    this.#evaluate(get);
+    return standby.length === 0 ? "full" : "partial";
+  }
+
+  #askMembers(get: Get, list: PreferenceList, members: readonly NodeId[]): void {
+    const { self, now } = this.#env;
+    const { slowReplyMs } = this.#env.config;
+    const delayMs = this.#hedging.delayMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
+    get.askedAt = now;
+    this.#wake(get, "get-slow", now + delayMs);
+    for (const node of members) {
       if (!this.#ask(get, node)) {
         this.#askFallback(get, list);
         continue;
@@ -205,7 +233,14 @@ export class GetCoordinator {
     // This node is not an owner, but may have hints for the key.
     if (!list.owners.includes(self) && !get.asked.has(self) && get.tally.outcome() === "unreachable")
       this.#ask(get, self);
-    this.#evaluate(get);
+  }
+
+  /** Turns a partial read into a full one. Everything that a get does about a failure starts with this. */
+  #askStandby(get: Get): void {
+    const { standby } = get;
+    if (standby.length === 0 || get.answered) return;
+    get.standby = [];
+    this.#askMembers(get, this.#env.listOf(get.key)!, standby);
   }
 
   onCompletion(completion: Completion): void {
@@ -277,11 +312,12 @@ export class GetCoordinator {
       return;
     }
     if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-get", this.#env.now - sent.at);
+    this.#targets.onReply(from, this.#env.now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
     if (reply.ages !== undefined) get.ages.push(...reply.ages);
     // The replica may name quorum members that this node does not know.
-    if (!get.answered) this.#extend(get, counted);
+    if (!get.answered && counted.length > 0) this.#extend(get, counted);
     if (outcome === "large" && get.isIncomparable && get.answered) {
       get.tally.answer(from);
       this.#evaluate(get);
@@ -304,10 +340,12 @@ export class GetCoordinator {
   }
 
   onPeerDown(peer: NodeId): void {
+    this.#targets.onPeerDown(peer);
     for (const get of [...this.#gets.values()]) {
       if (get.fetch?.node === peer) this.#endFetch(get, undefined);
       if (get.reserve.get(peer) === false) get.reserve.delete(peer);
       if (get.tally.was(peer) !== "waiting") continue;
+      this.#askStandby(get);
       // A peer that still has a route is asked again, because no fallback can replace an owner for `pr`.
       if (this.#env.reachable(peer)) {
         this.#forgetSent(get, peer);
@@ -330,6 +368,7 @@ export class GetCoordinator {
 
   /** Adds quorum members, asks them, and raises the quorum. */
   #extend(get: Get, counted: readonly NodeId[]): void {
+    this.#askStandby(get);
     for (const node of counted) {
       if (get.counted.has(node)) continue;
       get.counted.add(node);
@@ -381,7 +420,12 @@ export class GetCoordinator {
     const get = this.#gets.get(request);
     if (get !== undefined) this.#release(get, EMPTY);
     if (get === undefined || get.answered) return;
-    const slowAt = get.startedAt + this.#env.config.slowReplyMs;
+    if (get.standby.length > 0) {
+      // This needs no hedging budget, because the get then costs what a full read does.
+      for (const node of get.tally.in("waiting")) this.#targets.onLate(node);
+      return this.#askStandby(get);
+    }
+    const slowAt = get.askedAt + this.#env.config.slowReplyMs;
     if (this.#env.now < slowAt) {
       this.#hedge(get);
       this.#wake(get, "get-slow", slowAt);
@@ -392,7 +436,7 @@ export class GetCoordinator {
       this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs + 2 * PROGRESS_EVERY_MS);
       return this.#endFetch(get, undefined);
     }
-    const overdueAt = get.startedAt + this.#env.overdueMs();
+    const overdueAt = get.askedAt + this.#env.overdueMs();
     // A member that has replied "moved" is not late, so there is no point in waiting longer for it.
     if (this.#env.now < overdueAt && !get.moved) return this.#wake(get, "get-slow", overdueAt);
     this.#wake(get, "get-timeout", get.deadline);
@@ -497,6 +541,7 @@ export class GetCoordinator {
   }
 
   #take(get: Get, node: NodeId, outcome: ReplicaGetReply["outcome"], isOwner: boolean, set: DvvSet): void {
+    if (outcome === "moved" || outcome === "failed" || !isOwner) this.#askStandby(get);
     const inReserve = get.reserve.has(node);
     if (inReserve && (outcome === "moved" || outcome === "failed")) get.reserve.delete(node);
     else if (outcome === "moved") {

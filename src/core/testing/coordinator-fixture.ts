@@ -29,6 +29,7 @@ import type {
   ReplicaPutReply,
   RequestReport,
 } from "../protocol/message.ts";
+import { ReadTargets } from "../requests/read-targets.ts";
 import { PutCoordinator } from "../requests/put-coordinator.ts";
 import type { Quorum } from "../requests/request-quorum.ts";
 import { type PreferenceList, Ring } from "../ring/ring.ts";
@@ -152,7 +153,7 @@ export class CoordinatorFixture {
     const server = { readOwn: () => this.#ownReads++, largeWriteAt: -Infinity };
     const served = (): void => undefined;
     this.puts = new PutCoordinator(this.env, this.hedging, replica, clients, served);
-    this.gets = new GetCoordinator(this.env, this.hedging, replica, server, clients, served);
+    this.gets = new GetCoordinator(this.env, this.hedging, new ReadTargets(this.env), replica, server, clients, served);
     const exhausted = (request: RequestId): void => void this.exhausted.push(request);
     this.forwarding = new Forwarding(this.env, this.hedging, clients, { exhausted }, light);
   }

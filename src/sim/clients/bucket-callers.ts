@@ -239,8 +239,8 @@ export class Callers {
   }
 
   /** Makes one get with the cluster's defaults, checked like any other. */
-  get(node: NodeId, key: Key, done: (result: ClientResult | undefined) => void): void {
-    this.#get(node, key, {}, done);
+  get(node: NodeId, key: Key, done: (result: ClientResult | undefined) => void, r?: number): void {
+    this.#get(node, key, r === undefined ? {} : { r }, done);
   }
 
   #think(caller: Caller): void {

@@ -697,6 +697,14 @@ export const mutants = mutantsIn<Mutant>({
       find: "      get.reserve.set(node, false);\n",
       replace: "      get.tally.ask(node);\n",
     },
+    "standby-is-never-asked": {
+      trap: "A read misses an acknowledged write because an owner was slow for a moment.",
+      bug: "A partial read replaces a late owner with a fallback, although another owner has not been asked.",
+      caughtBy: ["scenario"],
+      scenario: "partial-read-asks-the-standby",
+      find: "if (standby.length === 0 || get.answered) return;",
+      replace: "if (standby.length >= 0) return void (get.standby = []);",
+    },
     "same-as-by-then": {
       trap: "Read repair overlooks a replica that is behind.",
       bug: '"Same" stands for what the coordinator has when the reply arrives.',

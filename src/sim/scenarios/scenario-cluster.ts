@@ -108,6 +108,7 @@ export class ScenarioCluster {
       removeAfterMs: numbers.get("grace") ?? defaultConfig.removeAfterMs,
       dormantAfterMs: numbers.get("dormancy") === 0 ? "auto" : numbers.get("dormancy"),
       quietAfterMs: numbers.get("quiet") ?? defaultConfig.quietAfterMs,
+      fullReadsPerSecond: numbers.get("fullreads") ?? defaultConfig.fullReadsPerSecond,
       dormantMax: numbers.get("remember") ?? defaultConfig.dormantMax,
       reapAfterMs: (numbers.get("reap") ?? Infinity) * 1_000,
       spareClockEntriesMax: numbers.get("spare") ?? defaultConfig.spareClockEntriesMax,
