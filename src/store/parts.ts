@@ -175,7 +175,7 @@ export function configOf(parts: StoreParts): Config {
     ...defaultConfig,
     dormantAfterMs: "auto",
     quietAfterMs: 10_000,
-    fullReadsPerSecond: 2,
+    fullReadsPerSecond: 1,
     forgetAfterMs: "if-new",
     ...(Object.fromEntries(given) as Partial<Config>),
     ...(parts.onQuotaReached && { reviewsQuotas: true }),

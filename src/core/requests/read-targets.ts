@@ -21,7 +21,7 @@ import type { PreferenceList } from "../ring/ring.ts";
 import type { Quorum } from "./request-quorum.ts";
 
 /** Unused full reads are saved for this long, so that the gets with which a page opens are all full reads. */
-const SAVED_SECONDS = 32;
+const SAVED_SECONDS = 16;
 /** The weight of a new reply time in a peer's moving average. */
 const WEIGHT = 1 / 4;
 /**
