@@ -659,7 +659,11 @@ export class TabringStore implements Store {
         this.#queueStatus();
       },
       onHeard: (channel, author, text) => this.#channels.onHeard(channel, author, text),
-      onLinks: () => this.#queueStatus(),
+      onLinks: () => {
+        this.#founding?.checkNow();
+        this.#queueStatus();
+      },
+      onGreeted: () => this.#founding?.checkNow(),
       onDisk: () => this.#queueStatus(),
       tableArchive: parts.tableArchive,
       onTables: () => this.#queueStatus(),

@@ -83,6 +83,7 @@ import type { SavedTables } from "./tables/tables.ts";
 import { ReapWatch } from "./tombstones/reap-watch.ts";
 import type { Reaping } from "./tombstones/reaping.ts";
 import { EmptyPartitions } from "./transfer/empty-partitions.ts";
+import { KnownServer } from "./transfer/known-server.ts";
 import { PartitionRelease } from "./transfer/partition-release.ts";
 import { PartitionSizes } from "./transfer/partition-sizes.ts";
 import { ReadActivation } from "./transfer/read-activation.ts";
@@ -159,6 +160,7 @@ export class NodeParts {
   readonly transfer: Transfer;
   readonly transferServer: TransferServer;
   readonly activation: ReadActivation;
+  readonly knownServer: KnownServer;
   readonly merge: ClusterMerge;
   readonly release: PartitionRelease;
   readonly departure: Departure;
@@ -487,6 +489,7 @@ export class NodeParts {
         this.requests.onAnswer(request, { outcome: "failed", failure: { code: "not-ready" }, report: undefined }),
       changed: () => host.ringChanged(),
     });
+    this.knownServer = new KnownServer(env, this.membership, this.merge, this.gossip);
     this.release = new PartitionRelease(env, this.replica, this.exchange, this.membership, this.merge);
     this.departure = new Departure(env, this.membership, this.release, this.hints, {
       isVoter: () => host.isVoter(),
@@ -647,6 +650,7 @@ export class NodeParts {
     this.handoff.onPeerDown(peer);
     this.transfer.onPeerDown(peer);
     this.activation.onPeerDown(peer);
+    this.knownServer.onPeerDown(peer);
     this.merge.onPeerDown(peer);
     this.reaping?.onPeerDown(peer);
     this.reapWatch.onPeerDown(peer);

@@ -51,6 +51,8 @@ export type { NodeOptions } from "./node-parts.ts";
 export type { LightState, NodeView } from "./node-view.ts";
 
 const REQUESTS_FROM = 2 ** 32;
+/** The periodic timers that may fire late while the node is idle; see `IdlePace.sleepsUntil`. */
+const UPKEEP_TIMERS: ReadonlySet<NodeTimer> = new Set(["detector", "gossip", "anti-entropy", "follow"] as const);
 
 /** A node without the parts that a page loads lazily. `dynamo-node.ts` lists them. */
 export class MemberNode {
@@ -196,7 +198,11 @@ export class MemberNode {
 
   /** The time by which the host must call `step` again; undefined before `started`. */
   wakeAt(): Millis | undefined {
-    return this.#timers.earliest();
+    const at = this.#timers.earliest();
+    // The tick of a node with guests also ends their leases and grants.
+    if (at === undefined || this.access !== undefined) return at;
+    const until = this.#parts.detector.sleepsUntil();
+    return until > at ? Math.min(until, this.#timers.earliestExcept(UPKEEP_TIMERS)) : at;
   }
 
   /** This node's view of the members; undefined until it has contacted the cluster. */
@@ -312,7 +318,8 @@ export class MemberNode {
   // Steps
 
   #beginStep(at: Millis): void {
-    const due = this.#timers.earliest();
+    const due = this.wakeAt();
+    if (due !== undefined) this.#parts.detector.onWakeDue(due);
     this.#env.now = this.#now = Math.max(this.#now, at);
     const gapMs = due === undefined ? 0 : this.#now - due;
     // Browsers always delay the timers of a hidden tab, so there the delay says nothing about load.
@@ -401,6 +408,7 @@ export class MemberNode {
     stored: ({ ticket }) => {
       this.#parts.admission.onDiskAnswered(ticket, false);
       this.#parts.membership.onStored(ticket);
+      this.#parts.knownServer.onStoreEnded();
       this.#parts.fence.onStored();
       this.#parts.replica.onStored(ticket);
       this.#parts.scrub.onStored(ticket);
@@ -605,6 +613,7 @@ export class MemberNode {
       this.access?.lists.onStored(ticket, false) === true ||
       this.access?.ledger.onFailed(ticket) === true ||
       this.#parts.release.onFailed(ticket);
+    this.#parts.knownServer.onStoreEnded();
     if (known) return;
     this.#parts.fence.onStoreFailed();
     this.#parts.replica.onStorageFailed(ticket, noRoom);
@@ -642,6 +651,7 @@ export class MemberNode {
     this.#onProtocol(this.#parts.membership.protocol);
     this.#parts.fence.onRing();
     this.#parts.overlay.onRing();
+    if (this.#config.isEager) this.#parts.detector.dialWanted();
     this.#parts.puts.onRing(ring, (key) => ring.partitionOf(key));
     // While two clusters merge, gets that are already in flight finish with the old ring.
     if (this.#parts.merge.size === 0) this.#parts.gets.onRing(ring, (key) => ring.partitionOf(key));
@@ -809,13 +819,7 @@ export class MemberNode {
     "table-message": (message, from) => this.tables?.onMessage(from, message),
     "release-request": (message, from) => this.#parts.release.onRequest(from, message),
     "release-reply": (message, from) => this.#parts.release.onReleaseReply(from, message),
-    "known-request": ({ request, incarnation, version }, from) => {
-      const known = this.#parts.membership.knows(from, incarnation, version);
-      const closed = new Set([...this.#parts.membership.unopened.keys(), ...this.#parts.merge.apart()]);
-      const unopened = [...closed].sort((a, b) => a - b);
-      this.#parts.sender.send(from, { kind: "known-reply", request, known, unopened }, "background");
-      if (!known) this.#parts.gossip.onUnknown(from, { incarnation, version });
-    },
+    "known-request": (message, from) => this.#parts.knownServer.onRequest(from, message),
     "known-reply": (message, from) => {
       this.#parts.activation.onReply(from, message);
       this.#parts.merge.onReply(from, message);

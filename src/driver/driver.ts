@@ -129,6 +129,8 @@ export interface DriverOptions {
   readonly onHeard?: (channel: string, author: NodeId, text: string) => void;
   /** A link came up or was lost. */
   readonly onLinks?: () => void;
+  /** `knowsNoCluster` may have changed for a peer. */
+  readonly onGreeted?: () => void;
   /** `diskRefusal` has changed. */
   readonly onDisk?: () => void;
   /** The leader or the votes of the tables have changed. */
@@ -180,6 +182,8 @@ export class Driver {
   readonly #links = new Map<NodeId, LinkInfo>();
   /** Connected peers that were rejected because their cluster parameters differ. Each peer is reported once. */
   readonly #mismatchedPeers = new Set<NodeId>();
+  /** Until this node has a view: whether each peer's greetings have all been those of a node without a view. */
+  readonly #greetings = new Map<NodeId, boolean>();
   readonly #observers = new Set<NodeObserver>();
   /** Events queued until the end of the current event loop turn. */
   readonly #gathered: Happening[] = [];
@@ -234,6 +238,7 @@ export class Driver {
       lost: (peer) => {
         this.#links.delete(peer);
         this.#mismatchedPeers.delete(peer);
+        this.#greetings.delete(peer);
         this.#step({ kind: "peer-lost", peer });
         this.#options.onLinks?.();
       },
@@ -253,6 +258,11 @@ export class Driver {
   /** Bootstraps a new cluster; see the event `found-cluster`. */
   found(parameters: ClusterParameters): void {
     this.#step({ kind: "found-cluster", parameters });
+  }
+
+  /** Whether the peer has said on its present link that it belongs to no cluster. */
+  knowsNoCluster(peer: NodeId): boolean {
+    return this.#greetings.get(peer) === true;
   }
 
   /** See the event `client-purge`. */
@@ -683,6 +693,10 @@ export class Driver {
     if (!this.#isOpen()) return;
     const received = { kind: "message-received", from: peer, epoch: decoded.epoch, message: decoded.message } as const;
     const { message } = decoded;
+    if (message.kind === "gossip-digest" && this.view === undefined) {
+      this.#greetings.set(peer, message.ring === undefined && this.#greetings.get(peer) !== false);
+      this.#options.onGreeted?.();
+    }
     // A member that only forwards a table message does not need to load the table code.
     const { kind } = message.kind === "routed" && message.to === this.#options.id ? message.message : message;
     if (kind === "access-message" && this.#lacksAccess()) this.#wantAccess();

@@ -27,7 +27,8 @@ const POLL_MS: Millis = 100;
 const CLAIM_AGAIN_MS: Millis = 2_000;
 const DISK_MS: Millis = 2_000;
 
-type Situation = "nobody" | "no-server" | "connected" | "connecting";
+/** "unfounded": every node in the room has said that it knows no cluster. */
+type Situation = "nobody" | "no-server" | "connected" | "connecting" | "unfounded";
 
 /** What founding needs from its store. `StoreHost` and `StoreParts` document these members. */
 interface FoundingHost {
@@ -37,6 +38,7 @@ interface FoundingHost {
     readonly started: Promise<void>;
     readonly silence: Pick<Clock, "now">;
     found(parameters: ClusterParameters): void;
+    knowsNoCluster(peer: NodeId): boolean;
     linkOf(peer: NodeId): LinkInfo["kind"] | undefined;
   };
   parametersDiffer(): boolean;
@@ -65,6 +67,7 @@ export class Founding {
   /** How long the links took to connect. A report needs no more round trips than that. */
   #connectingMs: Millis = 0;
   #cancel: () => void = () => undefined;
+  #isPolling = false;
 
   constructor(host: FoundingHost, parameters: ClusterParameters) {
     this.#host = host;
@@ -77,7 +80,8 @@ export class Founding {
     while (!this.#isOver()) {
       const waitMs = await this.#poll();
       if (waitMs === 0) break;
-      const slept = this.#sleep(waitMs);
+      this.#isPolling = waitMs === POLL_MS;
+      const slept = this.#sleep(waitMs).then(() => (this.#isPolling = false));
       if (this.#situation !== "no-server" || waitMs === CLAIM_AGAIN_MS) {
         // Continue in the background, so that the caller does not wait for other nodes.
         void slept.then(() => this.start());
@@ -88,6 +92,11 @@ export class Founding {
     // The caller may write immediately, so wait until the node has started, but not indefinitely if its disk hangs.
     if (!this.#ended) await Promise.race([this.#host.driver().started, this.#sleep(DISK_MS)]);
     this.#cancel();
+  }
+
+  /** Ends the pause between two checks, which a hidden tab stretches to a second. */
+  checkNow(): void {
+    if (this.#isPolling) this.#cancel();
   }
 
   /** Idempotent. */
@@ -136,6 +145,9 @@ export class Founding {
     for (const node of others) transport.connect(node);
     // All of these nodes may want to bootstrap. Stagger them by id, so that the later nodes learn of the first.
     const turnMs = REPORT_MS * others.filter((node) => node < self).length;
+    if (others.every((node) => this.#host.driver().knowsNoCluster(node)))
+      // A server that is meant to bootstrap the cluster does so as it starts, so only tabs take turns.
+      return ["unfounded", REPORT_MS * others.filter((node) => node < self && node !== seedNode).length];
     return others.every((node) => this.#host.driver().linkOf(node) !== undefined)
       ? ["connected", Math.max(REPORT_MS, Math.min(SLOW_LINK_MS_MAX, this.#connectingMs)) + turnMs]
       : ["connecting", CONNECT_MS + turnMs];

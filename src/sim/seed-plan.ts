@@ -23,6 +23,7 @@ import { BUCKET_CALLERS_MAX, type TablePlan, smallCluster, withLogOnlyNode } fro
 const DELETES_WITH_REAPING = 0.4;
 const BATCHES = 0xba_7c4e;
 const CLOCKS = 0xc1_0c75;
+const EAGERNESS = 0xea_6e2;
 const FOUNDINGS = 0x0f_00_4d14;
 /** The share of seeds in which joining nodes may bootstrap a second cluster. */
 const FOUNDED_AGAIN = 1 / 6;
@@ -115,6 +116,7 @@ export function sampleBucketSeed(
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: sampleLoad(seed, plan, without),
+    isEager: Prng.fromNumber(seed ^ EAGERNESS).chance(2 / 3),
     fullReadsPerSecond: Prng.fromNumber(seed ^ READS).pick([0, 0.25, Infinity])!,
   };
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
@@ -171,6 +173,7 @@ export function describePlan({ cluster, lights, versions, batchMs }: SeedPlan): 
     [`${linksMax} links`]: linksMax < defaultConfig.linksMax,
     bytes: cluster.usesCodec,
     [`${lights.opens.length} light clients`]: lights.opens.length > 0,
+    eager: cluster.config.isEager,
     "partial reads": cluster.config.fullReadsPerSecond < Infinity,
     batches: batchMs !== undefined,
     [`dormancy=${dormantAfterMs}`]: dormantAfterMs !== undefined,

@@ -176,6 +176,7 @@ export function configOf(parts: StoreParts): Config {
     dormantAfterMs: "auto",
     quietAfterMs: 10_000,
     fullReadsPerSecond: 1,
+    isEager: true,
     forgetAfterMs: "if-new",
     ...(Object.fromEntries(given) as Partial<Config>),
     ...(parts.onQuotaReached && { reviewsQuotas: true }),

@@ -406,6 +406,19 @@ export class FailureDetector {
     this.#node.renewed();
   }
 
+  /** See `IdlePace.sleepsUntil`. A node that waits for a pong does not sleep. */
+  sleepsUntil(): Millis {
+    const until = this.pace.sleepsUntil;
+    if (until === -Infinity) return until;
+    for (const peer of this.#insiders) if (peer.linked && peer.overdueSince !== undefined) return -Infinity;
+    return until;
+  }
+
+  /** The node had asked its host to wake it at this time, so a tick is not late before then. */
+  onWakeDue(at: Millis): void {
+    if (this.#tickDueAt !== undefined && at > this.#tickDueAt) this.#tickDueAt = at;
+  }
+
   onTimer(): void {
     const { now, config } = this.#env;
     if (this.#tickDueAt !== undefined && now - this.#tickDueAt > config.pingMs) this.#worsen();
@@ -414,7 +427,7 @@ export class FailureDetector {
     this.#evaluate(peers);
     this.#pingSome(peers);
     for (const peer of peers) this.#scheduleCheck(peer);
-    this.#redial();
+    this.dialWanted();
     const tickMs = config.pingMs / 2;
     this.#tickDueAt = now + tickMs;
     this.#env.timers.set("detector", this.#tickDueAt);
@@ -548,7 +561,8 @@ export class FailureDetector {
     }
   }
 
-  #redial(): void {
+  /** Dials the wanted peers that have no link, except those that were dialled a short while ago. */
+  dialWanted(): void {
     const { now, config } = this.#env;
     let links = [...this.#insiders].filter((peer) => peer.linked && !peer.light).length;
     for (const node of this.#node.wanted()) {

@@ -10,6 +10,9 @@
  * Most view changes are members that start or stop holding partitions. Such a member sends its entry to each of its
  * peers in one message, which they need not propagate. After any other change, a node immediately starts a few rounds.
  *
+ * An eager node (`Config.isEager`) sends its own changes without delay. As a newcomer, it dials every member and gives
+ * each its whole view, so the members need not tell each other of a newcomer that they are linked to.
+ *
  * A digest also asks a peer outside the view what it is: a node answers with gossip, and a light client with
  * `light-hello`. The digest is repeated until one of them arrives.
  *
@@ -19,6 +22,7 @@
  * EAGER_PEERS more rounds every `gossipMs`, until the electors have confirmed it.
  */
 
+import { acquaintanceOf } from "./acquaintance.ts";
 import { type BucketEntry, isReservedEntry, mergeBuckets, nextMergeMark } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import { replacedUnseen } from "./dormant-entries.ts";
@@ -154,22 +158,46 @@ export class Gossip {
 
   /** The view may have changed. Schedules a burst to tell peers, unless the change's author tells them itself. */
   onChange(): void {
-    const { ring, self, timers, now } = this.#env;
+    const { ring, self, timers, now, config } = this.#env;
     const before = this.#view;
     if (ring === undefined || ring.view === before) return;
     const view = (this.#view = ring.view);
     const due = this.#due;
-    due.rounds ||= view.claims !== before?.claims || view.buckets !== before.buckets;
+    if (before === undefined) for (const peer of this.#detector.up()) this.#introduceTo(peer);
+    let hasIntroduction = false;
+    let isOwn = false;
     for (const member of view.members) {
       const old = before && memberOf(before, member.node);
       if (old === member) continue;
-      if (!isUpdate(old, member)) due.rounds = true;
-      else if (member.node === self) due.entry = true;
+      if (old === undefined && before !== undefined && this.#introducesItself(member)) hasIntroduction = true;
+      else if (!isUpdate(old, member)) due.rounds = true;
+      else if (member.node === self) due.entry = isOwn = true;
       // In a ring with routing, the member has sent its entry only to its neighbours.
       else if (this.#env.isRouting === true) due.rounds = true;
       else due.rounds ||= !this.#env.reachable(member.node) || !this.#env.reads(member.node, "gossip-entry");
     }
-    if ((due.entry || due.rounds) && !timers.has("gossip-soon")) timers.set("gossip-soon", now + EAGER_MS);
+    due.rounds ||= (view.claims !== before?.claims && !hasIntroduction) || view.buckets !== before?.buckets;
+    // A new holder waits for its peers to store its entry. Nobody waits for other changes, so they are batched.
+    if (config.isEager && isOwn && holdsMore(memberOf(before!, self)!, memberOf(view, self)!)) this.onSoonTimer();
+    else if ((due.entry || due.rounds) && !timers.has("gossip-soon")) timers.set("gossip-soon", now + EAGER_MS);
+  }
+
+  /** Whether a new member reaches the other members by itself. If it fails to, the periodic rounds do. */
+  #introducesItself(member: Member): boolean {
+    const { config, isRouting, ring } = this.#env;
+    const isSmall = isRouting !== true && ring!.view.members.length <= GREETED_MAX;
+    return config.isEager && isSmall && stays(member) && this.#env.reachable(member.node);
+  }
+
+  /** A newcomer sends a member its view, in place of the four messages of a round. False if that does not apply. */
+  #introduceTo(peer: NodeId): boolean {
+    const { config, ring, self } = this.#env;
+    if (!config.isEager || ring === undefined || ring.view.members.length > GREETED_MAX) return false;
+    const [own, member] = [memberOf(ring.view, self), memberOf(ring.view, peer)];
+    const isNew = own !== undefined && own.incarnation === 1 && acquaintanceOf(own) === "newcomer";
+    if (!isNew || member === undefined || !stays(member) || !this.#env.reads(peer, "gossip-entry")) return false;
+    this.#send(peer, { ...NO_NEWS, ...ring.view });
+    return true;
   }
 
   onSoonTimer(): void {
@@ -214,9 +242,9 @@ export class Gossip {
         return here !== undefined && (entry.node === from || !newer(entry, here));
       });
     // A new holder serves reads only when its peers have stored its entry (`read-activation.ts`).
-    const holdsMore = member.holders.some((bits, i) => (bits & ~old.holders[i]!) !== 0);
     if (!hasRest) this.#sendVersions(from);
-    else if (holdsMore || !isUpdate(old, member)) this.#membership.learn(undefined, [member], undefined, []);
+    else if (holdsMore(old, member) || !isUpdate(old, member))
+      this.#membership.learn(undefined, [member], undefined, []);
     else this.#membership.learnInMemory(member);
     this.#checkConfirmation(from, known.members);
   }
@@ -269,6 +297,7 @@ export class Gossip {
   onPeerUp(peer: NodeId): void {
     const { ring } = this.#env;
     const member = ring && memberOf(ring.view, peer);
+    if (this.#introduceTo(peer)) return;
     if (member === undefined || !stays(member) || this.#detector.up().length <= GREETED_MAX) this.greet(peer);
   }
 
@@ -358,6 +387,10 @@ export class Gossip {
   #send(to: NodeId, news: GossipNews): void {
     this.#env.send(to, news, "foreground");
   }
+}
+
+function holdsMore(old: Member, member: Member): boolean {
+  return member.holders.some((bits, i) => (bits & ~old.holders[i]!) !== 0);
 }
 
 /** True if the member has only updated its entry, as opposed to joining, restarting or departing. */

@@ -25,6 +25,11 @@ export const BEAT_MS: Millis = 20_000;
 /** How often upkeep that waits for a beat checks for it. */
 export const REST_STEP_MS: Millis = 500;
 
+/** How long a node whose links are all quiet sleeps. Waking up costs a page more than its upkeep does. */
+const SLEEP_MS: Millis = 2_000;
+/** All upkeep takes its turn within this time after a beat, and the node does not sleep until then. */
+const AFTER_BEAT_MS: Millis = 1_000;
+
 /** The messages that are sent although nothing happens. Any difference that they find leads to other messages. */
 const UPKEEP: ReadonlySet<Message["kind"]> = new Set([
   "ping",
@@ -88,6 +93,14 @@ export class IdlePace {
     for (const awaited of this.#awaited.values()) if (awaited.peer === peer) return false;
     const activeAt = Math.max(this.#stirredAt, this.#busy.get(peer) ?? -Infinity);
     return this.#env.now - activeAt >= this.#env.config.quietAfterMs;
+  }
+
+  /** Until when the timers of upkeep may wait; -Infinity unless all links are quiet. Any event ends the sleep. */
+  get sleepsUntil(): Millis {
+    const { now, ring, config, isRouting } = this.#env;
+    const isBusy = this.#busy.size > 0 || now - this.#stirredAt < config.quietAfterMs;
+    if (!this.isOn || isBusy || ring === undefined || isRouting === true) return -Infinity;
+    return now - this.#beatAt < AFTER_BEAT_MS ? -Infinity : Math.min(now + SLEEP_MS, this.#beatAt + BEAT_MS);
   }
 
   /** Makes all links busy. */

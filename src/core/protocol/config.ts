@@ -125,6 +125,12 @@ export interface Config {
   readonly fullReadsPerSecond: number;
   /** How often the node gossips with a random peer (paper, section 4.8: every second). */
   readonly gossipMs: Millis;
+  /**
+   * Whether the node acts on a change of the members at once: it dials new members, tells its peers of its own changes
+   * without waiting for gossip to carry them, and takes each step of a join as soon as it can. Stores set it. False,
+   * the default in simulations, leaves these to the next periodic timer, as in the paper.
+   */
+  readonly isEager: boolean;
   /** Peers in a gossip round (paper: 1; other systems use up to 3). At least 1. */
   readonly gossipFanOut: number;
   /** A node gossips its load at or above this many requests per second (`load-gossip.ts`). Infinity: never. */
@@ -351,6 +357,7 @@ export const defaultConfig: Config = {
   readRepairMs: 2_000,
   fullReadsPerSecond: Number.POSITIVE_INFINITY,
   gossipMs: 1_000,
+  isEager: false,
   gossipFanOut: 1,
   loadFromPerSecond: 16,
   pingMs: 1_000,

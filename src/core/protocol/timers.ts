@@ -123,6 +123,13 @@ export class TimerTable<Name extends string = TimerName> {
     return this.#current.has(name);
   }
 
+  /** The earliest deadline of all other timers, or Infinity. It looks at every timer, so it is for an idle node. */
+  earliestExcept(names: ReadonlySet<string>): Millis {
+    let earliest = Infinity;
+    for (const { name, at, isSet } of this.#heap) if (isSet && !names.has(name)) earliest = Math.min(earliest, at);
+    return earliest;
+  }
+
   /** For a request that holds its own timer handle. Most such timers never expire, so no name string is built. */
   replace(old: Timer | undefined, kind: RequestTimer, request: RequestId, at: Millis): Timer {
     this.stop(old);

@@ -83,7 +83,13 @@ export class ReadActivation {
   }
 
   onRing(): void {
-    if (this.#membership.unopened.size > 0) this.#arm();
+    const { ring, self, config, timers, now } = this.#env;
+    if (this.#membership.unopened.size === 0) return;
+    const version = ring && memberOf(ring.view, self)?.version;
+    // The entry that announces new partitions is sent at the end of this step, and the questions follow it.
+    const isAnnounced = [...this.#membership.unopened.values()].some((each) => each === version);
+    if (config.isEager && isAnnounced) timers.set("opening", now);
+    else this.#arm();
   }
 
   onTimer(): void {

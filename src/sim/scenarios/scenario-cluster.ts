@@ -109,6 +109,7 @@ export class ScenarioCluster {
       dormantAfterMs: numbers.get("dormancy") === 0 ? "auto" : numbers.get("dormancy"),
       quietAfterMs: numbers.get("quiet") ?? defaultConfig.quietAfterMs,
       fullReadsPerSecond: numbers.get("fullreads") ?? defaultConfig.fullReadsPerSecond,
+      isEager: numbers.get("eager") === 1,
       dormantMax: numbers.get("remember") ?? defaultConfig.dormantMax,
       reapAfterMs: (numbers.get("reap") ?? Infinity) * 1_000,
       spareClockEntriesMax: numbers.get("spare") ?? defaultConfig.spareClockEntriesMax,
