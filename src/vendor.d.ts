@@ -27,6 +27,7 @@ declare module "simple-peer/simplepeer.min.js" {
         readonly RTCIceCandidate: typeof RTCIceCandidate;
       };
     });
+    readonly _closingInterval: number | undefined;
     /** Throws after `destroy`. */
     signal(data: unknown): void;
     /** Throws after `destroy`, and rethrows any error from the data channel. */

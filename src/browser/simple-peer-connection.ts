@@ -72,6 +72,9 @@ export class SimplePeerConnection implements RtcConnection {
     if (channel === undefined) return;
     // Otherwise simple-peer wraps each frame and pushes it through its stream.
     channel.onmessage = null;
+    // simple-peer polls for a channel that is stuck in "closing", which wakes an idle page. The link notices that too,
+    // because its next frame cannot be sent.
+    clearInterval(this.#peer._closingInterval);
     channel.bufferedAmountLowThreshold = LOW_WATER_BYTES;
     channel.addEventListener("open", () => this.#onOpen());
     channel.addEventListener("message", (event: MessageEvent<unknown>) => this.#onMessage(event.data));

@@ -668,7 +668,7 @@ export class MemberNode {
     this.#parts.followRelay.onRing();
     this.#parts.follower.onRing();
     this.#parts.gossip.onChange();
-    this.#timers.set("rebalance", this.#now + this.#config.rebalanceAfterMs);
+    this.#timers.set("rebalance", this.#now + this.#parts.membership.rebalanceAfterMs);
     this.#setPhase(this.#phaseOf(ring.view));
     this.#parts.serverPair?.review();
   }

@@ -54,7 +54,13 @@ import { claimsAfterSwaps } from "../load/load-plan.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { type MembershipChange, type ChangeRefusal, changeRefusal } from "./membership-change.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION, sharedVersion } from "../protocol/protocol-versions.ts";
-import { claimsAfterDepartures, claimsAfterGiving, claimsAfterJoin } from "../ring/token-claims.ts";
+import {
+  claimsAfterDepartures,
+  claimsAfterDisplacement,
+  claimsAfterGiving,
+  claimsAfterJoin,
+  displacedMembers,
+} from "../ring/token-claims.ts";
 
 /**
  * The first version of an incarnation is a random number below this. If the disk is ever rolled back, the node then
@@ -63,6 +69,8 @@ import { claimsAfterDepartures, claimsAfterGiving, claimsAfterJoin } from "../ri
 const FIRST_VERSIONS = 2 ** 20;
 /** How long to wait before a failed write is tried again. */
 const WRITE_AGAIN_MS = 1_000;
+/** Long enough to hear of the other concurrent joins, and too short to copy much that the node will not own. */
+const DISPLACED_MS = 30;
 /** After this many consecutive failed writes, new changes also wait for the retry timer. */
 const FAILURES_MAX = 8;
 
@@ -542,12 +550,28 @@ export class LocalMembership {
     this.#onceDurable.push({ what: "left-quorum", partitions });
   }
 
-  /** The view has not changed for `rebalanceAfterMs`: gives away surplus tokens. */
+  /** How long the view must be unchanged before `onRebalanceTimer` runs. */
+  get rebalanceAfterMs(): Millis {
+    return this.#claimsForDisplaced ? DISPLACED_MS : this.#env.config.rebalanceAfterMs;
+  }
+
+  /**
+   * Whether this node claims tokens again for all members that have lost theirs to a concurrent join. One node does so
+   * for all, since their claims would otherwise collide again.
+   */
+  get #claimsForDisplaced(): boolean {
+    const { config, self } = this.#env;
+    if (!config.isEager || this.#ring === undefined) return false;
+    return displacedMembers(this.#ring.view).find((node) => node === self || this.#env.reachable(node)) === self;
+  }
+
+  /** The view has not changed for `rebalanceAfterMs`: gives away surplus tokens, or claims missing ones. */
   onRebalanceTimer(): void {
     this.#reassignTokens();
     const view = this.#ring?.view;
     if (view === undefined || this.self === undefined || view.parameters.placement !== 3) return;
-    const claims = claimsAfterGiving(view, this.#env.self);
+    let claims = this.#claimsForDisplaced ? claimsAfterDisplacement(view) : view.claims;
+    if (claims === view.claims) claims = claimsAfterGiving(view, this.#env.self);
     if (claims !== view.claims) this.#setView({ ...view, claims });
   }
 

@@ -278,8 +278,8 @@ function steal(before: readonly NodeId[], counts: ReadonlyMap<NodeId, number>, j
  * them. It gives tokens away if it has more than its share rounded up, or if it is furthest above its share while
  * another node has less than its share rounded down.
  *
- * This corrects the uneven counts left by concurrent joins, which do not know of each other. Later joins correct the
- * spacing.
+ * This corrects the uneven counts left by concurrent joins, which do not know of each other. It leaves the spacing
+ * to later joins, so eager nodes use `claimsAfterDisplacement` for all but the last tokens.
  */
 export function claimsAfterGiving(view: View, giver: NodeId): readonly Claim[] {
   const share = tokenShares(view.members.filter(stays), view.claims.length, view.parameters.n);
@@ -309,4 +309,35 @@ export function claimsAfterGiving(view: View, giver: NodeId): readonly Claim[] {
     given = true;
   }
   return given ? changed(view, owners) : view.claims;
+}
+
+/**
+ * The members that lack two or more tokens of their share, by id. Nodes that join at the same time choose the same
+ * tokens, and only one of them gets each. A keeping server is left out, because it owns every key without tokens.
+ */
+export function displacedMembers(view: View): NodeId[] {
+  if (view.parameters.placement !== 3) return [];
+  const members = view.members.filter(stays);
+  const shares = tokenShares(members, view.claims.length, view.parameters.n);
+  const counts = tokenCounts(view);
+  const isDisplaced = (node: NodeId): boolean => counts.get(node)! + 1 < Math.floor(shares.get(node) ?? 0);
+  return members.flatMap((member) => (!isKeeper(member) && isDisplaced(member.node) ? member.node : [])).sort();
+}
+
+/**
+ * The claims as if the displaced members had joined one after another. The same array if there are none, or if some
+ * would still lack tokens, because repeating that could move tokens back and forth forever.
+ */
+export function claimsAfterDisplacement(view: View): readonly Claim[] {
+  const waiting = displacedMembers(view);
+  let { claims } = view;
+  for (let joiner = waiting.shift(); joiner !== undefined; joiner = waiting.shift()) {
+    const members = view.members.filter(({ node }) => !waiting.includes(node));
+    claims = claimsAfterJoin({ ...view, members, claims }, joiner);
+  }
+  if (claims === view.claims || displacedMembers({ ...view, claims }).length > 0) return view.claims;
+  return changed(
+    view,
+    claims.map(({ owner }) => owner),
+  );
 }

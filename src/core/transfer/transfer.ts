@@ -9,8 +9,8 @@
  *   held      the updated entry is stored and then gossiped, batched with other partitions that are ready
  *
  * A copy from one source may lack writes that only other holders have, so `read-activation.ts` then compares it with
- * more of them. Limits: `transfersInFlightMax` concurrent partitions, or BACKLOGGED_MAX while a link has a backlog; one
- * page of `transferPageBytesMax` or one record per partition; `transferTimeoutMs` of silence from the source.
+ * more of them. Limits: `transfersInFlightMax` concurrent partitions, WIDER_TIMES as many while pages are small, or
+ * BACKLOGGED_MAX while a link has a backlog; one page of `transferPageBytesMax` or one record per partition; `transferTimeoutMs` of silence from the source.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -39,6 +39,12 @@ const RETRY_MS = 50;
 /** Two pages keep a slow line busy. More would only delay the other background messages. */
 const BACKLOGGED_MAX = 2;
 
+/**
+ * In a small store a partition has a record or two, so the copy takes as long as its round trips and flushes do. An eager
+ * node copies this many times as many partitions at once, as long as pages are this many times smaller than allowed.
+ */
+const WIDER_TIMES = 4;
+
 interface Copy {
   readonly partition: Partition;
   /** Sources already tried. The timer clears the set once all have been tried. */
@@ -66,6 +72,8 @@ export class Transfer {
   /** Copied partitions that this node's entry does not list as held yet. "told" means already passed to `hold`. */
   readonly #ready = new Map<Partition, "ready" | "told">();
   readonly #empty: EmptyPartitions;
+  /** Whether the last page was small; see WIDER_TIMES. */
+  #isWide = false;
   #retryMs = RETRY_MS;
   #dueAt: Millis = Infinity;
 
@@ -95,7 +103,7 @@ export class Transfer {
   }
 
   get memory(): unknown {
-    return [this.#copies, this.#ready, this.#empty.memory, this.#retryMs, this.#dueAt];
+    return [this.#copies, this.#ready, this.#empty.memory, this.#isWide, this.#retryMs, this.#dueAt];
   }
 
   /** Partitions that cannot be copied because all their sources are unreachable, with those sources. */
@@ -201,6 +209,8 @@ export class Transfer {
       if (copy.source === undefined) this.#arm(this.#retryMs);
       return;
     }
+    const { isEager, transferPageBytesMax } = this.#env.config;
+    this.#isWide = isEager && bytesOf(page) * WIDER_TIMES <= transferPageBytesMax;
     copy.state = "merging";
     copy.pending = page.records.length;
     copy.next = page.next;
@@ -211,9 +221,10 @@ export class Transfer {
   }
 
   /** Keeps the records of a large page that has timed out, so that the next attempt compares trees and skips them. */
-  #onLatePage(from: NodeId, { partition, records }: TransferPage): void {
+  #onLatePage(from: NodeId, page: TransferPage): void {
+    const { partition, records } = page;
     if (!this.#copies.has(partition) || !this.#sources(partition).includes(from)) return;
-    if (records.reduce((bytes, { set }) => bytes + recordBytes(set), 0) <= LARGE_BYTES) return;
+    if (bytesOf(page) <= LARGE_BYTES) return;
     for (const { key, set } of records) this.#replica.merge(key, set, "transfer", { kind: "nobody" });
   }
 
@@ -249,6 +260,7 @@ export class Transfer {
     const missing = this.#missing();
     if (missing.length === 0) {
       this.#empty.clear();
+      this.#isWide = false;
       this.#retryMs = RETRY_MS;
       return;
     }
@@ -259,7 +271,7 @@ export class Transfer {
     const isBacklogged = ({ source }: Copy): boolean => source !== undefined && hasBacklog(this.#env, source);
     for (const partition of missing) {
       if ([...this.#copies.values()].filter(isBacklogged).length >= BACKLOGGED_MAX) break;
-      if (this.#copies.size >= this.#env.config.transfersInFlightMax) break;
+      if (this.#copies.size >= this.#env.config.transfersInFlightMax * (this.#isWide ? WIDER_TIMES : 1)) break;
       if (this.#copies.has(partition) || this.#ready.has(partition) || awaited.has(partition)) continue;
       const copy: Copy = {
         partition,
@@ -386,4 +398,8 @@ export class Transfer {
     if (copy !== undefined) this.#forget(copy);
     this.#copies.delete(partition);
   }
+}
+
+function bytesOf({ records }: TransferPage): number {
+  return records.reduce((bytes, { set }) => bytes + recordBytes(set), 0);
 }
