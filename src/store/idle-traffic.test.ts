@@ -169,3 +169,29 @@ test("a member of 0.3.0 keeps its links to quiet nodes, and a quiet client's lis
   expect(JSON.stringify(list.current)).toContain("hello");
   expect([...seen].filter((each) => each !== `${old.status.state} 2`)).toEqual([]);
 });
+
+test("an idle member with a live list wakes less than once a second, and shows the next change without delay", async () => {
+  const cluster = new MemoryCluster("asleep");
+  onTestFinished(() => cluster.close());
+  cluster.partsOf = () => ({ quietAfterMs: undefined });
+  for (let n = 1; n <= 4; n++) await cluster.open(n);
+  const [writer, member] = cluster.stores as [Store, Store];
+  const notes = member.bucket<string>("notes").live();
+  onTestFinished(notes.subscribe(() => undefined));
+  await cluster.clock.pass(60_000);
+
+  const steps: string[] = [];
+  const stop = member.inspector.observe({
+    stepped: (event, effects) => steps.push(event.kind, ...effects.flatMap((it) => it.note?.what ?? [])),
+    stored: () => undefined,
+  });
+  await cluster.clock.pass(120_000);
+  stop();
+  expect(steps.filter((kind) => kind === "wake").length).toBeLessThan(120);
+  expect(steps).not.toContain("clock-jump");
+  expect(member.inspector.view!.patience).toBe(1);
+
+  await cluster.clock.during(writer.bucket<string>("notes").put("first", "hello"));
+  await cluster.clock.pass(100);
+  expect(notes.current.map(({ value }) => value)).toEqual(["hello"]);
+});

@@ -4,7 +4,7 @@ import type { GuestStatus, Invite, Merge, Store, StoreStatus } from "../api.ts";
 import type { Prng } from "../base/prng.ts";
 import type { GuestStanding } from "../core/access/guest-protocol.ts";
 import type { View } from "../core/membership/membership.ts";
-import { type Config, LIGHT_LINKS_MAX, defaultConfig } from "../core/protocol/config.ts";
+import { type Config, LIGHT_LINKS_MAX, defaultConfig, storeDefaults } from "../core/protocol/config.ts";
 import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
 import type { Ring } from "../core/ring/ring.ts";
 import type { VoteCount } from "../core/tables/table-request.ts";
@@ -173,10 +173,7 @@ export function configOf(parts: StoreParts): Config {
   const { linksMax } = defaultConfig;
   return {
     ...defaultConfig,
-    dormantAfterMs: "auto",
-    quietAfterMs: 10_000,
-    fullReadsPerSecond: 1,
-    isEager: true,
+    ...storeDefaults,
     forgetAfterMs: "if-new",
     ...(Object.fromEntries(given) as Partial<Config>),
     ...(parts.onQuotaReached && { reviewsQuotas: true }),

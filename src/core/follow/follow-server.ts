@@ -33,6 +33,7 @@ import type { PageOrder, PageRead } from "./page-order.ts";
 import type { NewPageReader, PageReader } from "./page-reader.ts";
 import { type Change, RecentChanges, UNCERTAIN_DIGEST } from "./recent-changes.ts";
 import { WindowIndex } from "./window-index.ts";
+import { Announcements } from "./announcements.ts";
 
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
@@ -69,6 +70,7 @@ export class FollowServer {
   readonly #hints: HintIndex;
   readonly #node: FollowServerActions;
   readonly reader: PageReader<Order>;
+  readonly announcements: Announcements;
   /** The position of the latest change that this node's own follower may not have been told of. */
   withheldAt: LogPosition = 0;
   #lastLarge: { readonly key: Key; readonly set: DvvSet; readonly at: Millis } | undefined;
@@ -89,6 +91,7 @@ export class FollowServer {
     this.reader = newReader<Order>((order, page) => this.#onRead(order, page));
     this.#hints = hints;
     this.#node = actions;
+    this.announcements = new Announcements(env, (to, version) => actions.tell(to, version));
     this.#leases = new Leases(LEASES_FACTOR * env.config.followedMax);
     this.#ownLeases = new Leases(LEASES_FACTOR * env.config.followedMax, Infinity);
   }
@@ -98,7 +101,8 @@ export class FollowServer {
   }
 
   get memory(): unknown {
-    return { pages: this.reader.pages, leases: [this.#leases.memory, this.#ownLeases.memory], early: this.#early };
+    const leases = [this.#leases.memory, this.#ownLeases.memory];
+    return { pages: this.reader.pages, leases, early: this.#early, announcements: this.announcements.memory };
   }
 
   /**
@@ -245,7 +249,7 @@ export class FollowServer {
         wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
-      else if (!isLarge) this.#node.tell(node, { kind: "follow-version", key, clock: set.clock });
+      else if (!isLarge) this.announcements.add(node, { kind: "follow-version", key, clock: set.clock });
   }
 
   #isLikelySender(key: Key, follower: NodeId): boolean {

@@ -414,6 +414,14 @@ export const defaultConfig: Config = {
   cachedBytesMax: 64 * 1_048_576,
 };
 
+/** The settings in which a store differs from `defaultConfig`, which behaves as the paper describes. */
+export const storeDefaults = {
+  dormantAfterMs: "auto",
+  quietAfterMs: 10_000,
+  fullReadsPerSecond: 1,
+  isEager: true,
+} as const satisfies Partial<Config>;
+
 /** How durably this node stores writes. Reaping forces "strict", because its proof fails if a disk loses writes. */
 export function durabilityOf({ durability, reapAfterMs }: Config): Durability {
   return reapAfterMs < Number.POSITIVE_INFINITY ? "strict" : durability;

@@ -58,6 +58,7 @@ export type NodeTimer =
   | "start"
   | "tables"
   | "transfer"
+  | "versions"
   | "view-again"
   | "view-overdue"
   | "view-turn";

@@ -10,8 +10,10 @@ import { goneEntry, noHolders } from "../membership/member-entries.ts";
 import { Ring, tokenCounts } from "./ring.ts";
 import {
   claimsAfterDepartures,
+  claimsAfterDisplacement,
   claimsAfterGiving,
   claimsAfterJoin,
+  displacedMembers,
   tokenShares,
   tokenTargets,
 } from "./token-claims.ts";
@@ -270,4 +272,27 @@ test("a token that a late claim gives to a removed node is assigned again", () =
   expect(new Ring(late).preferenceList(9).owners).not.toContain(node(6));
   expect(claimsAfterDepartures(late)[9]!.owner).not.toBe(node(6));
   expect(claimsAfterDepartures(late)[9]!.version).toBe(100);
+});
+
+test("after concurrent joins, one correction gives every member its share and spaces the tokens", () => {
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 3, max: 12 }), (earlier, together) => {
+      let before = founded(1);
+      for (let n = 2; n <= earlier; n++) before = joined(before, n);
+      expect(displacedMembers(before)).toEqual([]);
+      let view = before;
+      for (let n = earlier + 1; n <= earlier + together; n++) {
+        const { members, claims } = joined(before, n);
+        view = mergeView(view, members, claims);
+      }
+      expect(displacedMembers(view).length).toBeGreaterThan(0);
+
+      const corrected = mergeView(view, [], claimsAfterDisplacement(view));
+      const share = 256 / (earlier + together);
+      for (const count of tokenCounts(corrected).values()) expect(Math.abs(count - share)).toBeLessThan(2);
+      expect(crowds(ownersOf(corrected), 3)).toBeLessThanOrEqual(2);
+      expect(claimsAfterDisplacement(corrected)).toBe(corrected.claims);
+    }),
+    { numRuns: 12 },
+  );
 });

@@ -125,6 +125,17 @@ describe("a tab opened with `found: true`", () => {
     expect([waiting.store.status.members, founder.store.status.members]).toEqual([2, 2]);
   });
 
+  test("creates the cluster without a wait once the server's node has said that it knows none", async () => {
+    seedNode = id(1);
+    await tab(1, { capacity: 0, zone: "seed" }, { founds: false }).opened;
+    room = [];
+    const startedAt = clock.now();
+    const founder = tab(2);
+    await clock.during(founder.opened.then(() => founder.store.ready()));
+    // The clock is virtual. Any wait for a report would take a second.
+    expect(clock.now() - startedAt).toBeLessThan(500);
+  });
+
   test("creates the cluster only after a timeout when the server does not respond", async () => {
     serverIsUp = false;
     const { store, opened } = tab(1);
