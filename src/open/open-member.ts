@@ -37,6 +37,9 @@ export async function memberOpening(
   // Builds before protocol version 3 cannot open a database with a journal.
   const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
   const mayClaim = (node: NodeId): boolean => cutKeeperOf(options)?.mayClaim(node, false) ?? true;
+  // The zone is in another database, which opens meanwhile. An error is thrown below, once the identity can be released.
+  const zone = Promise.resolve(options.zone ?? profileZone());
+  zone.catch(() => undefined);
   const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version, mayClaim }));
   // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
   const openSpare = (slot: Identity) =>
@@ -68,7 +71,7 @@ export async function memberOpening(
       // A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps.
       clock: new GuardedClock(pageClock, { toleranceMs: ABSENCE_MS_MAX }),
       random,
-      zone: options.zone ?? (await profileZone()),
+      zone: await zone,
       expects: options.quorum,
       // Without seeds, nodes cannot meet, so each node creates its own cluster and needs no claim.
       ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
