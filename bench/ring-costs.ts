@@ -2,7 +2,7 @@
 
 import { Prng } from "../src/base/prng.ts";
 import { DynamoNode } from "../src/core/dynamo-node.ts";
-import { defaultConfig, parametersFrom } from "../src/core/protocol/config.ts";
+import { defaultConfig, parametersFrom, storeDefaults } from "../src/core/protocol/config.ts";
 import type { Effect } from "../src/core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../src/core/protocol/identifiers.ts";
 import type { ClientResult } from "../src/core/protocol/message.ts";
@@ -43,13 +43,17 @@ export function formingCost(tabs: number): FormingCost {
     observer: { stepped: (_node, _event, effects) => effects.forEach(count) },
   });
   const seeds: NodeId[] = [
-    simulator.add({ name: "server", config: { ...defaultConfig, zone: "seed", capacity: 0 }, seeds: [] }),
+    simulator.add({
+      name: "server",
+      config: { ...defaultConfig, ...storeDefaults, zone: "seed", capacity: 0 },
+      seeds: [],
+    }),
   ];
   for (let i = 0; i < tabs; i++) {
     const name = `tab${i}`;
     const found = i === 0 ? parametersFrom({}) : undefined;
     startedAt = changedAt = simulator.now;
-    const tab = simulator.add({ name, config: { ...defaultConfig, zone: name }, found, seeds });
+    const tab = simulator.add({ name, config: { ...defaultConfig, ...storeDefaults, zone: name }, found, seeds });
     while (simulator.now - changedAt < AT_REST_MS || simulator.inspect(tab)?.phase !== "member") {
       if (simulator.now - startedAt > JOIN_MS_MAX) throw new Error(`Tab ${i + 1} did not join within a minute.`);
       simulator.runUntil(simulator.now + 10);
@@ -102,7 +106,7 @@ export function loadCost(inFlight: number): LoadCost {
   const meta = { incarnation: 1, view: standingView(parametersFrom({}), members, random), unopened: [] };
   for (const id of tabs) {
     const disk = { meta, shelves: { records: [], hints: [], history: [] }, leaves: [] };
-    simulator.add({ id, name: id, config: { ...defaultConfig, zone: id }, seeds: [], disk });
+    simulator.add({ id, name: id, config: { ...defaultConfig, ...storeDefaults, zone: id }, seeds: [], disk });
   }
   simulator.runUntil(WARM_UP_MS);
 

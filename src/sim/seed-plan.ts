@@ -40,9 +40,9 @@ export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
    * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
-   * "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries", "scores" and "streams";
-   * with guests "rogue"; with splits "capacity", "drops", "large-items", "recoveries", "restored-disks" and
-   * "small-memory".
+   * "eager", "partial-reads", "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries",
+   * "scores" and "streams"; with guests "rogue"; with splits "capacity", "drops", "large-items", "recoveries",
+   * "restored-disks" and "small-memory".
    */
   readonly without?: readonly string[];
   /** Indexes of the actions in the fault plan to leave out. */
@@ -116,8 +116,10 @@ export function sampleBucketSeed(
     // Low limits, so that clocks are shortened in many seeds.
     spareClockEntriesMax: Prng.fromNumber(seed ^ CLOCKS).pick([0, 2, 16])!,
     loadFromPerSecond: sampleLoad(seed, plan, without),
-    isEager: Prng.fromNumber(seed ^ EAGERNESS).chance(2 / 3),
-    fullReadsPerSecond: Prng.fromNumber(seed ^ READS).pick([0, 0.25, Infinity])!,
+    isEager: !without.includes("eager") && Prng.fromNumber(seed ^ EAGERNESS).chance(2 / 3),
+    fullReadsPerSecond: without.includes("partial-reads")
+      ? Infinity
+      : Prng.fromNumber(seed ^ READS).pick([0, 0.25, Infinity])!,
   };
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? NO_LIGHTS : drawnLights;

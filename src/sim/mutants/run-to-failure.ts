@@ -49,7 +49,11 @@ function failureOfScenario(name: string): FailedSeed | undefined {
 }
 
 const named = process.argv.find((word) => word.startsWith("--workload="));
-const mode: AnySeedOptions = { workloads: parseWorkloads(named?.split("=")[1]!.split(",") ?? []) };
+const mode: AnySeedOptions = {
+  workloads: parseWorkloads(named?.split("=")[1]!.split(",") ?? []),
+  // The seeds that mutants name were found at the paper's pace, and take another course without it.
+  ...(named !== undefined && { without: ["eager", "partial-reads"] }),
+};
 const words = process.argv.slice(2).filter((word) => word !== named);
 const [scenario] = words[0] === "--scenario" ? words.slice(1) : [];
 const each = words[0] === "--each";
