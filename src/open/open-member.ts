@@ -37,7 +37,7 @@ export async function memberOpening(
   // Builds before protocol version 3 cannot open a database with a journal.
   const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
   const mayClaim = (node: NodeId): boolean => cutKeeperOf(options)?.mayClaim(node, false) ?? true;
-  // The zone is in another database, which opens meanwhile. An error is thrown below, once the identity can be released.
+  // The zone is in another database, which opens meanwhile. An error is thrown below, and releases the identity.
   const zone = Promise.resolve(options.zone ?? profileZone());
   zone.catch(() => undefined);
   const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version, mayClaim }));

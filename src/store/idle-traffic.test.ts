@@ -170,19 +170,20 @@ test("a member of 0.3.0 keeps its links to quiet nodes, and a quiet client's lis
   expect([...seen].filter((each) => each !== `${old.status.state} 2`)).toEqual([]);
 });
 
-test("an idle member with a live list wakes less than once a second, and shows the next change without delay", async () => {
+test("an idle member with a live list wakes less than once a second, and shows the next change", async () => {
   const cluster = new MemoryCluster("asleep");
   onTestFinished(() => cluster.close());
   cluster.partsOf = () => ({ quietAfterMs: undefined });
   for (let n = 1; n <= 4; n++) await cluster.open(n);
-  const [writer, member] = cluster.stores as [Store, Store];
+  const [writer, member] = [cluster.stores[0]!, cluster.stores[1]!];
   const notes = member.bucket<string>("notes").live();
   onTestFinished(notes.subscribe(() => undefined));
   await cluster.clock.pass(60_000);
 
   const steps: string[] = [];
   const stop = member.inspector.observe({
-    stepped: (event, effects) => steps.push(event.kind, ...effects.flatMap((it) => it.note?.what ?? [])),
+    stepped: (event, effects) =>
+      steps.push(event.kind, ...effects.flatMap((it) => (it.kind === "note" ? it.note.what : []))),
     stored: () => undefined,
   });
   await cluster.clock.pass(120_000);

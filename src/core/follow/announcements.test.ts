@@ -1,14 +1,19 @@
 import { expect, test } from "vitest";
 import { defaultConfig } from "../protocol/config.ts";
+import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import { TimerTable } from "../protocol/timers.ts";
 import { Announcements } from "./announcements.ts";
 
 function eagerAnnouncements() {
   const sent: string[] = [];
   const env = { config: { ...defaultConfig, isEager: true }, now: 0, timers: new TimerTable() };
-  const announcements = new Announcements(env, (to, { key, clock }) => sent.push(`${to} ${key} ${clock[0].counter}`));
+  const announcements = new Announcements(env, (to, { key, clock }) => sent.push(`${to} ${key} ${clock[0]?.counter}`));
   const add = (to: string, key: string, counter: number) =>
-    announcements.add(to, { kind: "follow-version", key, clock: [{ actor: "a", counter }] });
+    announcements.add(to as NodeId, {
+      kind: "follow-version",
+      key: key as Key,
+      clock: [{ actor: "a" as Actor, counter }],
+    });
   return { announcements, env, add, sent };
 }
 

@@ -138,7 +138,7 @@ export class CoordinatorFixture {
   constructor(view: ViewOptions = heldBy(1, 2, 3), { self = 1, hedges = false, light = false }: FixtureOptions = {}) {
     this.env = new StubEnvironment(nodeNamed(self), viewOf(view));
     this.hedging = new Hedging(hedges);
-    const replica: ConstructorParameters<typeof PutCoordinator>[2] & ConstructorParameters<typeof GetCoordinator>[2] = {
+    const replica: ConstructorParameters<typeof PutCoordinator>[2] & ConstructorParameters<typeof GetCoordinator>[3] = {
       mint: (_key, _write, _checksum, place, _origin, durability) => this.minted.push({ place, durability }),
       keepHint: (_key, target, _set, _origin, durability) => this.hints.push({ target, durability }),
       merge: (_key, set) => this.merged.push(set),

@@ -10,7 +10,8 @@
  *
  * A copy from one source may lack writes that only other holders have, so `read-activation.ts` then compares it with
  * more of them. Limits: `transfersInFlightMax` concurrent partitions, WIDER_TIMES as many while pages are small, or
- * BACKLOGGED_MAX while a link has a backlog; one page of `transferPageBytesMax` or one record per partition; `transferTimeoutMs` of silence from the source.
+ * BACKLOGGED_MAX while a link has a backlog; one page of `transferPageBytesMax` or one record per partition;
+ * `transferTimeoutMs` of silence from the source.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -40,8 +41,8 @@ const RETRY_MS = 50;
 const BACKLOGGED_MAX = 2;
 
 /**
- * In a small store a partition has a record or two, so the copy takes as long as its round trips and flushes do. An eager
- * node copies this many times as many partitions at once, as long as pages are this many times smaller than allowed.
+ * In a small store a partition has a record or two, so the copy takes as long as its round trips and flushes do. An
+ * eager node copies this many times as many partitions at once, while pages are this many times smaller than allowed.
  */
 const WIDER_TIMES = 4;
 
