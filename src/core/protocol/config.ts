@@ -162,7 +162,7 @@ export interface Config {
   /** How long a peer may be silent before background work repeats a request; see `load/silence.ts`. */
   readonly transferTimeoutMs: Millis;
   readonly transferPageBytesMax: number;
-  /** How many partitions are copied concurrently. */
+  /** How many partitions are copied concurrently. An eager node copies more while they are small (`transfer.ts`). */
   readonly transfersInFlightMax: number;
   /** How long the view must be stable before surplus tokens are given away. New nodes may still have few tokens. */
   readonly rebalanceAfterMs: Millis;

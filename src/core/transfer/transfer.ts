@@ -44,7 +44,7 @@ const BACKLOGGED_MAX = 2;
  * In a small store a partition has a record or two, so the copy takes as long as its round trips and flushes do. An
  * eager node copies this many times as many partitions at once, while pages are this many times smaller than allowed.
  */
-const WIDER_TIMES = 4;
+export const WIDER_TIMES = 4;
 
 interface Copy {
   readonly partition: Partition;

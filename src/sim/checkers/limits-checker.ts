@@ -1,5 +1,6 @@
 /** Checks that the internal maps and queues of all running nodes are within their size limits. */
 
+import { WIDER_TIMES } from "../../core/transfer/transfer.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";
 
@@ -16,7 +17,7 @@ export function checkLimits(world: Watched): void {
       ["requests", view.requests, config.requestsMax + members],
       ["hints", sizes["hints"], config.hintsMax],
       ["hints owed", view.hintsOwed, config.hintsMax],
-      ["transfers", view.transfers.length, config.transfersInFlightMax],
+      ["transfers", view.transfers.length, config.transfersInFlightMax * (config.isEager ? WIDER_TIMES : 1)],
       ["peers", sizes["peers"], peersMax],
       ["greeted", sizes["greeted"], peersMax],
       ["limited", sizes["limited"], peersMax],
