@@ -26,6 +26,7 @@ import { purgeEntries } from "./forgetting/settings.ts";
 import { dependsOnSender, refusalOf, refusedPage, staleLeases } from "./load/refusals.ts";
 import type { MemberAccess } from "./member-access.ts";
 import { bucketNamed, MERGE_MARK } from "./membership/buckets.ts";
+import { isSmall } from "./membership/gossip.ts";
 import { isGone, isKeeper, memberOf, type View } from "./membership/membership.ts";
 import { restartEntries } from "./membership/server-starts.ts";
 import { viewReplyTo } from "./membership/view-server.ts";
@@ -653,7 +654,8 @@ export class MemberNode {
     this.#onProtocol(this.#parts.membership.protocol);
     this.#parts.fence.onRing();
     this.#parts.overlay.onRing();
-    if (this.#config.isEager) this.#parts.detector.dialWanted();
+    // While a large ring forms, the first views would have each node dial members that it will not stay linked to.
+    if (this.#config.isEager && isSmall(ring.view)) this.#parts.detector.dialWanted();
     this.#parts.puts.onRing(ring, (key) => ring.partitionOf(key));
     // While two clusters merge, gets that are already in flight finish with the old ring.
     if (this.#parts.merge.size === 0) this.#parts.gets.onRing(ring, (key) => ring.partitionOf(key));

@@ -30,7 +30,17 @@ import type { FailureDetector } from "./failure-detector.ts";
 import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import type { GossipDigest, GossipEntry, GossipNews, GossipVersions } from "../protocol/message.ts";
-import { type EntryVersion, type Member, type View, isDormant, memberOf, newer, newest, stays } from "./membership.ts";
+import {
+  type EntryVersion,
+  type Member,
+  type View,
+  isDormant,
+  memberOf,
+  newer,
+  newest,
+  presentMembers,
+  stays,
+} from "./membership.ts";
 import { updatesFor, versionsOf } from "./view-server.ts";
 import type { Environment } from "../protocol/environment.ts";
 
@@ -185,14 +195,15 @@ export class Gossip {
   /** Whether a new member reaches the other members by itself. If it fails to, the periodic rounds do. */
   #introducesItself(member: Member): boolean {
     const { config, isRouting, ring } = this.#env;
-    const isSmall = isRouting !== true && ring!.view.members.length <= GREETED_MAX;
-    return config.isEager && isSmall && stays(member) && this.#env.reachable(member.node);
+    return (
+      config.isEager && isRouting !== true && isSmall(ring!.view) && stays(member) && this.#env.reachable(member.node)
+    );
   }
 
   /** A newcomer sends a member its view, in place of the four messages of a round. False if that does not apply. */
   #introduceTo(peer: NodeId): boolean {
     const { config, ring, self } = this.#env;
-    if (!config.isEager || ring === undefined || ring.view.members.length > GREETED_MAX) return false;
+    if (!config.isEager || ring === undefined || !isSmall(ring.view)) return false;
     const [own, member] = [memberOf(ring.view, self), memberOf(ring.view, peer)];
     const isNew = own !== undefined && own.incarnation === 1 && acquaintanceOf(own) === "newcomer";
     if (!isNew || member === undefined || !stays(member) || !this.#env.reads(peer, "gossip-entry")) return false;
@@ -387,6 +398,11 @@ export class Gossip {
   #send(to: NodeId, news: GossipNews): void {
     this.#env.send(to, news, "foreground");
   }
+}
+
+/** Whether a newcomer can afford to dial every member at once, and to send each its view. */
+export function isSmall(view: View): boolean {
+  return presentMembers(view).length <= GREETED_MAX;
 }
 
 function holdsMore(old: Member, member: Member): boolean {

@@ -18,6 +18,8 @@ import type { FailureDetector } from "./failure-detector.ts";
  * messages therefore overtake a backlog, or each of their round trips would wait for the pages of other partitions.
  */
 const COMPARISON = /^(known|tree|leaf)-(request|reply)$/;
+/** Those of them that are always small. */
+const SMALL_COMPARISON = /^(known|tree)-/;
 
 export interface PeerSenderEvents {
   /** Whether the peer is allowed to receive this message, which may contain records. */
@@ -58,7 +60,9 @@ export class PeerSender {
     const message = this.#events.outgoing === undefined ? whole : this.#events.outgoing(to, whole, version);
     if (message === undefined || !this.#events.mayReceive(to, message)) return false;
     const overtakes = given === "background" && hasBacklog(this.#env, to) && COMPARISON.test(message.kind);
-    const lane = overtakes ? "foreground" : given;
+    // A backlog is reported only after a moment. An eager newcomer asks within that moment, and reads wait for it.
+    const isUrgent = this.#env.config.isEager && SMALL_COMPARISON.test(message.kind);
+    const lane = overtakes || isUrgent ? "foreground" : given;
     const effect = { kind: "send", to, epoch, lane, message } as const;
     if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
     else if (!routes.send(to, message, lane)) return false;

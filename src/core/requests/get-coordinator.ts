@@ -317,7 +317,7 @@ export class GetCoordinator {
     this.#bySent.delete(request);
     if (reply.ages !== undefined) get.ages.push(...reply.ages);
     // The replica may name quorum members that this node does not know.
-    if (!get.answered && counted.length > 0) this.#extend(get, counted);
+    if (!get.answered) this.#extend(get, counted);
     if (outcome === "large" && get.isIncomparable && get.answered) {
       get.tally.answer(from);
       this.#evaluate(get);
@@ -368,7 +368,7 @@ export class GetCoordinator {
 
   /** Adds quorum members, asks them, and raises the quorum. */
   #extend(get: Get, counted: readonly NodeId[]): void {
-    this.#askStandby(get);
+    if (counted.length > 0) this.#askStandby(get);
     for (const node of counted) {
       if (get.counted.has(node)) continue;
       get.counted.add(node);

@@ -73,8 +73,8 @@ export class Transfer {
   /** Copied partitions that this node's entry does not list as held yet. "told" means already passed to `hold`. */
   readonly #ready = new Map<Partition, "ready" | "told">();
   readonly #empty: EmptyPartitions;
-  /** Whether the last page was small; see WIDER_TIMES. */
-  #isWide = false;
+  /** How many small pages have arrived since the last large one; see WIDER_TIMES. */
+  #smallPages = 0;
   #retryMs = RETRY_MS;
   #dueAt: Millis = Infinity;
 
@@ -104,7 +104,7 @@ export class Transfer {
   }
 
   get memory(): unknown {
-    return [this.#copies, this.#ready, this.#empty.memory, this.#isWide, this.#retryMs, this.#dueAt];
+    return [this.#copies, this.#ready, this.#empty.memory, this.#smallPages, this.#retryMs, this.#dueAt];
   }
 
   /** Partitions that cannot be copied because all their sources are unreachable, with those sources. */
@@ -211,7 +211,7 @@ export class Transfer {
       return;
     }
     const { isEager, transferPageBytesMax } = this.#env.config;
-    this.#isWide = isEager && bytesOf(page) * WIDER_TIMES <= transferPageBytesMax;
+    this.#smallPages = isEager && bytesOf(page) * WIDER_TIMES <= transferPageBytesMax ? this.#smallPages + 1 : 0;
     copy.state = "merging";
     copy.pending = page.records.length;
     copy.next = page.next;
@@ -261,7 +261,7 @@ export class Transfer {
     const missing = this.#missing();
     if (missing.length === 0) {
       this.#empty.clear();
-      this.#isWide = false;
+      this.#smallPages = 0;
       this.#retryMs = RETRY_MS;
       return;
     }
@@ -269,10 +269,13 @@ export class Transfer {
       missing.filter((partition) => !this.#copies.has(partition) && this.#forest.root(partition) === 0),
       (partition) => this.#sources(partition),
     );
+    // One small page says little about the others, and a slow line would need long for many large ones.
+    const { transfersInFlightMax: usual } = this.#env.config;
+    const copiesMax = this.#smallPages >= usual ? WIDER_TIMES * usual : usual;
     const isBacklogged = ({ source }: Copy): boolean => source !== undefined && hasBacklog(this.#env, source);
     for (const partition of missing) {
       if ([...this.#copies.values()].filter(isBacklogged).length >= BACKLOGGED_MAX) break;
-      if (this.#copies.size >= this.#env.config.transfersInFlightMax * (this.#isWide ? WIDER_TIMES : 1)) break;
+      if (this.#copies.size >= copiesMax) break;
       if (this.#copies.has(partition) || this.#ready.has(partition) || awaited.has(partition)) continue;
       const copy: Copy = {
         partition,

@@ -121,7 +121,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       trap: "After a reload, a member downloads every large value that it reads, although its disk has it.",
       bug: "A coordinator that is still reading its copy does not ask the others to hold back a large record.",
       ...by("slow-line-holder-reads-its-own-copy"),
-      find: "isUnread: known === undefined && list.counted.includes(self),",
+      find: "isUnread: known === undefined && isHolder,",
       replace: "isUnread: false,",
     },
     "guests-value-from-every-holder": {
