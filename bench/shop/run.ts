@@ -92,10 +92,13 @@ async function inNewCluster<Result>(count: number, work: (pages: Page[], link: s
 
 const measured: Record<"first" | "reload" | "together", Opening>[] = [];
 for (let round = 0; round < rounds; round++) {
-  const alone = await inNewCluster(1, async (pages, link) => ({
-    first: await measure(pages, (page) => page.goto(link)),
-    reload: await measure(pages, (page) => page.reload()),
-  }));
+  const alone = await inNewCluster(1, async (pages, link) => {
+    const first = await measure(pages, (page) => page.goto(link));
+    // A service worker that is still downloading the build would slow the reload down.
+    await pages[0]!.evaluate("navigator.serviceWorker.ready.then(() => undefined)");
+    await pause(POLL_MS);
+    return { first, reload: await measure(pages, (page) => page.reload()) };
+  });
   const together = await inNewCluster(tabs, (pages, link) => measure(pages, (page) => page.goto(link)));
   measured.push({ ...alone, together });
 }
