@@ -24,6 +24,8 @@ import { TABS, joinTabring, openShardedBaseline, startSeed } from "../systems.ts
 import { type Tabs, totalOf } from "../tabs.ts";
 
 const IDLE_TURNS = 2;
+/** After a load, links take ten seconds to become quiet, and the browser collects its garbage for about as long again. */
+const SETTLING_ROUNDS = 20;
 
 /** The medians of one system's turns. */
 export interface ScaleRow extends Setting, Figures, CpuSplit, Grouping, WarmUp {
@@ -82,6 +84,7 @@ export async function* scale(job: Job): AsyncGenerator<ScaleRow | RatioRow> {
   yield ratioRow(what, cpuOf(many), `${TABS} tabs`, cpuOf(few));
 
   progress("idle");
+  await pause(SETTLING_ROUNDS * plan.roundMs);
   const idle = { ours: [] as number[], bare: [] as number[] };
   for (let turn = 0; turn < IDLE_TURNS; turn++) {
     const [ours, bare] = await Promise.all([idleCpuMs(job), idleCpuMs(baselineJob)]);

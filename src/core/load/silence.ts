@@ -19,7 +19,7 @@ export const BACKLOG_MS_MAX: Millis = 30 * 60_000;
 /** A backlog is over once it has not been reported for this long. Packet loss can delay a few reports. */
 export const BACKLOG_ENDS_MS: Millis = 2_000;
 /** How long a link still counts as slow after its last backlog. */
-const SLOW_FOR_MS: Millis = 60_000;
+export const SLOW_FOR_MS: Millis = 60_000;
 /** Above this size, a record takes more than a second at 100 kbit. */
 export const LARGE_BYTES = 16_384;
 /** Sent in place of a digest that a holder does not know yet. A record has this digest as rarely as any other. */

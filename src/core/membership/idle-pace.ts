@@ -35,6 +35,8 @@ const UPKEEP: ReadonlySet<Message["kind"]> = new Set([
   "ping",
   "pong",
   "gossip-digest",
+  // The load of a busy node is gossiped for another minute while it decays.
+  "load-news",
   "view-request",
   "view-reply",
   // A guest is told its standing with each view reply.

@@ -14,7 +14,7 @@
  */
 
 import { TokenBucket } from "../../base/token-bucket.ts";
-import { isSlowLink } from "../load/silence.ts";
+import { SLOW_FOR_MS } from "../load/silence.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { PreferenceList } from "../ring/ring.ts";
@@ -52,9 +52,11 @@ export class ReadTargets {
 
   /** Whether this node, which holds no copy, coordinates a partial read instead of forwarding the get. */
   readsDirectly(list: PreferenceList, quorum: Quorum): boolean {
-    const { self, isRouting } = this.#env;
+    const { self, now, isRouting } = this.#env;
+    // A backlog of small requests says nothing about the line, because a busy processor causes one too.
+    const isSlowLink = (node: NodeId): boolean => now - this.#env.progressAt(node, "bulk", "background") < SLOW_FOR_MS;
     // A forwarded get crosses a route or a slow link once, and its value comes back once.
-    if (isRouting === true || list.counted.some((node) => node === self || isSlowLink(this.#env, node))) return false;
+    if (isRouting === true || list.counted.some((node) => node === self || isSlowLink(node))) return false;
     return this.standbyOf(list, quorum).length > 0;
   }
 
