@@ -24,7 +24,7 @@ import { TABS, joinTabring, openShardedBaseline, startSeed } from "../systems.ts
 import { type Tabs, totalOf } from "../tabs.ts";
 
 const IDLE_TURNS = 2;
-/** After a load, links take ten seconds to become quiet, and the browser collects its garbage for about as long again. */
+/** After a load, links take ten seconds to become quiet, and the browser collects garbage for as long again. */
 const SETTLING_ROUNDS = 20;
 
 /** The medians of one system's turns. */

@@ -12,6 +12,7 @@ import { InterimCopies } from "./backup/interim-copies.ts";
 import { PartitionReadServer } from "./backup/partition-read-server.ts";
 import type { PartitionReader } from "./backup/partition-reader.ts";
 import { ChannelRouter } from "./channels/channel-router.ts";
+import { Announcements } from "./follow/announcements.ts";
 import { FollowRelay } from "./follow/follow-relay.ts";
 import { type FollowReplies, FollowServer } from "./follow/follow-server.ts";
 import { Follower } from "./follow/follower.ts";
@@ -187,6 +188,7 @@ export class NodeParts {
   partitionReader: PartitionReader | undefined;
   readonly interimCopies: InterimCopies;
   readonly pageServer: PartitionReadServer;
+  readonly announcements: Announcements;
   readonly followServer: FollowServer;
   readonly follower: Follower;
   readonly followRelay: FollowRelay;
@@ -276,7 +278,9 @@ export class NodeParts {
     };
     const answersFor = (partition: Partition) => this.eligibility.answersFor(partition);
     const newReader: NewPageReader = (ended) => new PageReader(env, this.replica, this.hints, ended);
+    this.announcements = new Announcements(env, (to, version) => followers.tell(to, version));
     this.followServer = new FollowServer(env, this.writeLog, newReader, this.hints, {
+      announce: (to, version) => this.announcements.add(to, version),
       answersFor,
       isSending: (key, to, begunBy) => this.puts.isSending(key, to, begunBy),
       ...followers,

@@ -167,6 +167,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     gossip: parts.gossip.memory,
     hints: parts.hints.memory,
     hedging: parts.hedging.memory,
+    announcements: parts.announcements.memory,
     knownServer: parts.knownServer.memory,
     readTargets: parts.readTargets.memory,
     progress: parts.progress.memory,

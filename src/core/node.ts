@@ -376,7 +376,7 @@ export class MemberNode {
       this.#parts.collector!.start(request, timeoutMs),
     closing: () => {
       this.access?.ledger.save();
-      this.#parts.followServer.announcements.flush();
+      this.#parts.announcements.flush();
       this.#parts.replica.flush();
       this.#parts.fence.onClosing();
       this.#parts.replica.sharedFlush.begin();
@@ -459,7 +459,7 @@ export class MemberNode {
       this.#parts.follower.onTimer();
       this.#parts.followRelay.onTimer();
     },
-    versions: () => this.#parts.followServer.announcements.flush(),
+    versions: () => this.#parts.announcements.flush(),
     relay: () => this.#parts.followRelay.onTimer(),
     "hint-scan": () => this.#parts.handoff.onScanTimer(),
     "slow-peers": () => this.#parts.slowPeers.onTimer(),

@@ -33,7 +33,6 @@ import type { PageOrder, PageRead } from "./page-order.ts";
 import type { NewPageReader, PageReader } from "./page-reader.ts";
 import { type Change, RecentChanges, UNCERTAIN_DIGEST } from "./recent-changes.ts";
 import { WindowIndex } from "./window-index.ts";
-import { Announcements } from "./announcements.ts";
 
 const PAGES_MAX = 256;
 const LEASES_FACTOR = 16;
@@ -51,6 +50,8 @@ export interface FollowReplies {
 
 export interface FollowServerActions extends FollowReplies {
   answersFor(partition: Partition): boolean;
+  /** Sends a version whose value another holder sends, perhaps a little later; see `announcements.ts`. */
+  announce(to: NodeId, version: FollowVersion): void;
   /** Whether a put of the key that this node began by `begunBy` is still on its way to the node's replica. */
   isSending(key: Key, to: NodeId, begunBy: Millis): boolean;
 }
@@ -70,7 +71,6 @@ export class FollowServer {
   readonly #hints: HintIndex;
   readonly #node: FollowServerActions;
   readonly reader: PageReader<Order>;
-  readonly announcements: Announcements;
   /** The position of the latest change that this node's own follower may not have been told of. */
   withheldAt: LogPosition = 0;
   #lastLarge: { readonly key: Key; readonly set: DvvSet; readonly at: Millis } | undefined;
@@ -91,7 +91,6 @@ export class FollowServer {
     this.reader = newReader<Order>((order, page) => this.#onRead(order, page));
     this.#hints = hints;
     this.#node = actions;
-    this.announcements = new Announcements(env, (to, version) => actions.tell(to, version));
     this.#leases = new Leases(LEASES_FACTOR * env.config.followedMax);
     this.#ownLeases = new Leases(LEASES_FACTOR * env.config.followedMax, Infinity);
   }
@@ -101,8 +100,7 @@ export class FollowServer {
   }
 
   get memory(): unknown {
-    const leases = [this.#leases.memory, this.#ownLeases.memory];
-    return { pages: this.reader.pages, leases, early: this.#early, announcements: this.announcements.memory };
+    return { pages: this.reader.pages, leases: [this.#leases.memory, this.#ownLeases.memory], early: this.#early };
   }
 
   /**
@@ -249,7 +247,7 @@ export class FollowServer {
         wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
     for (const [node, isWanted] of wantsValue)
       if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
-      else if (!isLarge) this.announcements.add(node, { kind: "follow-version", key, clock: set.clock });
+      else if (!isLarge) this.#node.announce(node, { kind: "follow-version", key, clock: set.clock });
   }
 
   #isLikelySender(key: Key, follower: NodeId): boolean {
