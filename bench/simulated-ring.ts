@@ -2,7 +2,7 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 import { Prng } from "../src/base/prng.ts";
-import { defaultConfig, parametersFrom, storeDefaults } from "../src/core/protocol/config.ts";
+import { defaultConfig, parametersFrom } from "../src/core/protocol/config.ts";
 import type { Key, NodeId, OperationId } from "../src/core/protocol/identifiers.ts";
 import type { ClientResult } from "../src/core/protocol/message.ts";
 import { standingView } from "../src/lab/worlds/preformed-view.ts";
@@ -91,7 +91,7 @@ export class SimulatedRing {
     return {
       id,
       name: id,
-      config: { ...defaultConfig, ...storeDefaults, zone: id, linksMax: this.#linksMax },
+      config: { ...defaultConfig, zone: id, linksMax: this.#linksMax },
       seeds: this.ids.slice(0, 1),
     };
   }

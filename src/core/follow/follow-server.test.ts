@@ -49,6 +49,7 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
       answersFor: () => true,
       reply: (_, reply) => (reply.kind === "follow-page" ? pages.push(reply) : renewals.push(reply)),
       tell: () => undefined,
+      announce: () => undefined,
     },
   );
   const ask = (asked: Partial<FollowRequest>) => {
