@@ -169,7 +169,7 @@ export class KeyReservations {
   #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
     const [{ now }, doubt] = [this.#env, this.#doubts.get(key)];
     if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
-    if (!doubt.among.some((to) => this.#comesFrom(to, from, write))) return false;
+    if (!doubt.among.some((to) => this.#comesFrom(to, from, key, write))) return false;
     if (write.operation > doubt.operation) return true;
     // The sender rejects this node's put, which loses the tie. But after a failover, a node without a reservation may
     // accept it, so its record gets time to arrive. A later acceptance is superseded when the update runs again.
@@ -182,7 +182,7 @@ export class KeyReservations {
     const [holder, ...waiting] = this.#queues.get(key) ?? [];
     // Two nodes that have passed their puts to each other would both wait. The lower operation id goes first.
     const mustYield = ({ from, what: { write } }: Put) =>
-      this.#comesFrom(holder!.among![0], from, write) && write.operation > holder!.what.write.operation;
+      this.#comesFrom(holder!.among![0], from, key, write) && write.operation > holder!.what.write.operation;
     for (const put of waiting.filter(mustYield)) this.#reject(put);
   }
 
@@ -280,9 +280,11 @@ export class KeyReservations {
   }
 
   /** Whether the write may have had its first check on the device to which this node has passed its own put. */
-  #comesFrom(to: NodeId | undefined, from: NodeId, write: ClientWrite): boolean {
+  #comesFrom(to: NodeId | undefined, from: NodeId, key: Key, write: ClientWrite): boolean {
     const { ring, self, config } = this.#env;
-    if (to === undefined || write.needsOtherDevice === true) return false;
+    // A put keeps its flag when it is passed to a fallback, although the sender has checked it and reserved the key.
+    const isAtFallback = this.#zoneOf(from) !== config.zone && this.#env.listOf(key)?.counted.includes(self) === false;
+    if (to === undefined || (write.needsOtherDevice === true && !isAtFallback)) return false;
     // A put that another tab of this device has passed on does not say where it came from.
     const isRelayed = from !== self && ring !== undefined && memberOf(ring.view, from)?.zone === config.zone;
     return isRelayed || this.#zoneOf(from) === this.#zoneOf(to);
