@@ -6,6 +6,7 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
+import { stripVTControlCharacters } from "node:util";
 import { NotReadyError } from "../src/base/errors.ts";
 import { Prng } from "../src/base/prng.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
@@ -21,6 +22,8 @@ const ACTIONS_SHOWN_MAX = 10;
 /** Playwright has no error classes for a page that has gone. A "Call log" belongs to a wait for the page's content. */
 const PAGE_GONE =
   /^\w+\.\w+: .*(closed|crashed|destroyed|detached|disposed|navigat|find context)|Call log:|has no open tab/i;
+/** An assertion about a page that has already closed fails at once, and has no "Call log". */
+const PAGE_ASSERTION = /^expect\((locator|page)\)\./m;
 
 interface RunningAction {
   readonly interruption: AbortController;
@@ -172,8 +175,7 @@ export class RandomFaults {
     try {
       result = await this.#plan.actions[name]!(device, { id, signal, random: randomOf(prng) });
     } catch (thrown) {
-      const isPageGone = thrown instanceof Error && (thrown.name === "AbortError" || PAGE_GONE.test(thrown.message));
-      if (!signal.aborted || !isPageGone) {
+      if (!signal.aborted || !isAboutLostPage(thrown)) {
         this.#culprit ??= `in the action "${name}" (${id}), which began at ${seconds(startMs)} s`;
         throw thrown;
       }
@@ -215,6 +217,12 @@ export class RandomFaults {
 
 const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
 const randomOf = (prng: Prng) => (): number => prng.uint32() / 2 ** 32;
+
+function isAboutLostPage(thrown: unknown): boolean {
+  if (!(thrown instanceof Error)) return false;
+  const message = stripVTControlCharacters(thrown.message);
+  return thrown.name === "AbortError" || PAGE_GONE.test(message) || PAGE_ASSERTION.test(message);
+}
 
 function customFault(fault: NonNullable<RandomFaultsOptions["customFaults"]>[string]): FixtureFault {
   return {

@@ -74,6 +74,23 @@ test("an action that a reload, a crash or a custom fault ends is reported as int
   }
 });
 
+test("an assertion about a page that a fault has closed counts as interrupted", async ({ tabring }) => {
+  await tabring.device("ada");
+  const { actions } = await tabring.randomFaults({
+    ...BRIEF,
+    faults: [],
+    customFaults: { reopen: (device, { interrupt }) => (interrupt(), device.reopen()) },
+    actions: {
+      async look({ page }, { id }) {
+        if (id !== "ada-2") return;
+        await page.waitForEvent("close");
+        await expect(page.locator("body"), "the page is saved").toHaveAttribute("data-saved", "true");
+      },
+    },
+  });
+  expect(actions[1]).toMatchObject({ outcome: "interrupted", error: { message: expect.stringMatching(/is saved/) } });
+});
+
 test("an action's own error fails the run with its schedule, even during an interruption", async ({ tabring }) => {
   await tabring.device("ada");
   const run = (buggy: RandomFaultsOptions["actions"][string]) =>
