@@ -7,7 +7,7 @@ import { BLANK } from "../base/blank.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, equal } from "../core/replica/dvvset.ts";
 import { type Deadline, within } from "../driver/time-limit.ts";
-import { type Kept, endOf, isAbsence, keptGet, pause, pauseWhile, unanswered } from "./kept-requests.ts";
+import { type Kept, endOf, isAbsence, isComplete, keptGet, pause, pauseWhile, unanswered } from "./kept-requests.ts";
 import type { ReadOptions, RequestHost } from "./request-host.ts";
 import type { NodeHost } from "./node-host.ts";
 import type { Device } from "./device.ts";
@@ -49,7 +49,7 @@ export class DeviceReads {
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
       const got = await keptGet(host, key, options);
-      device.over(key, got.set, got.reached ? since : undefined);
+      device.over(key, got.set, isComplete(got) ? since : undefined);
       return { ...BLANK, ...host.resultOf(key, got), reached: got.reached };
     }
     const isWorthWaiting = () => needsValue && !device.knows(key);
@@ -72,7 +72,9 @@ export class DeviceReads {
       // The tabs of an offline device can form a quorum, but have missed what the others have written.
       const reached =
         got?.reached === true && (device.contact.state !== "offline" || device.contact.speaksForCluster(report));
-      const overlaid = device.over(key, got?.set ?? EMPTY, reached ? since : undefined, { isAnswered: !!got });
+      const overlaid = device.over(key, got?.set ?? EMPTY, isComplete({ reached, report }) ? since : undefined, {
+        isAnswered: !!got,
+      });
       const { stored } = overlaid;
       const read = { stored, reached: reached && device.contact.speaksForCluster(report), report };
       if (got !== undefined) this.#drafts.onRead(key, read, waiting);

@@ -9,7 +9,7 @@ import { isDormant, isGone } from "../core/membership/membership.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import type { DvvSet } from "../core/replica/dvvset.ts";
 import { onDemand } from "../driver/on-demand.ts";
-import { type Kept, isAbsence, keptGet, pause } from "./kept-requests.ts";
+import { type Kept, isAbsence, isComplete, keptGet, pause } from "./kept-requests.ts";
 import type { Got, RequestHost } from "./request-host.ts";
 import type { NodeHost } from "./node-host.ts";
 import type { DeviceFile } from "./device-files.ts";
@@ -105,7 +105,7 @@ export class FileDelivery {
     const since = cache.tick;
     try {
       const got = await keptGet(this.#host, key, {}, true);
-      this.device.over(key, got.set, got.reached ? since : undefined);
+      this.device.over(key, got.set, isComplete(got) ? since : undefined);
       return got;
     } catch (error) {
       if (isAbsence(error) || (error as { readonly code?: unknown }).code === "overloaded") return undefined;

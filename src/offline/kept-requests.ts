@@ -46,6 +46,15 @@ export function isAbsence(error: unknown): boolean {
   return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
 }
 
+/**
+ * Whether a read may replace what the device has cached. If fallbacks filled its quorum, it can have missed a write that
+ * the device has already read, because most of the owners did not answer.
+ */
+export function isComplete({ reached, report }: Pick<Kept<Got>, "reached" | "report">): boolean {
+  const { ownersAnswered, needed, counted } = report;
+  return reached && (ownersAnswered >= needed || 2 * ownersAnswered > counted);
+}
+
 /** The report of a request to which no node replied. */
 export function unanswered(host: Pick<RequestHost, "self">): RequestReport {
   const counts = { counted: 0, ownersNeeded: 0, ownersAnswered: 0, strictNeeded: 0, strictAnswered: 0, inMemory: 0 };

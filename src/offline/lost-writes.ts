@@ -16,7 +16,7 @@ import { generationOf } from "../values/document-keys.ts";
 import { unseenBy } from "../values/version-order.ts";
 import { isManifestKey } from "./device-files.ts";
 import type { Device } from "./device.ts";
-import { keptGet } from "./kept-requests.ts";
+import { isComplete, keptGet } from "./kept-requests.ts";
 import { type Row, includes } from "./outbox-row.ts";
 import type { Receipt } from "./receipts.ts";
 import type { ReportingHost } from "./stale-rows.ts";
@@ -119,7 +119,7 @@ export class LostWrites {
       for (const old of saved) if (includes(receipt, old)) receipts.replace(old);
     }
     receipts.checked.add(key);
-    if (got?.reached === true) device.over(key, got.set, tick);
+    if (got !== undefined && isComplete(got)) device.over(key, got.set, tick);
     return fates;
   }
 

@@ -5,7 +5,7 @@
  * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes, with least-recently-used eviction. Each tab enforces the
  * limits for the records that it knows, and for all records once it has read them (`cache-reader.ts`).
  *
- * A quorum's reply replaces the cached record, and a reply from fewer nodes is merged with it. If the ring has
+ * The reply of a quorum of owners replaces the cached record, and any other reply is merged with it. If the ring has
  * continued without some members, a member merges even a quorum's reply, so that its page keeps the values that only
  * they hold.
  */

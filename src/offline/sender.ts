@@ -28,7 +28,7 @@ import {
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, covers } from "../core/replica/dvvset.ts";
 import { loanIn } from "../driver/request-errors.ts";
-import { isAbsence, keptGet, pause, pauseWhile } from "./kept-requests.ts";
+import { isAbsence, isComplete, keptGet, pause, pauseWhile } from "./kept-requests.ts";
 import { type Batch, Batches } from "./batches.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors } from "./dated-rows.ts";
@@ -243,7 +243,8 @@ export class Sender {
     if (larger) got = await get(larger);
     const [{ set }, report] = [got, device.reportOf(key, got)];
     const reached = got.reached && device.contact.speaksForCluster(report);
-    const read = { stored: device.over(key, set, reached ? since : undefined).stored, reached, report };
+    const { stored } = device.over(key, set, isComplete({ reached, report }) ? since : undefined);
+    const read = { stored, reached, report };
     drafts.onRead(key, read, waiting);
     this.calls.endTaken(key);
     return read;
