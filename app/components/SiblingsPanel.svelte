@@ -81,8 +81,9 @@
       <h2 id="siblings-title">{readable.length > 0 ? "Which cart is right?" : "This cart cannot be read"}</h2>
       {#if cart.versions.length > 1}
         <p>
-          This cart was changed in tabs that had not heard from each other. So there are {cart.versions.length} versions (siblings).
-          The shop keeps {cart.versions.length === 2 ? "both" : "all"} and asks you.
+          This cart was changed in tabs that had not heard from each other. So there are
+          {cart.versions.length} versions (siblings). The shop keeps
+          {cart.versions.length === 2 ? "both" : "all"} and asks you.
         </p>
       {/if}
       {#if readable.length < cart.versions.length}

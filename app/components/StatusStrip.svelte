@@ -8,7 +8,8 @@
 
   let { cluster }: { cluster: ClusterState } = $props();
 
-  const status = $derived(cluster.status);
+  /** A tab that is only busy is not away. The count of tabs that answer still shows it. */
+  const status = $derived(cluster.status?.onlySlow ? { ...cluster.status, state: "online" as const } : cluster.status);
   const tabs = $derived(cluster.nodes.filter((node) => !isServer(node)));
   const answering = $derived(tabs.filter(({ node }) => cluster.hears(node)).length);
   /** A stopped node has no current information about other nodes, so none is shown. */

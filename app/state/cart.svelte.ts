@@ -34,7 +34,7 @@ import { CARTS, afterRead, contains, decoded, latest, versionsOf } from "./cart-
 import type { Version, Versions } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 import { randomHex } from "./hash.ts";
-import { isFromOwner, reachesAll } from "./kept-put.ts";
+import { isFromOwner } from "./kept-put.ts";
 import { type ReleasedChange, dropReleasedChanges, releasedChanges } from "./released-changes.ts";
 import { RememberedCart } from "./remembered-cart.ts";
 import { Rereader } from "./rereader.ts";
@@ -322,7 +322,8 @@ export class CartState {
   async #repair(read: Read | undefined): Promise<boolean> {
     const found = read === undefined ? [] : versionsOf(read);
     // The cluster has continued without the nodes that held this cart, so this device restores it.
-    const isLost = read?.reached === true && reachesAll(this.#store.status) && (read.local ?? found.length === 0);
+    const isLost =
+      read?.reached === true && this.#store.status.state === "online" && (read.local ?? found.length === 0);
     const refused = this.progress?.error === undefined ? undefined : this.#last?.operation;
     const isUnsent = (version: Version): boolean =>
       version.operation === refused || (version.dots.length === 0 && !found.some((other) => contains(other, version)));

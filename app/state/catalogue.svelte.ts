@@ -13,7 +13,6 @@ import type { Store } from "../../src/api.ts";
 import { NotReadyError, OverloadedError, QuorumError } from "../../src/base/errors.ts";
 import { books, shelves, type Book, type Shelf } from "../shop/books.ts";
 import { CatalogueRecords, indexed } from "./catalogue-records.ts";
-import { reachesAll } from "./kept-put.ts";
 import { overAll, pause } from "./waiting.ts";
 
 const AT_ONCE = 6;
@@ -110,7 +109,7 @@ async function read(records: CatalogueRecords, store: Store, signal: AbortSignal
   await overAll(marker?.shelves ?? [], AT_ONCE, signal, async (id) => {
     const shelf = await records.shelf(id);
     if (shelf !== undefined) found.push(shelf);
-    else if (!reachesAll(store.status) || !shelves.some((own) => own.id === id))
+    else if (store.status.state !== "online" || !shelves.some((own) => own.id === id))
       throw new NotReadyError(`The shelf ${id} has not arrived yet.`);
   });
   signal.throwIfAborted();

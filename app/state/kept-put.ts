@@ -68,8 +68,3 @@ export function isFromOwner({ report }: Pick<GetResult, "report">): boolean {
 export function enoughAnswer(status: StoreStatus, replicas: number): boolean {
   return status.reachable >= Math.min(replicas, status.members);
 }
-
-/** Whether a record that a read does not find is really missing. A store is also online while a member is slow. */
-export function reachesAll({ state, reachable, members }: StoreStatus): boolean {
-  return state === "online" && reachable === members;
-}

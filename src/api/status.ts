@@ -29,8 +29,7 @@ export interface StoreStatus {
    * - "joining": the node is a member, but is still copying partitions or comparing them with other replicas. For up
    *   to ten seconds, it can also be making its first link to another member that is running.
    * - "leaving": the node is transferring its data to other nodes before it leaves permanently.
-   * - "online": all members are reachable, or only slow to answer. `reachable` does not count the slow ones. A member
-   *   that stays silent for a few seconds is unreachable.
+   * - "online": all members are reachable.
    * - "degraded": some members are unreachable, or this node's disk rejects new data.
    * - "alone": no member on another device is reachable. In a cluster of one device, it means that no other tab is,
    *   and a single member is "online".
@@ -39,6 +38,11 @@ export interface StoreStatus {
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
   /** A description of the state that is suitable for showing to users. For a guest, it describes `guest`. */
   readonly reason: string;
+  /**
+   * True while the state is "degraded" or "alone" only because members that are still linked are slow to answer, as busy
+   * tabs are. A page need not warn about that: within a few seconds, each of them answers or counts as unreachable.
+   */
+  readonly onlySlow?: true;
   /**
    * True once the store has closed because its person has gone: `signOut` was called in any tab, the login reported
    * nobody or another user, or `forgetCluster` deleted the guest. The store's live values are then empty.

@@ -105,23 +105,26 @@ function statesOf(store: TabringStore): string[] {
 test.each([
   [2, "alone"],
   [3, "degraded"],
-])('among %i nodes, a silent member leaves the state "online" until it is down, and then "%s"', async (size, end) => {
+])('among %i nodes, a silent member makes the state "%s", and is only slow until it is down', async (size, state) => {
   cluster = new MemoryCluster("test");
-  // The nodes are tabs of one device. A device that hears no other device is "alone" sooner.
+  // The nodes are tabs of one device. A device that hears no other device must assume that it is offline.
   cluster.partsOf = () => ({ zone: "laptop" });
   for (let n = 1; n <= size; n++) await cluster.open(n);
   await cluster.clock.pass(20_000);
   const first = cluster.stores[0]!;
-  const states = statesOf(first);
+  const announced: StoreStatus[] = [];
+  first.on("status", (status) => void announced.push(status));
   const reachability = () => first.nodes().find(({ node }) => node === nodeId(2))!.reachability;
   for (const other of [1, 3]) cluster.hub.cut(nodeId(other), nodeId(2));
   while (reachability() === "up") await cluster.clock.pass(100);
+  await cluster.clock.pass(200);
   expect(reachability()).toBe("suspect");
-  expect(stateOf(first)).toEqual(["online", `${size - 1} of ${size} nodes are reachable. 1 node is slow to answer.`]);
-  expect(states).not.toContain(end);
+  expect(announced.at(-1)).toMatchObject({ state, onlySlow: true, reachable: size - 1 });
+  expect(first.status.reason).toMatch(/ 1 node is linked, but slow to answer\./);
   await cluster.clock.pass(10_000);
   expect(reachability()).toBe("down");
-  expect(states.at(-1)).toBe(end);
+  expect(announced.at(-1)).toMatchObject({ state });
+  expect(announced.at(-1)).not.toHaveProperty("onlySlow");
 });
 
 /** Restarts the first of three nodes, while the third is closed or cannot be linked. */

@@ -171,7 +171,6 @@ export function statusOf(
       ? 0
       : others.filter((info) => info.reachability === "down" && expectedLinks.has(info.node)).length;
   const missing = keepers.length - reachable - late - connecting;
-  const reachMessage = `${reachable} of ${count(keepers.length, "node")} are reachable.`;
 
   const stateWithReason = (): [StoreStatus["state"], string] => {
     if (closure !== undefined)
@@ -192,7 +191,7 @@ export function statusOf(
       return ["alone", dormant > 0 ? "No node that holds data is online." : "No node of this cluster keeps data yet."];
     if (connecting > 0 && (missing === 0 || isAlone))
       return ["joining", `This node is connecting to ${count(connecting, "other node")}.`];
-    if (isAlone && others.length > 0 && (isLight || late === 0)) {
+    if (isAlone && others.length > 0) {
       if (isLight) return ["alone", `None of ${count(others.length, "node")} is reachable from this light client.`];
       const isOne = others.length === 1;
       return [
@@ -203,12 +202,10 @@ export function statusOf(
     // An offline device soon declares the others dormant, which must not make it look online.
     if (contact === "offline" || (contact === "alone" && reachable < keepers.length))
       return ["alone", "No node on another device is reachable."];
-    if (missing > 0) return ["degraded", reachMessage];
+    if (missing > 0 || late > 0) return ["degraded", `${reachable} of ${count(keepers.length, "node")} are reachable.`];
     // A member that has just joined or returned holds its partitions before it may answer reads of them.
     if (node.phase === "joining")
       return ["joining", "This node is comparing its data with other replicas before it serves reads."];
-    if (late > 0)
-      return ["online", `${reachMessage} ${count(late, "node")} ${late === 1 ? "is" : "are"} slow to answer.`];
     if (isLight && keepers.length === 1) return ["online", "The cluster's one member is reachable."];
     return [
       "online",
@@ -216,6 +213,9 @@ export function statusOf(
     ];
   };
   let [state, reason] = stateWithReason();
+  const lacksMembers = state === "degraded" || state === "alone";
+  const isOnlySlow = lacksMembers && late > 0 && missing === 0 && !isLight && contact !== "offline";
+  if (isOnlySlow) reason += ` ${count(late, "node")} ${late === 1 ? "is" : "are"} linked, but slow to answer.`;
   if (dormant > 0 && state !== "closed")
     reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
   // Reachable tabs of this browser, and members that are ignored as dormant, would otherwise suggest a second copy.
@@ -243,6 +243,7 @@ export function statusOf(
     state,
     reason,
     ...(closure?.data === "signed-out" && { signedOut: true }),
+    ...(isOnlySlow && diskRefusal === undefined && { onlySlow: true }),
     ...(jump && { clockJumpMs: jump.byMs }),
     diskRefusal,
     rtcRefusal,
