@@ -39,8 +39,8 @@ export interface StoreStatus {
   /** A description of the state that is suitable for showing to users. For a guest, it describes `guest`. */
   readonly reason: string;
   /**
-   * True while the state is "degraded" or "alone" only because members that are still linked are slow to answer, as busy
-   * tabs are. A page need not warn about that: within a few seconds, each of them answers or counts as unreachable.
+   * True while the state is "degraded" or "alone" only because members that are still linked are slow to answer, as
+   * busy tabs are. A page need not warn about that, because they answer or count as unreachable within seconds.
    */
   readonly onlySlow?: true;
   /**

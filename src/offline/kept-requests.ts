@@ -47,8 +47,8 @@ export function isAbsence(error: unknown): boolean {
 }
 
 /**
- * Whether a read may replace what the device has cached. If fallbacks filled its quorum, it can have missed a write that
- * the device has already read, because most of the owners did not answer.
+ * Whether a read may replace what the device has cached. If fallbacks filled its quorum, it can have missed a write
+ * that the device has already read, because most of the owners did not answer.
  */
 export function isComplete({ reached, report }: Pick<Kept<Got>, "reached" | "report">): boolean {
   const { ownersAnswered, needed, counted } = report;
