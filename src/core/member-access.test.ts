@@ -168,6 +168,13 @@ describe("in a crowd", () => {
     expect(offers).toHaveBeenCalledTimes(count);
   });
 
+  test("a channel whose name merely contains a guest's scope is not sent to that guest", () => {
+    const { guests } = crowd();
+    const message = { channel: "to/s0", text: "", to: undefined, author: guests[0]!.node, stream: 1, sequence: 1 };
+    guests[0]!.send({ kind: "channel-message", ...message, covered: [] });
+    expect(guests.flatMap((guest) => guest.received("channel-message"))).toEqual([]);
+  });
+
   test("a quota spans three members, and its figure stays current, without a search of any partition", () => {
     const { bench, ids, join } = crowd(3);
     const tabs = ids.map((member) => join(99, member));

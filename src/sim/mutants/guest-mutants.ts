@@ -95,8 +95,8 @@ export const guestMutants = mutantsIn<Mutant>({
     "guest-hears-every-channel": {
       trap: "A guest overhears other channels.",
       bug: "The right to listen is not checked.",
-      caughtBy: ["no-leak"],
-      guestSeed: 1,
+      caughtBy: ["test"],
+      test: { file: "core/member-access.test.ts", title: "merely contains a guest's scope" },
       find: 'rights.can("listen", message.channel)',
       replace: "true",
     },

@@ -167,7 +167,8 @@ export const indexMutants = mutantsIn<Mutant>({
     "expires-minutes-early": {
       trap: EARLY,
       bug: "The expiry times are compared in units of 1,000 seconds.",
-      ...bySeed(22, "expiry"),
+      caughtBy: ["test"],
+      test: { file: "core/dynamodb/catalog/catalog.test.ts", title: "an item expires at its time in seconds" },
       find: "String(Math.floor(ms))",
       replace: "String(Math.floor(ms / 1e6))",
     },

@@ -74,7 +74,7 @@ describe("the list of mutants", () => {
     const needless = listed.filter((name) => !bySeeds.includes(name));
     expect(unlisted, "Write a scenario or a test that catches each of these mutants").toEqual([]);
     expect(needless, "Remove these mutants from caught-by-seeds.txt").toEqual([]);
-    expect(listed.length, "Lower this number when the list shrinks, and never raise it").toBe(199);
+    expect(listed.length, "Lower this number when the list shrinks, and never raise it").toBe(197);
   });
 
   test("no two mutants make the same change", () => {
