@@ -1,6 +1,7 @@
 /** Tests that an isolated member tab does not accept updates in place of the only server. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
+import { TooManySiblingsError } from "../base/errors.ts";
 import { nodeId } from "../memory-cluster.ts";
 import { RowRequests } from "./row-requests.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
@@ -57,4 +58,18 @@ test("an update that goes through a member takes turns with those at the server"
     await cluster.during(Promise.all([appending, append(server.store, `bob ${ms}`)]));
   }
   expect((await cluster.during(lists(server.store).get("a"))).values.map(({ length }) => length)).toEqual([20]);
+});
+
+test("an update of a key with a conflict outlasts a reservation that rejects it many times", async () => {
+  const cluster = await OfflineCluster.of(3);
+  const [ada, bob] = [cluster.tabs[0]!.store, cluster.tabs[1]!.store];
+  await cluster.during(Promise.all([lists(ada).put("a", ["bread"]), lists(bob).put("a", ["bread", "milk"])]));
+  const { value, values } = await cluster.during(lists(ada).get("a"));
+  expect(values).toHaveLength(2);
+  const send = vi.spyOn(RowRequests.prototype, "send");
+  onTestFinished(() => send.mockRestore());
+  for (let i = 0; i < 14; i++) send.mockRejectedValueOnce(new TooManySiblingsError(1));
+  await cluster.during(append(ada, "eggs"));
+  await cluster.pass(60_000);
+  expect((await cluster.during(lists(bob).get("a"))).value).toEqual([...value!, "eggs"]);
 });

@@ -25,6 +25,7 @@ import {
   TooManySiblingsError,
   WriteTooOldError,
 } from "../base/errors.ts";
+import { SIBLING_BYTES_MAX } from "../base/limits.ts";
 import type { Key, Millis } from "../core/protocol/identifiers.ts";
 import { EMPTY, covers } from "../core/replica/dvvset.ts";
 import { loanIn } from "../driver/request-errors.ts";
@@ -327,10 +328,10 @@ export class Sender {
     else if (loanIn(error) === undefined) {
       const isInvalid = error instanceof AccessError && error.reason === "invalid";
       const isWaiting = sent.draft?.caller !== undefined;
-      // An update that leaves no sibling always fits. Tabs keep rejecting it only while their views of the ring differ,
-      // so that this device's reads miss the version that they have.
+      // Tabs keep rejecting an update that fits only while this device's reads miss the version that they have, or
+      // while they have reserved the key for a write that is stuck on a link.
       const isUninformed =
-        error instanceof TooManySiblingsError && sent.last.spared?.length === 0 && contact.state !== "server";
+        error instanceof TooManySiblingsError && this.#isUpdateThatFits(sent.last) && contact.state !== "server";
       if (isUninformed || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
         this.#batches.backOff(sent.last);
         return this.#release(key);
@@ -346,6 +347,16 @@ export class Sender {
       if (isWaiting) return this.calls.fail(sent.draft, error);
     }
     if (row !== undefined && outbox.has(row)) await this.#onRefusal(row, error);
+  }
+
+  /** An update adds no sibling, so only the size of those that it leaves can keep it out of its key. */
+  #isUpdateThatFits({ key, spared, write }: Row): boolean {
+    if (spared === undefined) return false;
+    const bytes = [...this.#device.cache.get(key).siblings, write].reduce(
+      (sum, one) => sum + (one?.value?.length ?? 0),
+      0,
+    );
+    return spared.length === 0 || bytes <= SIBLING_BYTES_MAX[this.#host.guest() === undefined ? "member" : "guest"];
   }
 
   /** Returns false if the rejection cannot be due to a race. */
