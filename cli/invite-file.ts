@@ -1,7 +1,7 @@
 /** `--hide-secret`: keeps the invite links out of the server's output, which a service manager or a container logs. */
 
 import { resolve } from "node:path";
-import { exposureWarnings } from "../signaling/folder-layout.ts";
+import { exposureWarnings } from "../signaling/storage/vite-projects.ts";
 import { causeOf, writePrivate } from "../signaling/storage/private-files.ts";
 
 /** Saves the lines that contain the secret in the data folder, and returns what to print instead of `lines`. */
@@ -14,6 +14,6 @@ export async function withoutSecret(lines: readonly string[], secret: string, da
     (error: unknown) => `The invite links could not be saved in ${path}: ${causeOf(error)}.`,
   );
   return lines.flatMap((line) =>
-    line === links[0] ? [where, ...exposureWarnings(path)] : links.includes(line) ? [] : [line],
+    line === links[0] ? [where, ...exposureWarnings(resolve(dataFolder), path)] : links.includes(line) ? [] : [line],
   );
 }

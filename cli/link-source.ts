@@ -6,7 +6,7 @@ import type { Invite } from "../src/api.ts";
 import { parseInvite } from "../src/open/invite.ts";
 import { decodeText, readUserFile } from "../signaling/user-files.ts";
 import { readIdentityFile } from "../signaling/node/seed-identity.ts";
-import { filesFolderOf } from "../signaling/folder-layout.ts";
+import { filesFolderOf } from "../signaling/storage/git-subfolder.ts";
 import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import { recordedAddress } from "../signaling/storage/address-file.ts";
 import { IDENTITY_FILE, hasCode, messageOf, unlessMissing } from "../signaling/storage/private-files.ts";

@@ -1,6 +1,7 @@
 /** `tabring snapshot`: copies a server's data folder, with its tables, while the server keeps running. */
 
-import { filesFolderOf } from "../signaling/folder-layout.ts";
+import { resolve } from "node:path";
+import { filesFolderOf } from "../signaling/storage/git-subfolder.ts";
 import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import { saveSnapshot } from "../signaling/storage/snapshot.ts";
 import { usageFailure } from "./arguments.ts";
@@ -26,7 +27,7 @@ on it other than in place of the original, first create an empty file tabring.co
     if (folder === "-") throw usageFailure("A snapshot is a folder, so it cannot go to a pipe", "Name a new folder");
     const from = filesFolderOf(flags["data"] ?? DEFAULT_DATA_FOLDER);
     const options = { isPartialOk: "partial" in flags, signal };
-    const { cluster, keys, bytes, hasTables, isComplete } = await saveSnapshot(from, filesFolderOf(folder), options);
+    const { cluster, keys, bytes, hasTables, isComplete } = await saveSnapshot(from, resolve(folder), options);
     const contents = `${counted(keys, "key")} and ${hasTables ? "the" : "no"} tables (${shownSize(bytes)})`;
     if (isJson) await terminal.json({ folder, cluster, keys, bytes, complete: isComplete, tables: hasTables });
     else if (!terminal.isQuiet)

@@ -4,7 +4,7 @@ import { readIdentityFile } from "../signaling/node/seed-identity.ts";
 import { recordedClock } from "../signaling/node/server-clock.ts";
 import { redundancySummary } from "../signaling/node/redundancy.ts";
 import { parseRedundancy } from "../signaling/node/server-report.ts";
-import { filesFolderOf } from "../signaling/folder-layout.ts";
+import { filesFolderOf } from "../signaling/storage/git-subfolder.ts";
 import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";

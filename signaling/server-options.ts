@@ -79,8 +79,8 @@ export interface ServerOptions {
    * The folder for the cluster's secret and the data; ".tabring" by default. Only one server can use it at a time.
    *
    * Its files are readable only by your account, and git ignores them. They are not encrypted, except for the values of
-   * sealed buckets. A new ".tabring" has the database and the secret in its subfolder `.git`, which Vite does not
-   * serve, so do not exclude that name from backups.
+   * sealed buckets. In a Vite project, the secret is also encrypted, with a key in the same folder that Vite does not
+   * serve. Only the plugin from `tabring/vite` keeps Vite from serving the data.
    */
   readonly dataFolder?: string;
   /**
@@ -239,7 +239,10 @@ export interface ServerOptions {
    * An invalid list is rejected at startup. If the function later returns one, the last valid list stays in use.
    */
   readonly iceServers?: IceServers;
-  /** Receives messages for the operator, such as what the server repaired and which peers it refused. */
+  /**
+   * Receives messages for the operator, such as a check's error, what the server repaired and which peers it refused.
+   * By default they go to `console.warn`.
+   */
   readonly onNotice?: (text: string) => void;
   /**
    * Called once if the server cannot store anything until it is restarted: its disk has failed, or its database is
@@ -302,7 +305,9 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
 };
 
 /** Returns a validated copy of the options. @throws InvalidArgumentError */
-export function serverOptions(given: unknown): ServerOptions & { readonly dataFolder: string } {
+export function serverOptions(
+  given: unknown,
+): ServerOptions & Required<Pick<ServerOptions, "dataFolder" | "onNotice">> {
   const options = parseOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
   const { http, https = false, address, staticFolder } = options;
   const dataFolder = resolve(options.dataFolder ?? DEFAULT_DATA_FOLDER);
@@ -344,7 +349,8 @@ export function serverOptions(given: unknown): ServerOptions & { readonly dataFo
   if (staticFolder !== undefined && isFolder(dataFolder) && realpathSync(dataFolder) === realpathSync(staticFolder))
     throw refusal("The folder to serve is the data folder, which holds the secret", "Use two different folders");
   checkMemberOptions(options);
-  return { ...options, dataFolder, ...(options.keep === true && { capacity: options.capacity ?? 1 }) };
+  const { onNotice = (text) => console.warn(`Tabring: ${text}`) } = options;
+  return { ...options, dataFolder, onNotice, ...(options.keep === true && { capacity: options.capacity ?? 1 }) };
 }
 
 /** Checks the ranges of the options that a server shares with tabs. @throws InvalidArgumentError */

@@ -6,13 +6,14 @@ import { dirname, join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
+import { openStore } from "../src/node/index.ts";
 import { parseInvite } from "../src/open/invite.ts";
 import { renewIdentity } from "./storage/data-folder.ts";
 import { FileStorage } from "./storage/file-storage.ts";
 import { refreshIceServers } from "./rooms/ice-refresh.ts";
 import { inviteLines } from "./invite-lines.ts";
 import { startSignaling } from "./server.ts";
-import { type ServerOptions, type TabringServer, startServer } from "./store-server.ts";
+import { type ServerOptions, type TabringServer, check, startServer } from "./store-server.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 
@@ -34,6 +35,24 @@ async function write(...paths: string[]): Promise<void> {
     await writeFile(join(folder, path), path);
   }
 }
+
+test("without `onNotice`, a check's error and the notices about the data folder go to the console", async () => {
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  await (await start()).close();
+  await writeFile(join(folder, "data/tabring.identity"), "x");
+  const notes = check<{ by: string }>({ allow: ({ previous }) => previous!.by === "ada" });
+  const { store, invite } = await start({ keep: true, checks: { notes } });
+  await store.ready();
+  await store.setRole("user", { write: ["notes/"] });
+  const grant = await store.grant({ role: "user", user: "ada", expiresMs: 60_000 });
+  const guest = await openStore({ ...grant, seeds: invite.seeds });
+  onTestFinished(() => guest.close());
+  await expect(guest.bucket("notes").put("a", { by: "ada" })).rejects.toThrow("which the server has logged");
+  expect(warn.mock.calls.flat()).toEqual([
+    expect.stringMatching(/^Tabring: .*tabring\.identity was corrupt/),
+    expect.stringContaining("Cannot read properties of undefined"),
+  ]);
+});
 
 test.each<[object, string]>([
   [{ port: "80" }, "`port`"],

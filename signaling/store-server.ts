@@ -21,11 +21,12 @@ import { TableArchive } from "./table-history/table-archive.ts";
 import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";
 import { credentialsOf, requiringSignature } from "./dynamodb/signature.ts";
-import { chooseFilesFolder, finishLayout } from "./folder-layout.ts";
 import { onlyServer, runningServers } from "./running-servers.ts";
 import { historyFolder } from "./table-history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "./rooms/cluster-rooms.ts";
+import { leaveGitSubfolder } from "./storage/git-subfolder.ts";
+import { exposureWarnings } from "./storage/vite-projects.ts";
 import { originOf } from "./storage/restored-folder.ts";
 import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
@@ -142,7 +143,7 @@ const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes))
  */
 export async function startServer(options?: ServerOptions): Promise<TabringServer> {
   const own = serverOptions(options);
-  const files = await chooseFilesFolder(own.dataFolder);
+  const files = await leaveGitSubfolder(own.dataFolder, own.onNotice);
   const server = await start({ ...own, dataFolder: files }, own.dataFolder);
   const close = server.close.bind(server);
   server.close = () => close().finally(() => runningServers().delete(server));
@@ -164,7 +165,7 @@ export function runningServer(): TabringServer {
 
 /** `outerFolder` is the folder that the user has named, in which scripts look for the certificate. */
 async function start(own: ReturnType<typeof serverOptions>, outerFolder: string): Promise<TabringServer> {
-  const { dataFolder, capacity = 0, iceServers = [], onNotice: notice = () => {} } = own;
+  const { dataFolder, capacity = 0, iceServers = [], onNotice: notice } = own;
   if (capacity === 0 && Object.keys(own.reactions ?? {}).length > 0)
     throw new InvalidArgumentError(
       "Only a server that keeps the data can run `reactions`. Nothing was started. Pass `keep: true`.",
@@ -204,7 +205,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);
-    await finishLayout(outerFolder, dataFolder, own.onNotice ?? console.warn);
+    for (const warning of exposureWarnings(outerFolder, `the data in ${outerFolder}`)) notice(warning);
     if (made !== undefined)
       await keepCertificate(outerFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
@@ -324,7 +325,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     await onStarted(notice);
     watch.check();
     // A mail that is never sent must not go unnoticed.
-    reactions.start(store, transport, own.onNotice ?? console.warn);
+    reactions.start(store, transport, notice);
     if (own.address !== undefined && own.invite?.seeds.includes(address) && store.status.state === "waiting") {
       if (peer !== undefined) void joinThroughBalancer(store, rooms, address);
       else if (directory.toStore.length === 0)

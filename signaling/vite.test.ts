@@ -16,7 +16,7 @@ const PATIENT = { timeout: 60_000 };
 async function project(options?: PluginOptions) {
   const root = await mkdtemp(join(tmpdir(), "tabring-vite-"));
   onTestFinished(async () => {
-    await expect.poll(() => existsSync(join(root, ".tabring/.git/tabring.lock")), PATIENT).toBe(false);
+    await expect.poll(() => existsSync(join(root, ".tabring/tabring.lock")), PATIENT).toBe(false);
     await rm(root, { recursive: true, maxRetries: 3 });
   });
   const links: string[] = [];

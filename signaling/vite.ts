@@ -7,7 +7,7 @@ import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { FUNCTION, InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
 import { type App, runApp } from "./app-host.ts";
 import { dynamoDbLines } from "./dynamodb-lines.ts";
-import { guardedFolders } from "./folder-layout.ts";
+import { guardedFolders } from "./storage/vite-projects.ts";
 import { inviteLines } from "./invite-lines.ts";
 import { DEFAULT_DATA_FOLDER, NOTHING_STARTED } from "./option-kinds.ts";
 import { SERVER_OPTIONS, type ServerOptions, checkMemberOptions } from "./server-options.ts";

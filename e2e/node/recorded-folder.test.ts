@@ -1,7 +1,6 @@
 /** Runs the current server on data folders written by protocol versions 3 to 6 (`tool/record/record-server.mjs`). */
 
 import { readdir } from "node:fs/promises";
-import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { expect, onTestFinished, test } from "vitest";
@@ -108,12 +107,12 @@ test.each([5, 6])("a stream's consumer continues without a gap in a folder of ve
     ]);
 });
 
-test("a `.tabring` of version 6 keeps its database and its secret in `.git`", async () => {
+test("a `.tabring` of version 6 moves its database and its secret out of `.git`", async () => {
   const { start, dataFolder } = await recordedFolder(6);
   await expectRecordedBuckets((await start()).store);
   const dataIn = async (folder: string) => (await readdir(folder)).filter((name) => /\.(db|identity)$/.test(name));
-  expect((await dataIn(join(dataFolder, ".git"))).sort()).toEqual(["tabring.db", "tabring.identity"]);
-  expect(await dataIn(dataFolder)).toEqual([]);
+  expect((await dataIn(dataFolder)).sort()).toEqual(["tabring.db", "tabring.identity"]);
+  expect(await readdir(dataFolder)).not.toContain(".git");
 });
 
 test("the erased user of a folder of version 6 has no data, and is not admitted again after a purge", async () => {

@@ -82,7 +82,7 @@ test("two users of the tutorial's application share a group, within its role and
   await bob.goto(href);
   expect(await (await bob.request.post(`${href}grant`)).json()).toBeNull();
   expect((await bob.request.post(`${href}join/lobby`)).status()).toBe(403);
-  expect((await bob.request.get(`${href}.tabring/.git/tabring.identity`)).status()).toBe(404);
+  expect((await bob.request.get(`${href}.tabring/tabring.identity`)).status()).toBe(404);
   await signIn(ada, "ada", "engine");
   await signIn(bob, "bob", "bridge");
 

@@ -34,7 +34,7 @@ export async function recordedFolder(version: number) {
     await cp(join(recorded, name), join(dataFolder, name.replace(/^dot-/, ".")), { recursive: true });
 
   const start = async (options: ServerOptions = {}) => {
-    const server = await startServer({ port: 0, host: "127.0.0.1", capacity: 1, dataFolder, ...options });
+    const server = await startServer({ port: 0, capacity: 1, dataFolder, onNotice: () => {}, ...options });
     onTestFinished(() => server.close());
     await server.store.ready();
     expect(server.invite).toMatchObject({ cluster: facts.cluster, secret: facts.secret });

@@ -17,7 +17,7 @@ import { defaultTableBytes } from "../../src/driver/table-memory.ts";
 import type { SeenWrites } from "../../src/dynamodb/seen-writes.ts";
 import { TabringStore } from "../../src/store.ts";
 import type { StoreTransport } from "../../src/store/parts.ts";
-import { filesFolderOf } from "../folder-layout.ts";
+import { filesFolderOf } from "../storage/git-subfolder.ts";
 import { FileStorage, throwUncaught } from "../storage/file-storage.ts";
 import { DEVELOPMENT_KEY, IDENTITY_FILE } from "../storage/private-files.ts";
 import { historyFolder } from "../table-history/history-folder.ts";

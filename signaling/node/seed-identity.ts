@@ -1,7 +1,7 @@
 /**
  * The server's identity: its node's key pair, and its cluster's id and secret. The identity has its own file, so that
- * the cluster survives corruption of the data. The log holds a second copy, which identifies the owner of the data,
- * restores a lost identity file, and is read by earlier releases.
+ * the cluster survives corruption of the data. The database holds a second copy, which identifies the owner of the
+ * data, restores a lost identity file, and is read by earlier releases. Both may be encrypted (`identity-key.ts`).
  */
 
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
@@ -12,6 +12,7 @@ import type { Invite } from "../../src/api.ts";
 import { crc32 } from "../../src/base/crc32.ts";
 import type { NodeId } from "../../src/core/protocol/identifiers.ts";
 import type { StorageWrite } from "../../src/driver/ports.ts";
+import { decrypted, encrypted, isEncrypted, readKey } from "../storage/identity-key.ts";
 import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "../storage/private-files.ts";
 
 /** Keys in the `meta` store. */
@@ -57,13 +58,17 @@ export function isSameCluster(a: Cluster, b: Cluster): boolean {
   return a.cluster === b.cluster && a.secret === b.secret;
 }
 
-export function metaWrite(key: typeof IDENTITY_KEY | typeof SERVERS_KEY, value: unknown): StorageWrite {
-  return { store: "meta", key, value: new TextEncoder().encode(JSON.stringify(value)) };
+export function identityWrite(identity: SeedIdentity, key: Buffer | undefined): StorageWrite {
+  return { store: "meta", key: IDENTITY_KEY, value: encrypted(JSON.stringify(identity), key) };
 }
 
-/** Parses the identity stored in the log. Returns undefined if it is missing or malformed. */
-export function parseIdentity(bytes: Uint8Array | undefined): SeedIdentity | undefined {
-  return parse(bytes, identitySchema);
+export function serversWrite(addresses: readonly string[]): StorageWrite {
+  return { store: "meta", key: SERVERS_KEY, value: new TextEncoder().encode(JSON.stringify(addresses)) };
+}
+
+/** Parses the identity stored in the database. Returns undefined if it is missing, malformed or needs another key. */
+export function parseIdentity(bytes: Uint8Array | undefined, key: Buffer | undefined): SeedIdentity | undefined {
+  return parse(decrypted(bytes, key), identitySchema);
 }
 
 /** Whether the public key, and therefore the node id, matches the private key. */
@@ -84,19 +89,25 @@ export function parseServers(bytes: Uint8Array | undefined): readonly string[] |
 export async function readIdentityFile(folder: string): Promise<SeedIdentity | "missing" | "corrupt"> {
   const bytes = await unlessMissing(readFile(join(folder, IDENTITY_FILE)));
   if (bytes === undefined) return "missing";
-  const file = parse(bytes, fileSchema);
+  const file = parse(decrypted(bytes, await readKey(folder)), fileSchema);
   return file !== undefined && file.checksum === checksumOf(file.identity) ? file.identity : "corrupt";
 }
 
 /** Writes the identity file unless it is current. If a corrupt file was moved aside, returns its new path. */
-export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
+export async function writeIdentityFile(
+  folder: string,
+  identity: SeedIdentity,
+  key: Buffer | undefined,
+): Promise<string | undefined> {
   const path = join(folder, IDENTITY_FILE);
   const found = await readIdentityFile(folder);
-  if (typeof found === "object" && found.publicKey === identity.publicKey && isSameCluster(found, identity))
-    return undefined;
-  const copy = found === "corrupt" ? await copyPathOf(path, "damaged") : undefined;
+  const isSame = typeof found === "object" && found.publicKey === identity.publicKey && isSameCluster(found, identity);
+  if (isSame && isEncrypted(await readFile(path)) === (key !== undefined)) return undefined;
+  // A corrupt file may still have the secret in clear, so in a project its name must be one that Vite refuses.
+  const copy = found === "corrupt" ? (await copyPathOf(path, "damaged")) + (key ? ".pem" : "") : undefined;
   if (copy !== undefined) await rename(path, copy);
-  await writePrivate(path, Buffer.from(`${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`));
+  const text = `${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`;
+  await writePrivate(path, encrypted(text, key));
   return copy;
 }
 

@@ -14,15 +14,17 @@ import type { Storage, StorageWrite } from "../../src/driver/ports.ts";
 import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage, throwUncaught } from "./file-storage.ts";
+import { isEncrypted, keyForWriting, readKey } from "./identity-key.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
+import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, KEY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
   type SeedIdentity,
   hasKeyPair,
   isSameCluster,
-  metaWrite,
+  identityWrite,
+  serversWrite,
   newIdentity,
   nodeKeyOf,
   nodeOf,
@@ -78,19 +80,21 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   });
   await storage.open();
   const isCopy = existsSync(join(folder, COPY_FILE));
+  let identity: SeedIdentity;
   try {
     if (isCopy) checkCopy(options);
     await changeSecret(storage, options);
+    identity = (await storedIdentity(storage, folder)).identity!;
   } catch (error) {
     await storage.close();
     throw error;
   }
-  const [identityBytes, serverBytes] = await storage.read(
-    [IDENTITY_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  const [serverBytes] = await storage.read([{ store: "meta", key: SERVERS_KEY }]);
+  await changeEncryption(storage, folder, onNotice).catch((error: unknown) =>
+    onNotice(`The encryption of the cluster's secret in ${folder} was not changed: ${causeOf(error)}`),
   );
   onFailure = options.onFailure ?? throwUncaught;
-  const identity = parseIdentity(identityBytes)!;
-  await saveIdentity(folder, identity, onNotice);
+  await saveIdentity(storage, folder, onNotice);
   await hideFromGit(folder);
   const known = parseServers(serverBytes);
   const servers = isCopy ? known && [] : known;
@@ -106,6 +110,49 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     secret,
     servers: bootstraps ? undefined : servers,
   };
+}
+
+/** The identity in the database, and the key with which it is encrypted there, if any. */
+async function storedIdentity(disk: Readable, folder: string) {
+  const [row] = await disk.read([{ store: "meta", key: IDENTITY_KEY }]);
+  const key = isEncrypted(row) ? await readKey(folder) : undefined;
+  return {
+    identity: parseIdentity(row, key),
+    key,
+    lacksKey: isEncrypted(row) && parseIdentity(row, key) === undefined,
+  };
+}
+
+/** Encrypts the database's identity if the folder is in a project now, and decrypts it if the folder has left one. */
+async function changeEncryption(storage: FileStorage, folder: string, notice: (text: string) => void): Promise<void> {
+  const { identity, key: before } = await storedIdentity(storage, folder);
+  const key = await keyForWriting(folder);
+  if ((key === undefined) === (before === undefined)) return;
+  await storage.commit([identityWrite(identity!, key)], "strict");
+  await storage.compact();
+  notice(
+    key === undefined
+      ? `The cluster's secret is no longer encrypted, because ${folder} is outside any Vite project.`
+      : `The cluster's secret is now encrypted with ${KEY_FILE}, which Vite does not serve. Include that file in ` +
+          'backups. Release 0.5.0 and earlier refuse the folder now; see "Rolling back" in docs/upgrades.md.',
+  );
+}
+
+/** For a closed folder in a project: rejects unless its database and its identity file no longer show the secret. */
+export async function protectIdentity(folder: string, onNotice: (text: string) => void): Promise<void> {
+  const storage = new FileStorage({ folder, onNotice });
+  await storage.open();
+  try {
+    if ((await storedIdentity(storage, folder)).identity === undefined) throw new Error("the database has no identity");
+    await changeEncryption(storage, folder, onNotice);
+    const { identity, key } = await storedIdentity(storage, folder);
+    // The file may have a newer secret than the database, which only a full start sorts out.
+    const file = await readIdentityFile(folder);
+    await writeIdentityFile(folder, typeof file === "object" ? file : identity!, key);
+    if (key !== undefined && !(await storage.wipe())) throw new Error("the database could not be compacted");
+  } finally {
+    await storage.close();
+  }
 }
 
 /** The other servers would take a copy for a restart of the original, which would lose its links and its vote. */
@@ -129,18 +176,18 @@ function checkCopy({ dataFolder, invite, leave, onNotice }: DataFolderOptions): 
  */
 async function changeSecret(storage: FileStorage, options: DataFolderOptions): Promise<void> {
   const { dataFolder: folder, onNotice } = options;
-  const [identityRow, historyRow, serversRow] = await storage.read(
-    [IDENTITY_KEY, SECRETS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
+  const [historyRow, serversRow] = await storage.read(
+    [SECRETS_KEY, SERVERS_KEY].map((key) => ({ store: "meta", key })),
   );
-  const stored = parseIdentity(identityRow)!;
+  const stored = (await storedIdentity(storage, folder)).identity!;
   const before = parseHistory(historyRow);
   const current = currentSecret(stored, await readIdentityFile(folder), before);
   const { secret, history, notice } = planSecret(current, before, options);
   const writes = history === before ? [] : [historyWrite(history)];
   if (secret !== stored.secret) {
-    writes.push(metaWrite(IDENTITY_KEY, { ...stored, secret }));
+    writes.push(identityWrite({ ...stored, secret }, await keyForWriting(folder)));
     // A known server may belong to the excluded member, so it must not be dialled or appear in the new link.
-    if (serversRow !== undefined) writes.push(metaWrite(SERVERS_KEY, []));
+    if (serversRow !== undefined) writes.push(serversWrite([]));
   }
   if (writes.length > 0) await storage.commit(writes, "strict");
   // Remove the old secret from the database, so that a later salvage cannot bring it back.
@@ -155,7 +202,7 @@ function currentSecret(stored: SeedIdentity, file: SeedIdentity | string, histor
 }
 
 export function rememberServers(storage: Storage, addresses: readonly string[]): Promise<void> {
-  return storage.commit([metaWrite(SERVERS_KEY, addresses)], "strict");
+  return storage.commit([serversWrite(addresses)], "strict");
 }
 
 /** Resets a departed node's closed folder in one commit, so that the server can rejoin the cluster as a new node. */
@@ -166,9 +213,9 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
     for (const store of STORE_NAMES)
       for await (const page of pagesOf(storage, store))
         for (const [key] of page) if (store !== "meta" || key !== SECRETS_KEY) writes.push({ store, key, value: null });
-    const identity = newIdentity(cluster);
-    await storage.commit([...writes, metaWrite(IDENTITY_KEY, identity), metaWrite(SERVERS_KEY, servers)], "strict");
-    await saveIdentity(dataFolder, identity, onNotice);
+    writes.push(identityWrite(newIdentity(cluster), await keyForWriting(dataFolder)), serversWrite(servers));
+    await storage.commit(writes, "strict");
+    await saveIdentity(storage, dataFolder, onNotice);
     await storage.compact();
   } finally {
     await storage.close();
@@ -190,12 +237,12 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
   if (options.leave === true && view === undefined) throw notMember(folder);
   if (found.isNew)
     return [
-      metaWrite(IDENTITY_KEY, newIdentity(invite)),
-      ...(invite ? [metaWrite(SERVERS_KEY, [])] : []),
+      identityWrite(newIdentity(invite), await keyForWriting(folder)),
+      ...(invite ? [serversWrite([])] : []),
       ...firstHistory(options, folder),
     ];
-  const [identityRow, historyRow, accessRow, serversRow, developmentRow] = await disk.read(
-    [IDENTITY_KEY, SECRETS_KEY, ACCESS_KEY, SERVERS_KEY, DEVELOPMENT_KEY].map((key) => ({ store: "meta", key })),
+  const [historyRow, accessRow, serversRow, developmentRow] = await disk.read(
+    [SECRETS_KEY, ACCESS_KEY, SERVERS_KEY, DEVELOPMENT_KEY].map((key) => ({ store: "meta", key })),
   );
   if (developmentRow !== undefined)
     throw new StorageError(
@@ -204,7 +251,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     );
   const file = await readIdentityFile(folder);
   const inFile = typeof file === "object" ? file : undefined;
-  const stored = parseIdentity(identityRow);
+  const { identity: stored, lacksKey } = await storedIdentity(disk, folder);
   const history = parseHistory(historyRow);
   // The identity in the database wins. The file names a different node only if a renewal did not get to update it.
   const known = stored === undefined ? inFile : { ...stored, secret: currentSecret(stored, file, history) };
@@ -220,6 +267,13 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
         "the one that does not belong here out of the folder.",
     );
   if (known !== undefined) checkInvite(known, history, options);
+  if (lacksKey && known === undefined && !(salvage && invite !== undefined))
+    throw new StorageError(
+      `${join(folder, KEY_FILE)} is missing, corrupt or from another folder, and the cluster's secret is encrypted ` +
+        "with it. Nothing was changed, and the data is intact. Restore that file from a copy of this folder, or " +
+        "start the server once with --salvage and --invite with a link of the cluster (the options `salvage` and " +
+        "`invite`).",
+    );
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
       `The data folder ${folder} has been used, but the cluster's identity is neither in ${found.file} nor in ` +
@@ -237,11 +291,11 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
   if (accessRow !== undefined)
     options.onNotice?.("Recent revocations and role changes may be lost. Repeat them, or open a member that has them.");
   const writes = await writesAfterLoss(disk, found.hadTables || (await hasTables(disk)));
-  writes.push(metaWrite(IDENTITY_KEY, known ?? newIdentity(invite)));
+  writes.push(identityWrite(known ?? newIdentity(invite), await keyForWriting(folder)));
   // A new node must not adopt the state of the node whose identity was lost.
   if (known === undefined) writes.push({ store: "meta", key: META_KEY, value: null });
   // A node that has lost its view of the cluster waits for a member instead of bootstrapping a second time.
-  if ((known === undefined || view === undefined) && !serversRow) writes.push(metaWrite(SERVERS_KEY, []));
+  if ((known === undefined || view === undefined) && !serversRow) writes.push(serversWrite([]));
   return writes;
 }
 
@@ -260,10 +314,11 @@ function checkInvite(known: SeedIdentity, history: SecretHistory, { invite, newS
 /** The identity in the database has no checksum of its own, so a corrupt copy is used only as a last resort. */
 async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<WriteCheck> {
   const hasFile = typeof (await readIdentityFile(dataFolder).catch(() => "missing")) === "object";
+  const key = await readKey(dataFolder).catch(() => undefined);
   return (write) => {
     if (write.store !== "meta" || (write.key !== IDENTITY_KEY && write.key !== SERVERS_KEY)) return checkWrite(write);
     if (write.key === SERVERS_KEY) return parseServers(write.value ?? undefined) ? "unverifiable" : "unsound";
-    const identity = parseIdentity(write.value ?? undefined);
+    const identity = parseIdentity(write.value ?? undefined, key);
     if (identity === undefined) return "unsound";
     if (hasFile || (invite !== undefined && !isSameCluster(identity, invite))) return "unverifiable";
     return hasKeyPair(identity) ? "sound" : "unsound";
@@ -271,10 +326,11 @@ async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<
 }
 
 /** A failure does not stop the server, because the database has the identity too. */
-async function saveIdentity(folder: string, identity: SeedIdentity, notice: (text: string) => void): Promise<void> {
+async function saveIdentity(disk: Readable, folder: string, notice: (text: string) => void): Promise<void> {
   const path = join(folder, IDENTITY_FILE);
   try {
-    const copy = await writeIdentityFile(folder, identity);
+    const { identity, key } = await storedIdentity(disk, folder);
+    const copy = await writeIdentityFile(folder, identity!, key);
     if (copy !== undefined)
       notice(`${path} was corrupt and has been restored from the database. It is kept as ${copy}.`);
   } catch (error) {

@@ -14,13 +14,25 @@ import type { StorageWrite } from "../../src/driver/ports.ts";
 import { salvageRows } from "./database-salvage.ts";
 import { Database, type Readable } from "./database.ts";
 import type { WriteCheck } from "./lost-writes.ts";
-import { DATABASE_FILE, copyPathOf, hasCode, messageOf, syncFolder } from "./private-files.ts";
+import {
+  DATABASE_FILE,
+  GIT_SUBFOLDER,
+  IDENTITY_FILE,
+  copyPathOf,
+  hasCode,
+  messageOf,
+  syncFolder,
+} from "./private-files.ts";
 import { writeMarker } from "./released-log/marker.ts";
 import { type Watermark, readWatermark } from "./watermark.ts";
 
 export const SALVAGE_ADVICE =
   "Restore the folder from a backup, or start the server once with --salvage (the option `salvage`): it keeps a " +
   "copy of the corrupt file, loads what is intact and fetches the rest from other nodes.";
+
+const GIT_ADVICE =
+  `If release 0.5.0 created the folder, the data is in its subfolder ${GIT_SUBFOLDER}, which many tools do not copy. ` +
+  "Copy that subfolder too, if the original still exists. ";
 
 /** Any of these files shows that the folder has had data. */
 const TRACE_OF_DATA = /^tabring\.(identity|log(?!\.new)|db(-wal|\.end|\.damaged))/;
@@ -68,9 +80,12 @@ export async function openDatabase(
     const { database, fault, lacksOneCommit } = await inspect(path, watermark, isThorough);
     if (database !== undefined)
       writes = await Promise.resolve(owner.prepare?.(database, found) ?? []).finally(() => database.close());
-    else if (owner.salvage === undefined && !lacksOneCommit)
-      throw new StorageError(`${path} ${fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
-    else notice(await salvage(folder, owner, { ...found, fault }, watermark));
+    else if (owner.salvage === undefined && !lacksOneCommit) {
+      const hasOnlyMarker = watermark === undefined && !existsSync(path) && !existsSync(join(folder, IDENTITY_FILE));
+      throw new StorageError(
+        `${path} ${fault}. Nothing was changed. ${hasOnlyMarker ? GIT_ADVICE : ""}${SALVAGE_ADVICE}`,
+      );
+    } else notice(await salvage(folder, owner, { ...found, fault }, watermark));
   }
   await installDatabase(folder);
   await rm(`${path}.new`, { force: true });

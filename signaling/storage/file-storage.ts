@@ -479,7 +479,7 @@ export function throwUncaught(error: StorageError): never {
   throw error;
 }
 
-function openingErrorOf(error: unknown, folder: string): Error {
+export function openingErrorOf(error: unknown, folder: string): Error {
   if (error instanceof StorageError || error instanceof InvalidArgumentError) return error;
   return new StorageError(
     `The data folder ${folder} cannot be used: ${causeOf(error)}. No data was lost. Fix the cause, or ` +

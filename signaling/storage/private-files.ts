@@ -12,10 +12,13 @@ export const DATABASE_FILE = "tabring.db";
 export const LOG_FILE = "tabring.log";
 export const LOCK_FILE = "tabring.lock";
 export const IDENTITY_FILE = "tabring.identity";
+export const KEY_FILE = "tabring.key.pem";
+/** Where release 0.5.0 kept the files of a new `.tabring`. */
+export const GIT_SUBFOLDER = ".git";
 /** Marks a folder as a copy whose server must not connect to the cluster's other servers. */
 export const COPY_FILE = "tabring.copy";
 
-const PRIVATE_NAME = /^tabring\.(db|log|identity|invite|pem|dynamodb)\b/;
+const PRIVATE_NAME = /^tabring\.(db|log|identity|key|invite|pem|dynamodb)\b/;
 
 /** Creates an empty file. An existing file is removed first, because it would keep its permissions and open handles. */
 export async function createPrivate(path: string): Promise<FileHandle> {
@@ -25,7 +28,8 @@ export async function createPrivate(path: string): Promise<FileHandle> {
 
 /** Replaces the file atomically and durably. After a failure the previous file is unchanged. */
 export async function writePrivate(path: string, content: Uint8Array): Promise<void> {
-  const draft = `${path}.new`;
+  // The draft of a key keeps the extension, because of which Vite does not serve it.
+  const draft = path.replace(/(\.pem)?$/, ".new$1");
   try {
     const file = await createPrivate(draft);
     try {

@@ -11,9 +11,10 @@ import { isDeepStrictEqual } from "node:util";
 import { StorageError } from "../../src/base/errors.ts";
 import { type Member, holds, isKeeper, memberOf } from "../../src/core/membership/membership.ts";
 import { type Ring, ringOf } from "../../src/core/ring/ring.ts";
-import { IDENTITY_KEY, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
+import { IDENTITY_KEY, identityWrite, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
 import { buildDatabase, inspect, installDatabase } from "./database-opening.ts";
 import { Database, hasTables, pagesOf } from "./database.ts";
+import { keyForWriting, readKey } from "./identity-key.ts";
 import { readLock } from "./lock-file.ts";
 import { nodeStateOf } from "./lost-writes.ts";
 import {
@@ -114,8 +115,10 @@ function holdsItsShare(ring: Ring, own: Member): boolean {
 async function copy(source: Database, from: string, to: string, options: SnapshotOptions): Promise<Snapshot> {
   const { isPartialOk = false, signal } = options;
   signal?.throwIfAborted();
-  const identity = parseIdentity((await source.read([{ store: "meta", key: IDENTITY_KEY }]))[0]);
-  if (identity === undefined) throw refusal(`The database in ${from} has no identity`, "Start its server to see why");
+  const [identityRow] = await source.read([{ store: "meta", key: IDENTITY_KEY }]);
+  const identity = parseIdentity(identityRow, await readKey(from));
+  if (identity === undefined)
+    throw refusal(`The database in ${from} has no readable identity`, "Start its server to see why");
   const view = (await nodeStateOf(source))?.view;
   const own = view && memberOf(view, nodeOf(identity));
   const isComplete = view !== undefined && own !== undefined && view.claims.every((_, p) => holds(own, p));
@@ -132,8 +135,14 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
   try {
     // Every release refuses a folder that has only the marker, so an interrupted snapshot starts no new cluster.
     await writeMarker(to);
-    await buildDatabase(to, {}, found, (draft) => copyRows(source, draft, from, signal));
-    await writeIdentityFile(to, identity);
+    // Whether the identity is encrypted depends on where the snapshot is, and not on where it comes from.
+    const key = await keyForWriting(to);
+    await buildDatabase(to, {}, found, async (draft) => {
+      await copyRows(source, draft, from, signal);
+      await draft.commit([identityWrite(identity, key)]);
+      if (key !== undefined) await draft.wipe(() => true);
+    });
+    await writeIdentityFile(to, identity, key);
     // By this lock, a server that is started on the snapshot notices that the original is still running.
     const lock = await readLock(join(from, LOCK_FILE));
     if (lock !== undefined) await writePrivate(join(to, LOCK_FILE), Buffer.from(lock.text));
