@@ -19,6 +19,10 @@ groups:
       - alert: TabringTablesUnavailable
         expr: tabring_tables_available == 0
         for: 5m
+      - alert: TabringReactionIsStuck
+        # The label `reaction` names it. A restart resets the metric for a minute or two, which must not end the alert.
+        expr: max_over_time(tabring_reactions_stuck[3m]) == 1
+        for: 10m
       - alert: TabringAlmostFull
         expr: tabring_data_bytes / tabring_data_limit_bytes > 0.8
         for: 30m

@@ -95,7 +95,8 @@ export interface TabringServer {
    */
   metrics(): string;
   /**
-   * Returns what /health reports: this server's state, how many more servers may fail, and what is missing.
+   * Returns what /health reports: this server's state, how many more servers may fail, what is missing, and which
+   * reactions are stuck.
    *
    * ```ts
    * const server = await startServer();
@@ -177,7 +178,12 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   const certificate = typeof own.https === "object" ? own.https : made;
   let health = (): Health => "starting";
   let watch: ServerWatch | undefined;
-  const fullHealth = (): ServerHealth => ({ state: health(), ...(watch?.redundancy ?? NO_REDUNDANCY) });
+  let stuckReactions = (): string[] => [];
+  const fullHealth = (): ServerHealth => ({
+    state: health(),
+    ...(watch?.redundancy ?? NO_REDUNDANCY),
+    stuckReactions: stuckReactions(),
+  });
   const meter = own.metrics === true ? new RequestMeter() : undefined;
   let metricsOfNode = (): Metric[] => [];
   const metrics = (): string => {
@@ -200,7 +206,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   try {
     const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
-    const reactions = await openReactions(storage, own);
+    const reactions = await openReactions(storage, own, notice);
+    stuckReactions = reactions.stuck;
     const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0, own.writesProtocol);
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
@@ -235,7 +242,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       address,
       meter,
       isBalanced: peer !== undefined,
-      peerReport: () => JSON.stringify({ ...watch?.report, reactions: own.reactions && Object.keys(own.reactions) }),
+      peerReport: () => JSON.stringify({ ...watch?.report, ...reactions.report() }),
       onNews: (news) => {
         if (directory.onNews(node, news)) void remember();
       },
@@ -324,8 +331,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     await leftStarting(store, () => storage.trouble === "failing");
     await onStarted(notice);
     watch.check();
-    // A mail that is never sent must not go unnoticed.
-    reactions.start(store, transport, notice);
+    reactions.start(store, transport);
     if (own.address !== undefined && own.invite?.seeds.includes(address) && store.status.state === "waiting") {
       if (peer !== undefined) void joinThroughBalancer(store, rooms, address);
       else if (directory.toStore.length === 0)

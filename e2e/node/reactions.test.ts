@@ -4,38 +4,9 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { FileStorage } from "../../signaling/storage/file-storage.ts";
-import { type KeyChange, type ServerOptions, type TabringServer, reaction } from "../../signaling/store-server.ts";
-import { record } from "../../src/crdt.ts";
-import { holdsAll, until, world } from "../support/server-world.ts";
-
-const ORDERS = record<{ item: string }>();
-type Change = KeyChange<{ item: string }>;
-
-const orders = ({ store }: TabringServer) => store.bucket("orders", ORDERS);
-const numbers = (count: number) => Array.from({ length: count }, (_, i) => `${100 + i}`);
-const order = (server: TabringServer, keys: string[]) =>
-  orders(server).putMany(keys.map((key) => [key, { item: key }]));
-
-async function shop(run: (change: Change) => unknown = () => undefined) {
-  const hosts = await world(onTestFinished);
-  const [calls, notices]: [Change[], string[]] = [[], []];
-  const start = async (name = "a", own: { since?: Date; timeoutMs?: number } = {}, options: ServerOptions = {}) => {
-    const mail = reaction({ ...ORDERS, ...own, bucket: "orders", run: (change) => (calls.push(change), run(change)) });
-    const onNotice = (text: string) => void notices.push(text);
-    const server = await hosts.server(name, { reactions: { mail }, metrics: true, onNotice, ...options });
-    await server.store.ready();
-    return server;
-  };
-  const keys = () => calls.flatMap(({ key }) => (key === "~" ? [] : key)).sort();
-  /** Writes a key that sorts last, and waits until it has arrived and only the failing keys are pending. */
-  const settled = async (server: TabringServer, failing = 0) => {
-    const item = `${calls.length}`;
-    await orders(server).put("~", { item });
-    await until(() => calls.some(({ key, value }) => key === "~" && value?.item === item));
-    await until(() => server.metrics().includes(`tabring_reactions_pending ${failing}\n`));
-  };
-  return { hosts, calls, notices, start, keys, settled };
-}
+import { reaction } from "../../signaling/store-server.ts";
+import { ORDERS, numbers, order, orders, shop } from "../support/reaction-shop.ts";
+import { holdsAll, until } from "../support/server-world.ts";
 
 test("a reaction gets a guest's order, its own change of it, and the delete", async () => {
   const { hosts, calls, start } = await shop(({ key, isFirst, store }) =>
@@ -166,37 +137,68 @@ test("invalid reactions are named errors", async () => {
   await expect(start("a", {}, { reactions: { mail: run as never } })).rejects.toThrow("results of `reaction`");
 });
 
-const ADA = { user: "ada", owns: (name: string) => name.endsWith("/ada") };
+/** A reaction's result that hangs until the test ends, so that the server need not wait for it when it closes. */
+function hanging(): Promise<void> {
+  return new Promise((resolve) => onTestFinished(() => resolve()));
+}
 
-test("an erasure waits for a running reaction, and deletes the copy that it stores", async () => {
-  let finish!: () => void;
-  const finishing = new Promise<void>((resolve) => (finish = resolve));
-  const { calls, start } = await shop(
-    ({ key, value, store }) => value && finishing.then(() => store.bucket("mails").put(key, value)),
-  );
+test.each(["first attempts", "retries"])("a new key starts while 96 %s hang, before any times out", async (kind) => {
+  let hang: Promise<void> | undefined;
+  const hung: AbortSignal[] = [];
+  const { calls, start, keys } = await shop(({ key, signal }) => {
+    if (key === "healthy") return undefined;
+    if (hang === undefined) throw new Error("The webhook is down.");
+    hung.push(signal);
+    return hang;
+  });
   const server = await start();
-  await order(server, ["ada"]);
-  await until(() => calls.length === 1);
-  const erasing = server.store.eraseUser(ADA);
-  // Without the wait, the first erasure would have ended before two later ones.
-  for (const user of ["bob", "eve"]) await server.store.eraseUser({ user });
-  finish();
-  expect(await erasing).toMatchObject({ deleted: ["mails/ada", "orders/ada"], complete: true });
+  if (kind === "first attempts") hang = hanging();
+  await order(server, numbers(96));
+  if (kind === "retries") await until(() => new Set(keys()).size === 96);
+  hang ??= hanging();
+  await until(() => hung.length >= 16);
+  await order(server, ["healthy"]);
+  await until(() => calls.some(({ key }) => key === "healthy"));
+  expect(hung.filter(({ aborted }) => aborted)).toEqual([]);
+  if (kind === "retries") expect(hung).toHaveLength(16);
 });
 
-test("a reaction can erase the user whose key it is handling", async () => {
-  const reports: unknown[] = [];
-  const { start } = await shop(
-    async ({ value, store, signal }) => value && reports.push(await store.eraseUser({ ...ADA, signal })),
+test("a new key does not wait for the keys that a reaction is catching up on", async () => {
+  const { calls, start, keys, settled } = await shop(({ key, store }) =>
+    key === "100" ? store.bucket("orders", ORDERS).put("new", { item: "tea" }) : undefined,
   );
-  await order(await start(), ["ada"]);
-  await until(() => reports.length > 0);
-  expect(reports).toMatchObject([{ deleted: ["orders/ada"], complete: true }]);
+  const without = await start("a", {}, { reactions: undefined });
+  await order(without, numbers(500));
+  await without.close();
+  const server = await start("a", { since: new Date(0) });
+  await until(() => calls.length > 500);
+  await settled(server);
+  expect(calls.findIndex(({ key }) => key === "new")).toBeLessThan(250);
+  expect(keys()).toEqual([...numbers(500), "new"]);
 });
 
-test("a reaction that keeps failing delays an erasure only for its time limit", async () => {
-  const { start } = await shop(() => Promise.reject(new Error("The mail server is down.")));
-  const server = await start("a", { timeoutMs: 200 });
-  await order(server, ["ada"]);
-  expect(await server.store.eraseUser(ADA)).toMatchObject({ deleted: ["orders/ada"], complete: true });
+test("a reaction that has failed for a minute is stuck until it succeeds, and /health still answers 200", async () => {
+  let isBroken = true;
+  const { calls, start, settled } = await shop(() => isBroken && Promise.reject(new Error("The mail server is down.")));
+  const server = await start();
+  const shown = async () => {
+    const response = await fetch(new URL("health", server.address));
+    const metric = /^tabring_reactions_stuck.*/m.exec(server.metrics())?.[0];
+    return [response.status, await response.text(), server.health().stuckReactions, metric];
+  };
+  const healthy = [200, "ok\n", [], 'tabring_reactions_stuck{reaction="mail"} 0'];
+  await order(server, ["private"]);
+  await until(() => calls.length > 1);
+  expect(await shown()).toEqual(healthy);
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, "now").mockImplementation(() => now() + 61_000);
+  expect(await shown()).toEqual([
+    200,
+    "ok but degraded\n0 more servers may fail (buckets: 0).\nA reaction is stuck. The servers' notices say why.\n",
+    ["mail"],
+    'tabring_reactions_stuck{reaction="mail"} 1',
+  ]);
+  isBroken = false;
+  await settled(server);
+  expect(await shown()).toEqual(healthy);
 });

@@ -77,7 +77,7 @@ export function answerMonitor(routes: Monitored, request: IncomingMessage, respo
 }
 
 function answerHealth(routes: Monitored, { url = "" }: IncomingMessage, response: ServerResponse): void {
-  const health = routes.health?.() ?? { state: "ok", mayFail: 0, missing: [] };
+  const health = routes.health?.() ?? { state: "ok", mayFail: 0, missing: [], stuckReactions: [] };
   const headers = { ...FRESH, "Tabring-Servers-May-Fail": String(health.mayFail) };
   // Servers with the same data become full together. They still serve reads and deletes, so a balancer must keep them.
   const isFine = health.state === "ok" || (/[?&]serving\b/.test(url) && ["full", "failing"].includes(health.state));

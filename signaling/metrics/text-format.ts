@@ -1,6 +1,6 @@
 /**
  * Writes metrics in Prometheus's text format, version 0.0.4. Names, help texts and label values are constants of this
- * package, so nothing is escaped.
+ * package or the names of reactions, which have no special characters, so nothing is escaped.
  */
 
 export const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -136,7 +136,7 @@ export class SeedTransport implements StoreTransport {
   }
 
   /** Sends the redundancy to the command line, and the current report to the servers, if they have changed. */
-  publish(redundancy: string): void {
+  publish(redundancy = this.#redundancy): void {
     this.#redundancy = redundancy;
     if (this.#cancelLossUpdate === undefined) this.#sendUpdates();
   }

@@ -7,6 +7,16 @@ import * as v from "valibot";
 import { isServerAddress } from "../../src/wire/signaling-news.ts";
 import type { Redundancy } from "./redundancy.ts";
 
+/** How an erasure learns of the reactions that run on other servers; see `reactions/running-calls.ts`. */
+export interface CallsReport {
+  /** The number of the sender's latest question, while one is open. */
+  readonly asks?: number | undefined;
+  /** The numbers of the questions that this report answers, by the node that asks. */
+  readonly answers?: Readonly<Record<string, number>> | undefined;
+  /** With `answers`: short hashes of the keys whose values the sender's reactions are using. */
+  readonly running?: readonly string[] | undefined;
+}
+
 export interface PeerReport {
   /** The peer addresses of the sender and of the servers that it has a link to, by node id. */
   readonly addresses: Readonly<Record<string, string>>;
@@ -16,12 +26,21 @@ export interface PeerReport {
   readonly fault?: string | undefined;
   /** The names of the sender's reactions. */
   readonly reactions?: readonly string[] | undefined;
+  /** Every server with reactions sends this, except those of 0.5.0. */
+  readonly calls?: CallsReport | undefined;
 }
 
 const peerReport = v.object({
   addresses: v.record(v.string(), v.custom<string>(isServerAddress)),
   direct: v.array(v.string()),
   reactions: v.optional(v.array(v.string())),
+  calls: v.optional(
+    v.object({
+      asks: v.optional(v.number()),
+      answers: v.optional(v.record(v.string(), v.number())),
+      running: v.optional(v.array(v.string())),
+    }),
+  ),
   fault: v.optional(v.pipe(v.string(), v.regex(/^[ -~]{1,100}$/))),
 });
 const redundancy = v.object({

@@ -25,7 +25,8 @@ export interface KeyState {
   confirm(isGone: boolean): Promise<unknown>;
 }
 
-const hashOf = (data: string | Uint8Array): string => createHash("sha256").update(data).digest("hex").slice(0, 32);
+export const hashOf = (data: string | Uint8Array): string =>
+  createHash("sha256").update(data).digest("hex").slice(0, 32);
 
 /** An only server does not wait for member tabs, which may all be closed. */
 const quorumIn = (view: View | undefined): number | undefined =>
