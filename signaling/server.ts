@@ -46,6 +46,7 @@ import { JoinCodes } from "./http/join-codes.ts";
 import { type Routes, answer } from "./http/routes.ts";
 import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
 import { acceptTls } from "./http/tls-port.ts";
+import { onWebSocketUpgrade } from "./http/upgrades.ts";
 
 export interface ServerLimits extends RoomLimits {
   /** The maximum number of connections of any kind; see `http/connection-limit.ts`. */
@@ -319,9 +320,9 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
       signaling.accept(socket);
     });
   };
-  http.on("upgrade", onUpgrade);
+  const stopUpgrades = onWebSocketUpgrade(http, onUpgrade);
   const close = async (): Promise<void> => {
-    http.off("upgrade", onUpgrade);
+    stopUpgrades();
     taken.delete(http);
     signaling.close();
     await host.close();
