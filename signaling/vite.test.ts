@@ -3,11 +3,13 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "node:tls";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { type InlineConfig, createLogger, createServer, preview } from "vite";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { parseInvite } from "../src/open/invite.ts";
+import { newCertificate } from "./http/certificate.ts";
 import { type App, runningServer, startServer } from "./store-server.ts";
 import tabring, { type PluginOptions } from "./vite.ts";
 
@@ -104,6 +106,25 @@ test("with `dynamodb`, the printed variables lead to the endpoint, and their fil
   onTestFinished(() => client.destroy());
   expect((await client.listTables()).TableNames).toEqual([]);
   expect((await fetch(new URL("/app/.tabring/tabring.dynamodb.env", endpoint))).status).toBe(404);
+});
+
+test("with HTTPS, an app gets HTTP/1.1 although the browser offers HTTP/2, which would crash Express", async () => {
+  const app: App = async ({ http, dataFolder }) => startServer({ http, dataFolder });
+  const { root, config } = await project({ app });
+  await mkdir(join(root, "dist"));
+  const secure = { host: "127.0.0.1", port: 0, https: await newCertificate([]) };
+  for (const start of [async (given: InlineConfig) => (await createServer(given)).listen(), preview]) {
+    const vite = await start({ ...config, server: secure, preview: secure });
+    onTestFinished(() => vite.close());
+    const port = Number(new URL(vite.resolvedUrls!.local[0]!).port);
+    const socket = connect({ host: "127.0.0.1", port, ALPNProtocols: ["h2", "http/1.1"], rejectUnauthorized: false });
+    await once(socket, "secureConnect");
+    expect(socket.alpnProtocol).toBe("http/1.1");
+    socket.write("GET /missing.js HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    expect(String(await once(socket, "data"))).toMatch(/^HTTP\/1\.1 /);
+    socket.destroy();
+    await vite.close();
+  }
 });
 
 test("an app answers beside Vite's pages at once, after a failed start and in vite preview", async () => {

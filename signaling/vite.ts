@@ -3,6 +3,7 @@
 import type { RequestListener, Server } from "node:http";
 import { resolve, sep } from "node:path";
 import { unescape } from "node:querystring";
+import { Server as TlsServer } from "node:tls";
 import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { FUNCTION, InvalidArgumentError, type Kinds, parseOptions } from "../src/driver/arguments.ts";
 import { type App, runApp } from "./app-host.ts";
@@ -37,6 +38,9 @@ export type PluginOptions = Omit<ServerOptions, (typeof NOT_FOR_PLUGIN)[number]>
    */
   readonly app?: App | undefined;
 };
+
+/** A list of protocols in the format of RFC 7301, in which each name follows its length. */
+const ONLY_HTTP_1 = Buffer.from("\x08http/1.1");
 
 /** Servers that are closing, by data folder. When Vite restarts, the new server must wait for the folder's lock. */
 const closing = new Map<string, Promise<void>>();
@@ -105,6 +109,9 @@ function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServ
   guardedFolders.add(dataFolder);
   // Vite has no HTTP server in middleware mode or under Vitest.
   const http = httpServer as Server | null;
+  // With HTTPS, Vite's server also speaks HTTP/2, whose requests crash Express. The configuration is the wrong place
+  // to prevent that, because a certificate plugin may enable HTTPS after every hook of this plugin.
+  if (options.app && http instanceof TlsServer) Object.assign(http, { ALPNProtocols: ONLY_HTTP_1 });
   http?.once("listening", () => {
     const report = (error: unknown): undefined => void logger.error(`Tabring: ${String(error)}`);
     const onNotice = (text: string): void => logger.warn(`Tabring: ${text}`);
