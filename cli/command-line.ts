@@ -126,11 +126,17 @@ async function connectTo({ flags, timeoutMs, signal }: Call, environment: NodeJS
     import("./link-source.ts"),
     import("../src/node/open-client.ts"),
   ]);
-  const invite = await inviteOf(flags, environment);
+  const { isLocalTls = false, ...invite } = await inviteOf(flags, environment);
   const limit = AbortSignal.timeout(timeoutMs);
   // `found` and `cache` in a link are meant for browsers.
   const options = { ...invite, found: false, cache: false, shared: false, signal: AbortSignal.any([signal, limit]) };
-  return openClient(options).catch((error: unknown) => {
+  // The connection does not leave this computer, where a server without HTTPS is reached with no certificate at all.
+  return openClient(options, { verifiesCertificate: !isLocalTls }).catch((error: unknown) => {
+    if (isLocalTls && !limit.aborted && error instanceof TabringError && exitOf(error) === "unreachable")
+      throw new CommandFailure(
+        "unreachable",
+        `${error.message} If the server answers only to its public name, give \`startServer\` the option \`address\`.`,
+      );
     if (!limit.aborted) throw error;
     throw new CommandFailure(
       "unreachable",

@@ -16,8 +16,11 @@ import { CommandFailure } from "./exit-codes.ts";
 
 const SOURCES = "Set TABRING_LINK to an invite link, or use --link-file FILE, or --data FOLDER of a running server";
 
+/** `isLocalTls` is set if the seed is the HTTPS port of an application on this computer. */
+type CommandInvite = Invite & { readonly isLocalTls?: boolean };
+
 /** A flag takes precedence over the environment, and the environment over the default folder. */
-export async function inviteOf(flags: Call["flags"], environment: NodeJS.ProcessEnv): Promise<Invite> {
+export async function inviteOf(flags: Call["flags"], environment: NodeJS.ProcessEnv): Promise<CommandInvite> {
   assertOneOf(flags, "link-file", "data");
   const { "link-file": file, data } = flags;
   if (file !== undefined) return inviteIn(textOfFile(file), `The file ${JSON.stringify(file)}`);
@@ -71,8 +74,8 @@ function inviteIn(text: string, source: string): Invite {
   return invite;
 }
 
-/** Only reads two small files. The folder's lock and log belong to the server. */
-async function inviteOfServer(folder: string): Promise<Invite> {
+/** Only reads a few small files. The folder's lock and database belong to the server. */
+async function inviteOfServer(folder: string): Promise<CommandInvite> {
   const files = filesFolderOf(folder);
   const identity = await readIdentityFile(files);
   if (identity === "missing") throw usageFailure(`There is no link, and ${folder} is not a server's folder`, SOURCES);
@@ -82,11 +85,16 @@ async function inviteOfServer(folder: string): Promise<Invite> {
     throw failure(`${join(files, IDENTITY_FILE)} is corrupt`, "Restart the server, which restores the file");
   if ((await unlessMissing(stat(join(files, "tabring.lock")))) === undefined)
     throw failure(`No server is running on the data folder ${folder}`, "Start it, then run the command again");
-  const address = await recordedAddress(files);
-  if (address === undefined)
+  const recorded = await recordedAddress(files);
+  if (recorded === undefined)
     throw failure(
       `No server has recorded its address in ${folder}; the folder may be a copy, or the server an earlier release`,
       "Start this release's server on it, or use a link",
     );
-  return { cluster: identity.cluster, secret: identity.secret, seeds: [address] };
+  return {
+    cluster: identity.cluster,
+    secret: identity.secret,
+    seeds: [recorded.address],
+    isLocalTls: recorded.isLocalTls,
+  };
 }

@@ -1,13 +1,17 @@
 /** `tabring export` and `tabring restore` against real servers, in clusters whose tabs come and go. */
 
+import { once } from "node:events";
 import { readFile, readdir, stat, writeFile } from "node:fs/promises";
+import { createServer } from "node:https";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type TestContext, describe, test } from "vitest";
 import { WebSocket } from "ws";
+import { newCertificate } from "../../signaling/http/certificate.ts";
 import type { ServerOptions } from "../../signaling/store-server.ts";
 import { CommandRun } from "../../cli/testing/command-run.ts";
 import type { Store } from "../../src/api.ts";
+import { inviteLink } from "../../src/open/invite.ts";
 import { linked, notes, until, world } from "../support/server-world.ts";
 
 async function cluster({ onTestFinished }: TestContext, options: ServerOptions = {}) {
@@ -39,6 +43,23 @@ async function cluster({ onTestFinished }: TestContext, options: ServerOptions =
   const run = (...args: string[]) => start(args).ended;
   return { store: server.store, folder: hosts.folder, file: join(hosts.folder, "backup"), visitor, start, run };
 }
+
+test("an export reaches an application's own HTTPS server, whose certificate has another name", async (context) => {
+  const { expect, onTestFinished } = context;
+  const http = createServer(await newCertificate(["app.example.org"])).listen(0, "127.0.0.1");
+  onTestFinished(() => http.close().closeAllConnections());
+  await once(http, "listening");
+  const { store, file, folder, run } = await cluster(context, { http });
+  await notes(store).put("a", "tea");
+  expect(await run("export", file)).toMatchObject({ code: 0, output: expect.stringContaining("1 record") as string });
+  // A link may lead to any computer, so its certificate is still verified.
+  const env = {
+    TABRING_LINK: inviteLink(store.invite, store.invite.seeds[0]!.replace(/^ws(.*)signal$/, "http$1")).href,
+  };
+  expect((await new CommandRun(["export", join(folder, "other")], { env }).ended).errors).toContain("certificate");
+  http.setSecureContext({});
+  expect((await run("export", join(folder, "other"))).errors).toContain("the option `address`");
+});
 
 /** Everything about the keys that a reader can see. */
 async function contentsOf(store: Store, keys: readonly string[]): Promise<string[][]> {

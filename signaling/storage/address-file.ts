@@ -19,23 +19,31 @@ const inodeOf = async (folder: string): Promise<string> => String((await stat(fo
 
 /** Call this while holding the folder's lock. A failure is ignored, because a server must also start on a full disk. */
 export async function recordAddress(
-  { dataFolder, http, host = DEFAULT_HOST }: ServerOptions & { readonly dataFolder: string },
+  { dataFolder, http, host = DEFAULT_HOST, address: publicAddress }: ServerOptions & { readonly dataFolder: string },
   { port, signalAddress }: { readonly port: number; readonly signalAddress: string },
 ): Promise<void> {
   const bound = http === undefined ? host : (http.address() as Partial<AddressInfo>).address;
   const local = bound === undefined || http instanceof TlsServer ? undefined : (LOOPBACK_OF[bound] ?? bound);
   const address = local ? `ws://${local.includes(":") ? `[${local}]` : local}:${port}/signal` : signalAddress;
   try {
-    const text = JSON.stringify({ address, folder: await inodeOf(dataFolder) });
+    const isLocalTls = http instanceof TlsServer && publicAddress === undefined;
+    const text = JSON.stringify({ address, folder: await inodeOf(dataFolder), ...(isLocalTls && { isLocalTls }) });
     await writeIfChanged(join(dataFolder, FILE), `${text}\n`, PRIVATE_MODE);
   } catch {
     // The commands then ask for a link instead.
   }
 }
 
-/** The WebSocket address of the last server that started on this very folder, if it is known. */
-export async function recordedAddress(folder: string): Promise<string | undefined> {
+interface RecordedAddress {
+  /** A WebSocket address. */
+  readonly address: string;
+  /** Whether it is an address of this computer, for which the application's certificate was not issued. */
+  readonly isLocalTls: boolean;
+}
+
+/** The address of the last server that started on this very folder, if it is known. */
+export async function recordedAddress(folder: string): Promise<RecordedAddress | undefined> {
   const text = await unlessMissing(readFile(join(folder, FILE), "utf8"));
-  const [, address, inode] = /^{"address":"(wss?:[^"]+)","folder":"(\d+)"}/.exec(text ?? "") ?? [];
-  return inode === (await inodeOf(folder)) ? address : undefined;
+  const [, address, inode, tls] = /^{"address":"(wss?:[^"]+)","folder":"(\d+)"(,"isLocalTls")?/.exec(text ?? "") ?? [];
+  return inode === (await inodeOf(folder)) ? { address: address!, isLocalTls: tls !== undefined } : undefined;
 }

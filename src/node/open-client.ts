@@ -48,6 +48,7 @@ interface Identity {
 /** Resolves when the store is ready. If it rejects, nothing stays open. */
 export async function openClient(
   given: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions | LoginStoreOptions,
+  { verifiesCertificate = true } = {},
 ): Promise<TabringStore> {
   const options = clientOptions(given);
   const { cluster, seeds, seal, shared = false, signal } = options;
@@ -58,7 +59,7 @@ export async function openClient(
   const waiter = {};
   waiters.set(waiter, name);
   try {
-    return await stores.open(name, () => connect(options, identity, name), shared, signal);
+    return await stores.open(name, () => connect(options, identity, name, verifiesCertificate), shared, signal);
   } finally {
     waiters.delete(waiter);
     // After an abort, a connection that nobody waits for must not keep the process alive until it times out.
@@ -88,9 +89,13 @@ async function connect(
   { cluster, seeds, seal, quorum, merges, quietAfterMs }: OpenStoreOptions | GuestStoreOptions,
   { invite, link, guest }: Identity,
   name: string,
+  verifiesCertificate: boolean,
 ): Promise<TabringStore> {
   const contact = new FirstContact(seeds);
-  const socket = await serverSockets((address, failure) => contact.onSocketEnded(address, failure));
+  const socket = await serverSockets(
+    (address, failure) => contact.onSocketEnded(address, failure),
+    verifiesCertificate,
+  );
   const transport = new WebRtcTransport({
     ...link,
     cluster,

@@ -20,12 +20,13 @@ export interface SocketFailure {
 /** Returns a WebSocket class that calls `onEnded` whenever one of its connections ends, for whatever reason. */
 export async function serverSockets(
   onEnded: (address: string, failure: SocketFailure) => void,
+  verifiesCertificate: boolean,
 ): Promise<SocketConstructor> {
   // Loaded here, so that importing Tabring for server-side rendering does not load it.
   const { WebSocket } = await import("ws");
   return class extends WebSocket {
     constructor(address: string) {
-      super(address, { perMessageDeflate: false });
+      super(address, { perMessageDeflate: false, ...(!verifiesCertificate && { rejectUnauthorized: false }) });
       let cause: Error | undefined;
       this.on("error", (error) => (cause ??= error));
       this.on("close", () => onEnded(address, { text: describe(address, cause), cause }));
