@@ -24,8 +24,11 @@ const BINDING = "@photostructure/sqlite";
 /** Requests wait for one step of a check or a purge, so a step takes a few milliseconds. */
 const STEP = { rows: 512, bytes: 2 * 1_048_576, pages: 512 };
 const PAGE = { countMax: 4_096, bytesMax: 8 * 1_048_576 };
-/** How long a commit waits for another connection's write lock, and how often it tries to take that lock. */
-const LOCK = { waitMs: 10_000, retryMs: 5 };
+/**
+ * How long a commit waits for another connection's write lock, and how often it tries to take that lock. The wait is
+ * reported sooner, because callers time out before it ends.
+ */
+const LOCK = { waitMs: 10_000, reportMs: 2_000, retryMs: 5 };
 
 export type Readable = Pick<Storage, "read" | "scan">;
 
@@ -100,14 +103,18 @@ export class Database {
   }
 
   /** One transaction, which is flushed unless this is a draft. Later calls overtake it while it waits for a lock. */
-  async commit(writes: readonly StorageWrite[]): Promise<void> {
+  async commit(writes: readonly StorageWrite[], onLongWait?: () => void): Promise<void> {
     const rows = writes.map(({ store, key, value }) => [rowKeyOf(store, key), value && unshared(value)] as const);
-    for (const endsAt = performance.now() + LOCK.waitMs; ; await pause(LOCK.retryMs))
+    let isReported = false;
+    for (const since = performance.now(); ; await pause(LOCK.retryMs))
       try {
         ({ state: this.#state, fileBytes: this.fileBytes } = await this.#call("commit", rows));
         return;
       } catch (error) {
-        if (!hasCode(error, "LOCKED") || performance.now() >= endsAt) throw error;
+        const waitedMs = performance.now() - since;
+        if (!hasCode(error, "LOCKED") || waitedMs >= LOCK.waitMs) throw error;
+        if (waitedMs >= LOCK.reportMs && !isReported) onLongWait?.();
+        isReported = waitedMs >= LOCK.reportMs;
       }
   }
 

@@ -259,6 +259,14 @@ export class FileStorage implements Storage {
     this.#notice(this.#limit.advice);
   }
 
+  #reportLock(): void {
+    if (this.#failure === undefined)
+      this.#notice(
+        `Another program has locked ${this.#path}. Writes are waiting, and their callers may time out; acknowledged ` +
+          "writes are safe. End that program's transaction.",
+      );
+  }
+
   #bytesIn(stores: readonly StoreName[]): number {
     return stores.reduce((sum, store) => sum + (this.#database?.totalsOf(store).bytes ?? 0), 0);
   }
@@ -320,7 +328,7 @@ export class FileStorage implements Storage {
     try {
       // New data must not take the space of the reserve.
       await this.#fillReserve();
-      await database.commit(writes);
+      await database.commit(writes, () => this.#reportLock());
     } catch (error) {
       if (!isDiskFull(error) || !(isStart || (await this.#mayUseReserve([writes]))[0])) throw error;
       await this.#commitWithReserve(writes);

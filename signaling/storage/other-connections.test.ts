@@ -69,6 +69,7 @@ test("a server starts on the result of VACUUM INTO, which has another journal mo
 });
 
 test("a write waits for another connection's lock, while reads continue", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
   const { storage, put, lengthOf, onNotice, tool } = await running();
   await put("first", 1);
   tool.exec("BEGIN IMMEDIATE");
@@ -78,6 +79,17 @@ test("a write waits for another connection's lock, while reads continue", async 
   tool.exec("COMMIT");
   await waiting;
   expect([await lengthOf("second"), onNotice.mock.calls]).toEqual([9_000, []]);
+});
+
+test("a lock that outlasts the callers' patience is reported, although the write then succeeds", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  const { put, onNotice, tool } = await running();
+  tool.exec("BEGIN IMMEDIATE");
+  const waiting = put("second");
+  await vi.waitUntil(() => (vi.advanceTimersByTime(100), onNotice.mock.calls.length > 0), SOON);
+  tool.exec("COMMIT");
+  await waiting;
+  expect(onNotice).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("Another program has locked"));
 });
 
 test("a lock that is held for long fails writes, and the storage then recovers without another write", async () => {

@@ -61,7 +61,10 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
         return unavailable(`${happened} ${advice}.`, "Then retry.");
       }
       return failure.reached.length > 0 && isEnough(failure)
-        ? unavailable("The tables did not respond in time. They may be electing a leader, or be overloaded.", "Retry.")
+        ? unavailable(
+            "The tables did not respond in time. They may be electing a leader, be overloaded, or wait for a disk.",
+            "Retry.",
+          )
         : unavailable(voteMessage(failure), "Retry when the missing nodes are back, or recover the tables.");
     case "not-ready":
       return unavailable("This node has not joined its cluster yet.", "Start another member, or open one in a tab.");

@@ -142,7 +142,7 @@ function noMajority(failure: TableFailure & { code: "no-majority" }, request: Ta
   const disk = failure.failedDisk && diskFault(failure.failedDisk);
   const happened = isEnough
     ? "The tables did not respond within the time limit, although enough voters are connected. They may be electing " +
-      "a leader, or be overloaded."
+      "a leader, be overloaded, or wait for a slow or locked disk."
     : voteMessage(failure, who, countedBy && `the contacted node, ${countedBy.slice(0, 6)},`);
   const safe = mayTakeEffect ? "The request may still take effect; acknowledged writes are safe." : NOTHING;
   const retry = mayTakeEffect && operation !== undefined ? `Retry with \`operation: "${operation}"\`` : "Retry";
