@@ -1,13 +1,14 @@
 # Builds an application's pages, and serves them with its Tabring server. See docs/deployment.md.
 # Install the tarball from this folder as a regular dependency, because development dependencies are pruned.
-FROM node:22-slim AS build
+FROM node:24-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json tabring-*.tgz ./
 RUN npm ci
 COPY . .
-RUN npm run build && npm prune --omit=dev
+# `--omit=dev` would keep Vite and Playwright, because Tabring names them as optional peers.
+RUN npm run build && npm pkg delete devDependencies && npm prune --legacy-peer-deps
 
-FROM node:22-slim
+FROM node:24-slim
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/dist dist

@@ -24,8 +24,8 @@ jobs:
           - { node: 22, parts: server package }
           - { node: 26, parts: server package }
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}
           cache: npm

@@ -38,21 +38,21 @@ jobs:
           - { part: webkit, minutes: 55 }
           - { part: terraform, minutes: 55 }
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 24
           cache: npm
       # The runner already has Chrome and Firefox. The job does not run as root, so the script cannot install WebKit.
       - if: matrix.part == 'webkit'
         run: sudo apt-get update && sudo apt-get install -y webkit2gtk-driver xvfb
       - if: matrix.part == 'terraform'
-        uses: hashicorp/setup-terraform@v3
+        uses: hashicorp/setup-terraform@v4
         with:
           terraform_wrapper: false
       - run: npm run test:long -- ${{ matrix.part }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-results-${{ matrix.part }}
           path: test-results

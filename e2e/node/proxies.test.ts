@@ -39,6 +39,13 @@ test("the manual has a snippet for each proxy", ({ expect }) => {
   for (const { configuration } of Object.values(PROXIES)) expect(configuration(1, 2)).toContain("127.0.0.1:2");
 });
 
+test("Caddy gives up an idle connection before the server closes it", async ({ expect, onTestFinished }) => {
+  const { address } = await (await world(onTestFinished)).server("data");
+  const [, ofServer] = /timeout=(\d+)/.exec((await fetch(new URL("health", address))).headers.get("Keep-Alive")!)!;
+  const [, ofCaddy = "120"] = /keepalive (\d+)s/.exec(snippetOf("Caddyfile", 1)) ?? [];
+  expect(Number(ofCaddy)).toBeLessThan(Number(ofServer));
+});
+
 for (const name of ["nginx", "caddy"] as const) {
   const program = findProxy(name);
   if (program === undefined) {
