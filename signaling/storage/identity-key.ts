@@ -1,8 +1,8 @@
 /**
  * Keeps the cluster's secret away from Vite's development server, which serves almost every file of a project.
  *
- * In a project, both copies of the server's identity are encrypted with the key in `tabring.key.pem`, because every
- * version of Vite refuses `*.pem`. The database cannot be protected by its name, since SQLite appends `-wal` to that.
+ * In a project, both copies of the server's identity are encrypted with the key in `tabring.key.pem`, because Vite
+ * refuses `*.pem` by default. The database cannot be protected by its name, since SQLite appends `-wal` to that.
  * Elsewhere the identity is stored in clear, so that no single file is indispensable and earlier releases can read it.
  */
 

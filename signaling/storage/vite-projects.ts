@@ -33,7 +33,7 @@ export function exposureWarnings(folder: string, what: string): string[] {
   const hasVite = projects.some((project) => existsSync(join(project, "node_modules/vite")));
   if (!hasVite || projects.some(hasPlugin)) return [];
   return [
-    `Warning: Vite's development server would serve ${what}. Add the plugin from tabring/vite to Vite's ` +
-      "configuration, or keep the data folder outside the project.",
+    `Warning: Vite's development server would serve ${what}, and an outdated Vite also the secret's key. Add the ` +
+      "plugin from tabring/vite to Vite's configuration, or keep the data folder outside the project.",
   ];
 }
