@@ -8,15 +8,11 @@ import { randomBytes } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Invite, Store } from "../src/api.ts";
 import { nodeChecks } from "../src/bindings/checks/node-checks.ts";
-import * as keeperCode from "../src/core/keeper-parts.ts";
 import { parametersFrom } from "../src/core/protocol/config.ts";
 import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import * as memberCode from "../src/driver/member-start.ts";
-import { defaultTableBytes } from "../src/driver/table-memory.ts";
 import { Gateway } from "../src/dynamodb/gateway.ts";
 import { TabringStore } from "../src/store.ts";
-import { removeLeftovers } from "../src/files/leftovers.ts";
-import { reviewQuota } from "../src/files/quota-review.ts";
+import { serverParts } from "../src/open/server-parts.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";
 import { SavedWrites } from "./dynamodb/saved-writes.ts";
@@ -172,7 +168,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       "Only a server that keeps the data can run `reactions`. Nothing was started. Pass `keep: true`.",
     );
   const limits = connectionLimits(own.connectionsMax);
-  const { listBytesMax = defaultListBytes() } = own;
+  const { tableBytesMax, listBytesMax = defaultListBytes() } = own;
   const firstIceServers = await iceServersOf(iceServers);
   const made = own.https === true ? await ownCertificate(outerFolder, ownAddresses()) : undefined;
   const certificate = typeof own.https === "object" ? own.https : made;
@@ -251,10 +247,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
     const checks = nodeChecks(own.checks ?? {}, cluster, notice);
     const store = new TabringStore({
-      checks,
-      memberCode,
-      keeperCode,
-      node,
+      ...serverParts({ node, capacity, checks, tableArchive, tableBytesMax, listBytesMax, ...limits.node }),
       cluster,
       get invite() {
         return { cluster, secret, seeds: directory.forPages };
@@ -263,9 +256,6 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       transport,
       clock,
       random,
-      // The "keeper:" zone tells the ring to place keys on this node before any tab.
-      zone: capacity > 0 ? `keeper:${node}` : "seed",
-      capacity,
       expects: own.quorum,
       history: own.history,
       reapAfterMs: own.reapAfterMs,
@@ -277,17 +267,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
-      tableBytesMax: own.tableBytesMax ?? defaultTableBytes(),
       tableLogOnly: own.tableLogOnly,
-      tableArchive,
-      // The operating system caches the database, so a larger cache saves little, and would dominate the memory use.
-      cachedRecordsMax: 16_384,
-      cachedBytesMax: 16 * 1_048_576,
-      listBytesMax,
-      onLeftovers: removeLeftovers,
-      onQuotaReached: reviewQuota,
       awaitReactions: reactions.awaitCalls,
-      ...limits.node,
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
           () => "Start it again to join as a new member.",

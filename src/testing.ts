@@ -1,10 +1,11 @@
 /** `tabring/testing`: runs a whole cluster in one process, for testing applications. */
 
-import type { GuestInvite, Login, Store } from "./api.ts";
+import type { GuestInvite, Login, OpenStoreOptions, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import type { Check } from "./bindings/checks/check.ts";
 import { CHECKS, nodeChecks } from "./bindings/checks/node-checks.ts";
 import { type TestNodeOptions, TestNodes } from "./testing/test-nodes.ts";
+import { FORGET_AFTER, refuseLackingOptions } from "./testing/test-servers.ts";
 import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
 import {
   FLAG,
@@ -16,6 +17,7 @@ import {
   parseArgument,
   parseOptions,
 } from "./driver/arguments.ts";
+import { memberOptions } from "./driver/member-options.ts";
 import type { LineSpeed } from "./driver/memory-line.ts";
 import { TABLE_BYTES, defaultTableBytes } from "./driver/table-memory.ts";
 import { GRANT_SOURCE, InvalidClusterOptionsError } from "./store/open-options.ts";
@@ -74,9 +76,16 @@ export interface TestClusterServers {
   /**
    * How many of the members are servers that keep a copy of the data; 0 by default. They come first in `stores`, and
    * the other members are tabs. As with `startServer`, a server has no cache or outbox, and if it is the only member,
-   * its acknowledgement is a write's quorum.
+   * its acknowledgement is a write's quorum. It reviews quotas, removes the leftovers of files, and hands its vote for
+   * the tables to another server when it is closed.
+   *
+   * It runs no reactions, and keeps no history or backups of tables: such calls reject with a `TableRestoreError`.
    */
   readonly servers?: number | undefined;
+  /** As for `startServer`. It needs `servers`. */
+  readonly forgetAfterMs?: number | undefined;
+  /** As for `startServer`, but for all members. */
+  readonly history?: OpenStoreOptions["history"];
   /**
    * As for `startServer`, but for all members. By default, the limit follows the memory on the `servers` and in a
    * cluster of size 1. Other clusters of tabs hold 16 MiB, as real ones do.
@@ -194,7 +203,7 @@ export interface TestCluster extends AsyncDisposable {
 /**
  * Opens a cluster of 1 to 64 members in this process, without a browser or a network. Await calls on its stores as
  * usual: virtual time fast-forwards while a call is waiting. Rejects with an `InvalidArgumentError` or an
- * `InvalidClusterOptionsError` if the size or the parameters are invalid.
+ * `InvalidClusterOptionsError` if the size or the parameters are invalid, or for an option that only `startServer` has.
  *
  * Every call takes at least a millisecond of virtual time. While you await anything else, such as a listener, the clock
  * runs no faster than real time. Enable fake timers only after importing `tabring/testing`.
@@ -219,20 +228,28 @@ export async function testCluster(
     checks: CHECKS,
     servers: whole(0, size),
     tableBytesMax: TABLE_BYTES,
+    forgetAfterMs: FORGET_AFTER,
+    history: memberOptions(NOT_OPENED).history,
   };
+  refuseLackingOptions(options, NOT_OPENED);
   const own = parseOptions<NonNullable<typeof options>>("testCluster", options, kinds, NOT_OPENED, "refused");
-  const { now, ttlDelayMs, checks, servers = 0, tableBytesMax, ...parameters } = own;
+  const { now, ttlDelayMs, checks, servers = 0, tableBytesMax, forgetAfterMs, history, ...parameters } = own;
+  if (forgetAfterMs !== undefined && servers === 0)
+    throw new InvalidArgumentError(
+      `Only a server forgets. ${NOT_OPENED} Pass \`servers: 1\`, or omit \`forgetAfterMs\`.`,
+    );
   const found = parametersOf(parameters);
   const nodes = new TestNodes();
   const { clock, stores } = nodes;
   if (now !== undefined) clock.wallStart = Math.floor(now) - clock.time;
   // oxlint-disable-next-line no-console -- a test has no `onNotice`, and must still show the error of a check
-  const ofServers = checks && nodeChecks(checks, "test", (text) => console.warn(text));
-  nodes.partsOf = (n) => ({
+  const warn = (text: string) => console.warn(text);
+  const ofServers = servers > 0 || checks ? nodeChecks(checks ?? {}, "test", warn) : undefined;
+  const shared = {
     ttlDelayMs,
-    tableBytesMax: tableBytesMax ?? (n < servers || size === 1 ? defaultTableBytes() : undefined),
-    checks: n < (servers || size) ? ofServers : undefined,
-  });
+    history,
+    tableBytesMax: tableBytesMax ?? (size === 1 ? defaultTableBytes() : undefined),
+  };
   let closing: Promise<void> | undefined;
 
   const indexOf = (given: unknown) =>
@@ -251,8 +268,15 @@ export async function testCluster(
   };
   const close = () => (closing ??= nodes.close().then(() => clock.stop()));
 
-  for (let index = 0; index < size; index++)
-    await open(undefined, { isServer: index < servers, ...(index === 0 && { found }) });
+  for (let index = 0; index < size; index++) {
+    const isServer = index < servers;
+    const parts = {
+      ...shared,
+      checks: isServer || servers === 0 ? ofServers : undefined,
+      ...(isServer && { forgetAfterMs }),
+    };
+    await open(undefined, { isServer, parts, ...(index === 0 && { found }) });
+  }
   await untilJoined();
   return {
     stores,
@@ -275,12 +299,19 @@ export async function testCluster(
     async add(options) {
       const sameBrowserAs = whole(0, stores.length - 1);
       const kinds = { light: FLAG, cache: FLAG, grant: GRANT, sameBrowserAs, throttle: SPEED };
-      const asked = parseOptions<Omit<TestNodeOptions, "isServer">>("add", options, kinds, NOTHING, "refused");
+      const asked = parseOptions<Omit<TestNodeOptions, "isServer" | "parts">>(
+        "add",
+        options,
+        kinds,
+        NOTHING,
+        "refused",
+      );
       // A test whose grant is missing must not get a member, which may do everything.
       if (options && "grant" in options) parseArgument("The option `grant` of add", asked.grant, GRANT, NOTHING);
       if (asked.grant !== undefined && asked.light === false)
         throw new InvalidClusterOptionsError(`A guest is always a light client. ${NOTHING} Omit \`light\`.`);
-      const store = await open(undefined, { ...asked, throttle: asked.throttle && speedOf(asked.throttle) });
+      const throttle = asked.throttle && speedOf(asked.throttle);
+      const store = await open(undefined, { ...asked, throttle, parts: shared });
       if (store.status.role === "member") await untilJoined();
       return store;
     },

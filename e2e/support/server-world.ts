@@ -78,6 +78,7 @@ export async function world(onTestFinished: TestContext["onTestFinished"]) {
     { cluster, seeds, grant }: GuestInvite,
     keyring = new MemoryKeyring(),
     options: Partial<WebRtcTransportOptions> = {},
+    parts: Partial<StoreParts> = {},
   ) => {
     const own = new Guest(await Credentials.open({ grant, keyring, cache: false, random }));
     return hosts.tab(
@@ -86,6 +87,7 @@ export async function world(onTestFinished: TestContext["onTestFinished"]) {
       "light",
       {
         guest: own,
+        ...parts,
       },
     );
   };

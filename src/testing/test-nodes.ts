@@ -5,11 +5,14 @@ import { toHex } from "../base/bytes.ts";
 import type { ClusterParameters } from "../core/protocol/config.ts";
 import type { NodeId } from "../core/protocol/identifiers.ts";
 import { type LineSpeed, MemoryLine } from "../driver/memory-line.ts";
+import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
 import type { MemoryTransport } from "../driver/memory-transport.ts";
 import { FAST_FORWARD } from "../store/fast-forward.ts";
-import type { StoreTransport } from "../store/parts.ts";
+import type { StoreParts, StoreTransport } from "../store/parts.ts";
+import type { TabringStore } from "../store.ts";
 import { MemoryNodes, randomBytes } from "./memory-nodes.ts";
 import { TestClock } from "./test-clock.ts";
+import { SERVER_DISK_BYTES, testServerParts } from "./test-servers.ts";
 
 export interface TestNodeOptions {
   readonly isServer?: boolean;
@@ -18,6 +21,8 @@ export interface TestNodeOptions {
   readonly grant?: string | Login;
   readonly sameBrowserAs?: number;
   readonly throttle?: LineSpeed | undefined;
+  /** The settings with which the store is opened, also after a restart. */
+  readonly parts?: Pick<StoreParts, "checks" | "forgetAfterMs" | "history" | "tableBytesMax" | "ttlDelayMs">;
 }
 
 interface TestNode {
@@ -42,6 +47,12 @@ export class TestNodes extends MemoryNodes {
   /** The line of each browser that is or was throttled. */
   readonly #lines = new Map<number, MemoryLine>();
   #groups: readonly (readonly number[])[] = [];
+  #isClosing = false;
+
+  override close(): Promise<void> {
+    this.#isClosing = true;
+    return super.close();
+  }
 
   /**
    * Reopens the closed store at the index `at`, or adds a store if `at` is undefined. As in a page, only a member that
@@ -63,12 +74,15 @@ export class TestNodes extends MemoryNodes {
     const n = kept?.n ?? this.disks.size;
     this.shareDevice(n, browser, guest);
     const identity = guest ? { guest } : { node: kept?.id ?? (toHex(random(16)) as NodeId) };
+    const { parts = {} } = options;
     const { id, store, transport } = this.assemble(n, "test", {
       ...identity,
       random,
       light,
       cache,
-      zone: isServer ? `keeper:${identity.node}` : this.#zones[browser]!,
+      zone: this.#zones[browser]!,
+      ...parts,
+      ...(isServer && { ...testServerParts(identity.node!, parts), storage: this.#serverStorage(n) }),
       present: () => this.#openMembers(),
       setCut: (cut) => {
         node.cut = cut;
@@ -76,7 +90,7 @@ export class TestNodes extends MemoryNodes {
       },
     });
     const node: TestNode = { n, id, options, browser, light, transport, cut: "none" };
-    const shown = withLeaps<Store>(store, this.clock);
+    const shown = withLeaps<Store>(isServer ? this.#stoppingLikeServer(store) : store, this.clock);
     this.#nodes[index] = node;
     this.stores[index] = shown;
     if (asked.throttle !== undefined) this.throttle(index, asked.throttle);
@@ -99,6 +113,20 @@ export class TestNodes extends MemoryNodes {
     line.speed = speed;
     this.#lines.set(browser, line);
     this.#link();
+  }
+
+  #serverStorage(n: number): MemoryStorage {
+    const disk = this.disks.get(n) ?? new MemoryDisk();
+    this.disks.set(n, disk);
+    return new MemoryStorage({ disk, bytesMax: SERVER_DISK_BYTES });
+  }
+
+  /** A real server hands its vote for the tables to another server before it stops, and stops even if that fails. */
+  #stoppingLikeServer(store: TabringStore): TabringStore {
+    const close = store.close.bind(store);
+    const hasHeir = () => !this.#isClosing && this.#nodes.filter(({ options }) => options.isServer).length > 1;
+    store.close = () => (hasHeir() && store.status.tables ? store.resign().then(close, close) : close());
+    return store;
   }
 
   /** The members that a server would list in the cluster's room. */
