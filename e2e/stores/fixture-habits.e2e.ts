@@ -8,7 +8,7 @@ import { tabringOptionsOf } from "../../playwright/fixture-options.ts";
 import { type StartApp, expect, test } from "../../playwright/index.ts";
 import { startServer } from "../../signaling/store-server.ts";
 import { openShared } from "../support/devices.ts";
-import { startApp } from "../support/login-page/app.ts";
+import { app as startApp } from "../support/login-page/app.ts";
 import config from "../support/login-page/playwright.config.ts";
 import { addNote, expectNotes } from "../support/notes.ts";
 

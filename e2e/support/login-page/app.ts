@@ -15,7 +15,7 @@ const workerOf = (paths: readonly string[]): string => `
   onfetch = (event) => event.respondWith(
     fetch(event.request).catch(async () => (await caches.match(event.request)) ?? Response.error()));`;
 
-export async function startApp({ http, dataFolder }: AppSetup): Promise<TabringServer> {
+export async function app({ http, dataFolder }: AppSetup): Promise<TabringServer> {
   const server = await startServer({ http, dataFolder, capacity: 1, quorum: { partitions: 16 } });
   await server.store.ready();
   await server.store.setRole("user", { read: ["notes/"], write: ["notes/"] });
