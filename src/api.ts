@@ -357,8 +357,8 @@ export interface Store extends AsyncDisposable {
    * and table items. Those are what lies under a role's pattern with `{self}`, unless another guest has written it too,
    * and what only this user has written. In tables, only `write` patterns count. The report lists what stays.
    *
-   * On a server, the call waits until reactions have handled its deletes, or for their `timeoutMs`. If a reaction
-   * makes the call, pass that reaction's `signal`.
+   * On a server, the call waits for the reactions that are running with a value that it deletes, for at most their
+   * `timeoutMs`. If a reaction makes the call, pass that reaction's `signal`.
    *
    * The user id is never admitted again, so no device can bring the data back. The call needs the secret, reads all
    * keys and items at least twice, and is safe to repeat. `purge` then removes the bytes from the servers' disks.
