@@ -13,9 +13,23 @@ function summaryOf(archive: ArchiveManifestInfo) {
     archive;
   const unread = [...new Set(parts.slice(0, parameters.partitions).flatMap((part) => part.unread))];
   const bucket = prefix.slice(0, -1) || undefined;
-  const { partialKeys = [] } = archive;
+  const { partialKeys = [], personsFrom } = archive;
   const partial = partialKeys.length > 0 && { partialKeys };
-  return { id, cluster, beganAt, bucket, records, bytes, unread, tables, lacksTables, roles, lacksRoles, ...partial };
+  return {
+    id,
+    cluster,
+    beganAt,
+    bucket,
+    records,
+    bytes,
+    unread,
+    tables,
+    lacksTables,
+    roles,
+    lacksRoles,
+    personsFrom,
+    ...partial,
+  };
 }
 
 export async function describe({ isJson, terminal }: Call, archive: ArchiveManifestInfo): Promise<void> {
@@ -26,6 +40,7 @@ export async function describe({ isJson, terminal }: Call, archive: ArchiveManif
       `The archive is intact: ${contentsOf(archive)} of the cluster ${shownName(cluster)}, from ${shownTime(beganAt)}.`,
       ...tables.map((table) => `Table ${shownTable(table)}: ${counted(table.items, "item")}`),
       ...(archive.roles ?? []).map((name) => `Role ${name}`),
+      ...personsLine(archive),
     ]);
   noteLimits(terminal, archive);
 }
@@ -50,11 +65,16 @@ export async function report({ isJson, terminal, flags }: Call, result: RestoreR
       ...("table" in flags ? [] : [ofBuckets]),
       ...tables.map(lineOf),
       ...roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),
+      ...personsLine(result),
     ]);
   }
   if (tables.length < archive.tables.length && !("table" in flags))
     terminal.note(`The archive also has ${counted(archive.tables.length, "table")}, which this command left out.`);
   noteLimits(terminal, archive);
+}
+
+function personsLine({ personsFrom }: { readonly personsFrom?: string }): string[] {
+  return personsFrom === undefined ? [] : [`Users have the persons of the cluster ${shownName(personsFrom)}.`];
 }
 
 function lineOf(table: TableRestoreReport): string {

@@ -20,6 +20,7 @@ export const restore: Command = {
   details: `Verifies the archive in FILE, or with "-" on standard input, and then writes its keys, tables and roles.
 Deleted keys, items and tables come back. A key or item that now has another value keeps it, and the exit code is 4
 unless --existing is given. If a table exists with other keys, nothing is restored. It is safe to run again.
+In another cluster, users with a login get their own data back, unless that cluster has users with data already.
 ${NOT_ARCHIVED}
 
   tabring restore backup.tabring
@@ -33,21 +34,22 @@ ${NOT_ARCHIVED}
     "no-roles": ["", "leave out the roles and revocations"],
     existing: ["keep|beside|replace", "for a key with another value: keep it, add a sibling, or overwrite it"],
     deleted: ["restore|keep", "for a deleted key: bring it back (default), or leave it deleted"],
+    persons: ["archive|cluster", "if both have users with data: whose data under {self} stays within reach"],
     verify: ["", "only check the archive; this needs no link"],
   },
   timeoutMs: ARCHIVE_TIMEOUT_MS,
   async run(call) {
     const { flags, signal } = call;
-    for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted"])
+    for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted", "persons"])
       assertOneOf(flags, "verify", flag);
     for (const flag of ["bucket", "no-tables"]) assertOneOf(flags, "table", flag);
-    const { table, existing, deleted } = flags;
+    const { table, existing, deleted, persons } = flags;
     const [bucket, into] = [bucketNamed("bucket", flags["bucket"]), bucketNamed("into", flags["into"])];
     if (into !== undefined && (bucket ?? table) === undefined)
       throw usageFailure("--into requires --bucket or --table", "Pass both");
     const tables = "no-tables" in flags ? false : undefined;
     const roles = "no-roles" in flags ? false : undefined;
-    const options = { bucket, table, tables, roles, into, existing, deleted } as RestoreOptions;
+    const options = { bucket, table, tables, roles, into, existing, deleted, persons } as RestoreOptions;
     await withArchive(call, async (source) => {
       if ("verify" in flags) return describe(call, await verifyArchive(source, signal));
       const store = await call.connect();
@@ -98,7 +100,12 @@ async function restoreAll(
       terminal.progress(`Restoring: ${done.toLocaleString("en")} of ${all}`);
     };
     try {
-      const last = await store.restore(source, { ...options, signal, onProgress });
+      const last = await store.restore(source, {
+        ...options,
+        signal,
+        onProgress,
+        onNotice: (text) => terminal.complain(text),
+      });
       // The last attempt found the keys of the earlier ones unchanged.
       const moved = Math.min(earlier.written, last.unchanged);
       return {

@@ -759,6 +759,8 @@ export interface Store extends AsyncDisposable {
    * timestamps. By default, deleted keys are restored and keys with a different value keep that value; see the
    * `deleted` and `existing` options. The report lists the skipped keys with their reasons.
    *
+   * Another cluster takes over the archive's persons, so that users with a login keep their data; see `persons`.
+   *
    * Rejects with an `ArchiveError` before writing anything, or with the error of a failed put. A restore is safe to
    * retry: a second run completes the first without repeating any write.
    *

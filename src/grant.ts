@@ -15,6 +15,11 @@ export interface IssueGrantOptions extends GrantOptions {
   readonly cluster: string;
   /** The cluster's secret. Never send it to a page. */
   readonly secret: string;
+  /**
+   * Needed once the cluster has restored the users of another cluster's archive: the id that the restore has reported
+   * as `personsFrom`. Without it, members refuse a user's grant as expired.
+   */
+  readonly personsFrom?: string | undefined;
   /** Copied into the result, so that it can be passed to `openStore` or `inviteLink`. Defaults to none. */
   readonly seeds?: readonly string[] | undefined;
 }
@@ -25,7 +30,14 @@ const SEEDS = kind(
   "an array of strings",
   (given) => Array.isArray(given) && given.every((seed) => typeof seed === "string"),
 );
-const OPTIONS: Kinds<IssueGrantOptions> = { ...GRANT, role: ROLE, cluster: CLUSTER, secret: ANY, seeds: SEEDS };
+const OPTIONS: Kinds<IssueGrantOptions> = {
+  ...GRANT,
+  role: ROLE,
+  cluster: CLUSTER,
+  personsFrom: CLUSTER,
+  secret: ANY,
+  seeds: SEEDS,
+};
 
 /** Deriving a cluster's keys takes milliseconds, and they are cached by the identity of the secret's bytes. */
 let last: { readonly text: string; readonly secret: GrantIssuer["secret"] } | undefined;
@@ -46,7 +58,7 @@ let last: { readonly text: string; readonly secret: GrantIssuer["secret"] } | un
 export function issueGrant(options: IssueGrantOptions): Grant {
   const parsed = parseOptions("issueGrant", options, OPTIONS, NO_GRANT, "refused");
   assertGrantOptions("issueGrant", options, parsed);
-  const { cluster, secret: text, seeds = [] } = parsed;
+  const { cluster, personsFrom, secret: text, seeds = [] } = parsed;
   parseArgument("The option `cluster` of issueGrant", cluster, CLUSTER, NO_GRANT);
   const secret = last !== undefined && last.text === text ? last.secret : parseSecret(text);
   // The message must not quote the value, which may be a real secret with a stray character.
@@ -56,5 +68,5 @@ export function issueGrant(options: IssueGrantOptions): Grant {
     );
   last = { text, secret };
   const wall = Date.now();
-  return newGrant({ cluster, secret }, parsed, { seeds, wall, issuedAt: wall, random });
+  return newGrant({ cluster, secret }, parsed, { seeds, wall, personsFrom, issuedAt: wall, random });
 }

@@ -638,7 +638,10 @@ export class TabringStore implements Store {
       light: parts.light === true,
       memberCode: parts.memberCode,
       keeperCode: parts.keeperCode,
-      checks: parts.checks,
+      checks: parts.checks && {
+        ...parts.checks,
+        issuesOf: (write) => parts.checks!.issuesOf({ ...write, personsFrom: this.#driver.access?.personsFrom }),
+      },
       guestCode: parts.guest?.driverCode,
       isTraced: () => this.#listeners.has("trace") || this.#buckets.conflicts.hasListeners,
       onNote: (note, atMs) => {

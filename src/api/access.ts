@@ -221,7 +221,8 @@ export interface EraseOptions {
   /**
    * Return true to delete something further, whoever has written it. The function is called for everything in the
    * cluster, and for each sibling of a key, all of which must be claimed. `value` is the parsed JSON or the item, and
-   * otherwise undefined. Decide about files and documents by their name. `person` is what `{self}` stands for.
+   * otherwise undefined. Decide about files and documents by their name. `person` is what `{self}` stands for. After
+   * the restore of another cluster's archive, the function is called for each person that the user has had.
    */
   readonly owns?: ((name: string, value: unknown, person: string) => boolean) | undefined;
   /** Nothing whose name starts with one of these is deleted, such as invoices or a group's expenses. */

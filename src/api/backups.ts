@@ -81,7 +81,9 @@ export interface ArchiveManifestInfo {
   readonly lacksTables: boolean;
   /** The names of the roles in the archive, sorted. Archives of earlier releases have none. */
   readonly roles?: readonly string[];
-  /** True if the export should have included the roles and revocations, but could not read them. */
+  /** The id of the cluster whose persons the archive's users have, if the exported cluster had taken them over. */
+  readonly personsFrom?: string;
+  /** True if the export could not read the roles and revocations, and with them `personsFrom`. */
   readonly lacksRoles?: boolean;
   /** The keys with over 128 MiB of siblings on one node. The archive may have only some of their siblings. */
   readonly partialKeys?: readonly string[];
@@ -126,6 +128,18 @@ export interface RestoreOptions {
    *   Tables have no tombstones, so this adds items only to tables that are empty or absent when the restore starts.
    */
   readonly deleted?: "restore" | "keep";
+  /**
+   * Whose persons the users are afterwards, if the archive has persons of another cluster. By default the cluster takes
+   * over the archive's, so that users with a login keep their data. If it already has data of its own persons, the
+   * restore rejects with an `InvalidArgumentError` before it writes, unless you choose:
+   * - "archive": users cannot reach what they have stored in this cluster under `{self}`, and lose its groups.
+   * - "cluster": users cannot reach what the archive has under `{self}`, but get its groups.
+   *
+   * `eraseUser` deletes a user's data under both persons, whatever you choose.
+   */
+  readonly persons?: "archive" | "cluster";
+  /** Told before any data is written who will not be able to reach their data. Defaults to `console.warn`. */
+  readonly onNotice?: (text: string) => void;
   /** The number of nodes that must store each write. See {@link PutOptions.w}. */
   readonly w?: number;
   /** Aborts the restore. */
@@ -228,6 +242,11 @@ export interface RestoreReport extends RestoreCounts {
   readonly tables: readonly TableRestoreReport[];
   /** The restored roles. Revocations are added to those of the cluster. */
   readonly roles?: readonly RoleRestoreReport[];
+  /**
+   * The id of the cluster whose persons the users have, if this restore or an earlier one has taken them over.
+   * `issueGrant` needs it. Absent if the restored data has no persons.
+   */
+  readonly personsFrom?: string;
   /** The manifest of the restored archive. */
   readonly archive: ArchiveManifestInfo;
 }

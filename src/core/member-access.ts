@@ -13,6 +13,7 @@ import { GuestSessions } from "./access/guest-sessions.ts";
 import { LinkedUsers } from "./access/linked-users.ts";
 import { ListReplication } from "./access/list-replication.ts";
 import { hasQuota } from "./access/older-list.ts";
+import { personsFrom } from "./access/person-sources.ts";
 import { type Person, personIn } from "./access/person.ts";
 import { QuotaReviews } from "./access/quota-reviews.ts";
 import { Quotas } from "./access/quotas.ts";
@@ -126,6 +127,10 @@ export class MemberAccess {
 
   get list(): AccessList {
     return this.lists.list;
+  }
+
+  get personsFrom(): string | undefined {
+    return personsFrom(this.list);
   }
 
   get followLimitsReached(): Readonly<GuestFollows["limitsReached"]> {

@@ -337,7 +337,9 @@ export class Driver {
   }
 
   /** A member's roles, revocations and guests; undefined until the code for them is loaded. */
-  get access(): Pick<MemberAccess, "list" | "guests" | "lastIssuedTo" | "followLimitsReached"> | undefined {
+  get access():
+    | Pick<MemberAccess, "list" | "personsFrom" | "guests" | "lastIssuedTo" | "followLimitsReached">
+    | undefined {
     return this.#member?.access;
   }
 

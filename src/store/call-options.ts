@@ -122,6 +122,8 @@ export const RESTORE: Kinds<RestoreOptions> = {
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),
   deleted: oneOf("restore", "keep"),
+  persons: oneOf("archive", "cluster"),
+  onNotice: FUNCTION,
   w: ANY,
   signal: SIGNAL,
   onProgress: FUNCTION,

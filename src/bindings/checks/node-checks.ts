@@ -42,7 +42,8 @@ export function nodeChecks(checks: Checks, cluster: string, notice: (text: strin
     issuesOf(write) {
       const entry = byName.get(composed(write.name))!;
       const { person, role, scopes } = write.writer;
-      const isUser = (user: unknown) => typeof user === "string" && personOfUser(cluster, user) === person;
+      const source = write.personsFrom ?? cluster;
+      const isUser = (user: unknown) => typeof user === "string" && personOfUser(source, user) === person;
       let isUnread = false;
       const versionsOf = (key: Key) => write.versionsOf!(key) ?? void (isUnread = true);
       const watched = write.versionsOf ? { ...write, versionsOf } : write;

@@ -16,6 +16,7 @@ import {
   type GuestPass,
   expiryOfGrant,
 } from "./guest-protocol.ts";
+import { markedId, personsFrom, rolesIn } from "./person-sources.ts";
 import { ROLE_NAME, roleFault, roleShape } from "./role.ts";
 
 export const ROLES_MAX = 64;
@@ -70,7 +71,7 @@ export function withChange(before: AccessList, change: ListChange, wall: Millis)
     const { name, role } = change;
     if (roleFault(name, role) !== undefined) return "invalid";
     const known = roleNamed(before, name);
-    if (known === undefined && before.roles.length >= ROLES_MAX) return "full";
+    if (known === undefined && rolesIn(before).length >= ROLES_MAX) return "full";
     // A counter alone would let a member that has missed some changes make a newer change that loses to them.
     const version = Math.max(Math.floor(wall), (known?.version ?? 0) + 1);
     return mergeLists(before, { ...EMPTY_LIST, roles: [{ name, version, role: roleShape(role, []) }] });
@@ -87,12 +88,15 @@ export function withChange(before: AccessList, change: ListChange, wall: Millis)
 /** The role under which the list admits this guest at wall-clock time `wall`, or the reason to refuse the guest. */
 export function admission(
   access: AccessList,
-  { person, role, grant, personalGrant }: GuestPass,
+  { person, role, grant, personalGrant, issuedAt }: GuestPass,
   wall: Millis,
 ): RoleEntry | "revoked" | "expired" | "unknown-role" {
   if (access.persons.includes(person) || access.grants.includes(grant)) return "revoked";
   if (personalGrant !== undefined && access.closedGrants.includes(grant)) return "revoked";
   if (expiryOfGrant(grant) <= Math.max(wall, access.expiredUpTo)) return "expired";
+  // Only a user's person has a source. "expired" makes a page of any release call its login for a new grant.
+  const source = issuedAt === undefined ? undefined : personsFrom(access);
+  if (source !== undefined && grant !== markedId(grant, source, person)) return "expired";
   return roleNamed(access, role) ?? "unknown-role";
 }
 

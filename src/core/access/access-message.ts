@@ -6,14 +6,19 @@ import { type AccessList, listShape } from "./access-list.ts";
 import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
 import { roleShape } from "./role.ts";
 
-export type ListMessage =
+/** A member tells a light client with `knowsSources` that it follows `person-sources.ts`. 0.5.0 has the same protocol. */
+export type ListMessage = { readonly knowsSources?: true | undefined } &
   /** The digests of the sender's list in memory and on its disk. */
-  | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
-  | { readonly type: "list"; readonly list: AccessList };
+  (
+    | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
+    | { readonly type: "list"; readonly list: AccessList }
+  );
+
+const knowsSources = or(undefined, oneOf(true));
 
 export const listMessageShape: Shape<ListMessage> = variant({
-  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false) },
-  list: { list: listShape },
+  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false), knowsSources },
+  list: { list: listShape, knowsSources },
 });
 
 const TEXT_MAX = 4_096;

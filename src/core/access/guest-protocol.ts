@@ -123,6 +123,8 @@ export type AccessChangeResult =
       readonly outcome: "changed";
       readonly unconfirmed: readonly NodeId[];
       readonly list?: AccessList;
+      /** For a light client: the members that have replied, but do not know `person-sources.ts`. */
+      readonly older?: readonly NodeId[];
       readonly usage?: UsageFigures;
     }
   /** After "storage", the change is in force and spreads, but is not on this disk yet. Otherwise nothing changed. */

@@ -38,6 +38,8 @@ interface Exchange {
   list: AccessList;
   /** The members whose list is part of `list`; for a write, those that have stored `list`. */
   readonly replied: Set<NodeId>;
+  /** The members that have replied without `knowsSources`. */
+  readonly older: Set<NodeId>;
 }
 
 export class ListClient {
@@ -61,7 +63,8 @@ export class ListClient {
     if (change.kind !== "compare" && change.kind !== "merge")
       return this.#answer(request, { outcome: "failed", code: "invalid" });
     const list = change.kind === "merge" ? change.list : EMPTY_LIST;
-    this.#exchanges.set(request, { since: this.#env.now, isWrite: change.kind === "merge", list, replied: new Set() });
+    const isWrite = change.kind === "merge";
+    this.#exchanges.set(request, { since: this.#env.now, isWrite, list, replied: new Set(), older: new Set() });
     this.onTimer();
   }
 
@@ -72,7 +75,8 @@ export class ListClient {
     const message = parseJson(listMessageShape, text);
     if (message === undefined) return;
     for (const exchange of this.#exchanges.values()) {
-      const { isWrite, list, replied } = exchange;
+      const { isWrite, list, replied, older } = exchange;
+      if (message.knowsSources === undefined) older.add(from);
       if (message.type === "list") {
         exchange.list = mergeLists(list, message.list);
         if (isWrite) this.#ask(from, exchange);
@@ -108,14 +112,14 @@ export class ListClient {
   #evaluate(): void {
     const { now, ring } = this.#env;
     const members = this.#members();
-    for (const [request, { since, isWrite, list, replied }] of this.#exchanges) {
+    for (const [request, { since, isWrite, list, replied, older }] of this.#exchanges) {
       const unconfirmed = members.filter((node) => !replied.has(node));
       const silentMs = now - Math.max(since, ...unconfirmed.map((node) => this.#movedAt(node)));
       const isComplete = silentMs >= WAIT_MS || !unconfirmed.some((node) => this.#env.reachable(node));
       // Builds without guests have no list, so there is nothing to read from them.
       const hasNoList = !isWrite && ring !== undefined && members.length === 0;
       if (hasNoList || (replied.size > 0 && isComplete))
-        this.#answer(request, { outcome: "changed", unconfirmed, list });
+        this.#answer(request, { outcome: "changed", unconfirmed, list, ...(older.size > 0 && { older: [...older] }) });
       else if (silentMs >= GIVE_UP_MS) this.#answer(request, { outcome: "failed", code: "not-ready" });
     }
   }

@@ -278,7 +278,9 @@ export class ListReplication {
 
   #send(to: NodeId, message: ListMessage): boolean {
     const env = this.#env;
-    return env.reachable(to) && env.reads(to, "access-message") && env.send(to, accessMessage(message), "foreground");
+    const isClient = env.ring !== undefined && memberOf(env.ring.view, to) === undefined;
+    const sent = accessMessage(isClient ? { ...message, knowsSources: true } : message);
+    return env.reachable(to) && env.reads(to, "access-message") && env.send(to, sent, "foreground");
   }
 
   #peer(node: NodeId): Peer {

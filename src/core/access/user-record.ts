@@ -29,7 +29,7 @@ interface ScopeChange {
 }
 
 export interface UserRecord {
-  /** The application's id. A restore into another cluster needs it, because the user is another person there. */
+  /** The application's id. A restore needs it if the user is another person in the target cluster. */
   readonly user: string;
   /** Sorted by scope, like `removed`. No scope is in both. */
   readonly added: readonly ScopeChange[];

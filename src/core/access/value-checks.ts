@@ -27,6 +27,8 @@ export interface CheckedWrite {
   /** The key without the bucket's name. */
   readonly key: string;
   readonly writer: WriterTerms;
+  /** The source of users' persons (`person-sources.ts`), if that is not the cluster itself. The store adds it. */
+  readonly personsFrom?: string | undefined;
   /** Null for a delete. */
   readonly value: Uint8Array | null;
   /** The values that the write replaces, and those that stay beside it as siblings. */

@@ -2,10 +2,8 @@
 
 import type { EraseOptions, EraseReport, Role, Store } from "../../api.ts";
 import { utf8Decode } from "../../base/bytes.ts";
-import { NotReadyError } from "../../base/errors.ts";
 import { composed } from "../../base/spellings.ts";
 import { filesOfChunk } from "../../core/access/file-parts.ts";
-import { ListClient } from "../../core/access/list-client.ts";
 import type { Person } from "../../core/access/person.ts";
 import { Rights } from "../../core/access/rights.ts";
 import type { GatheredRecord } from "../../core/backup/partition-read.ts";
@@ -15,7 +13,6 @@ import { values } from "../../core/replica/dvvset.ts";
 import { FLAG, FUNCTION, InvalidArgumentError, type Kinds, SIGNAL, TEXTS } from "../../driver/arguments.ts";
 import { parseArgument, parseOptions } from "../../driver/arguments.ts";
 import { RECEIPTS } from "../../values/reaction-receipts.ts";
-import { personOfUser } from "../../wire/grant.ts";
 import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "../backup/bulk-work.ts";
 import { partway } from "../backup/rewritten-versions.ts";
 import type { StoreHost } from "../parts.ts";
@@ -23,6 +20,7 @@ import { removeAll, visitRecords } from "./all-records.ts";
 import { USER } from "./new-grant.ts";
 import { type Claim, RemovalPlan, documentOf, fileOfPart } from "./removal-plan.ts";
 import { eraseRecord, scopes } from "./user-calls.ts";
+import { everyPersonOf, readAccessList } from "./user-persons.ts";
 
 const NOTHING = "Nothing was changed.";
 const OPTIONS: Kinds<EraseOptions> = { user: USER, dryRun: FLAG, owns: FUNCTION, keep: TEXTS, signal: SIGNAL };
@@ -43,11 +41,9 @@ export async function eraseUser(at: EraseHost, given: unknown): Promise<EraseRep
   const options = parseOptions<EraseOptions>("eraseUser", given, OPTIONS, NOTHING, "refused");
   const { user, dryRun = false, signal } = options;
   parseArgument("The option `user` of eraseUser", user, USER, NOTHING);
-  const driver = at.host.driver();
-  const access = await driver.changeAccess({ kind: "compare" }, ListClient);
-  if (access.outcome !== "changed") throw new NotReadyError(`No member has reported the roles. ${NOTHING} Retry.`);
-  const roles = (access.list ?? driver.access!.list).roles.map(({ role }) => role);
-  const owner = new Owner(personOfUser(at.host.parts().cluster, user), roles, options);
+  const list = await readAccessList(at.host);
+  const roles = list.roles.map(({ role }) => role);
+  const owner = new Owner(everyPersonOf(at.host, list, user), roles, options);
   const search = () => Promise.all([findKeys(at, owner, signal), findItems(at, owner, signal)]);
   const [removedScopes, deleted] = [await scopes(at, user), new Set<string>()];
   const reportOf = (found: readonly Found[], isDone: boolean): EraseReport => ({
@@ -58,8 +54,8 @@ export async function eraseUser(at: EraseHost, given: unknown): Promise<EraseRep
   });
   signal?.throwIfAborted();
   try {
-    const lock = dryRun ? undefined : await eraseRecord(at, user);
-    const isLockedOut = lock === undefined || (lock.reached && lock.olderMembers.length === 0);
+    const locks = dryRun ? [] : await Promise.all(owner.persons.map((person) => eraseRecord(at, user, person)));
+    const isLockedOut = locks.every(({ reached, olderMembers }) => reached && olderMembers.length === 0);
     for (let searches = 1; ; searches++) {
       const found = await search();
       const names = found.flatMap((each) => each.deleted);
@@ -76,14 +72,15 @@ export async function eraseUser(at: EraseHost, given: unknown): Promise<EraseRep
 
 /** Says what belongs to the user, apart from who has written it. */
 class Owner {
-  readonly person: Person;
+  /** Several, if the cluster has restored archives of other clusters. */
+  readonly persons: readonly Person[];
   readonly options: EraseOptions;
-  readonly #private: Rights;
+  readonly #private: readonly Rights[];
   /** The first segments of the patterns by which guests write to tables without `{self}`. */
   readonly #sharedTables: readonly string[];
 
-  constructor(person: Person, roles: readonly Role[], options: EraseOptions) {
-    this.person = person;
+  constructor(persons: readonly Person[], roles: readonly Role[], options: EraseOptions) {
+    this.persons = persons;
     this.options = options;
     const patterns = (of: (role: Role) => readonly string[] | undefined, hasSelf = true): string[] =>
       roles
@@ -98,12 +95,12 @@ class Owner {
       documents: { write: patterns(({ documents }) => readOrWritten(documents)) },
       tables: { write: patterns(({ tables }) => tables?.write) },
     };
-    this.#private = new Rights({ person, role: "", scopes: [], definition });
+    this.#private = persons.map((person) => new Rights({ person, role: "", scopes: [], definition }));
     this.#sharedTables = patterns(({ tables }) => tables?.write, false).map((pattern) => pattern.split("/")[0]!);
   }
 
   isPrivate(action: "write" | "write-table", target: string): boolean {
-    return target.includes(this.person) && this.#private.can(action, target);
+    return this.#private.some((rights) => target.includes(rights.terms.person) && rights.can(action, target));
   }
 
   sharesTable(name: string): boolean {
@@ -115,9 +112,11 @@ class Owner {
   }
 
   claims(name: string, value: unknown): boolean {
-    const verdict: unknown = this.options.owns?.(name, value, this.person) ?? false;
-    if (typeof verdict === "boolean") return verdict;
-    throw new InvalidArgumentError("The option `owns` of eraseUser must return true or false, and cannot be async.");
+    return this.persons.some((person) => {
+      const verdict: unknown = this.options.owns?.(name, value, person) ?? false;
+      if (typeof verdict === "boolean") return verdict;
+      throw new InvalidArgumentError("The option `owns` of eraseUser must return true or false, and cannot be async.");
+    });
   }
 
   claimOf(key: string, stored: readonly Uint8Array[]): Claim {
@@ -138,7 +137,7 @@ function jsonIn(value: Uint8Array): unknown {
 }
 
 async function findKeys({ host, store }: EraseHost, owner: Owner, signal: AbortSignal | undefined): Promise<Found> {
-  const plan = new RemovalPlan([owner.person]);
+  const plan = new RemovalPlan(owner.persons);
   const setAside = new Map<string, GatheredRecord>();
   const isShown = (key: string): boolean => owner.options.owns !== undefined && filesOfChunk(key).length === 0;
   const { hasQuorums, hasAll } = await visitRecords(host, {
@@ -191,7 +190,7 @@ async function findItems({ store }: EraseHost, owner: Owner, signal: AbortSignal
         const path = `table:${name}/${parts.join("/")}`;
         const isOwn = owner.isPrivate("write-table", `${name}/${parts[0]}`) || owner.claims(path, item);
         if (isOwn && !owner.keeps(path)) removals.set(path, (own) => table.delete(key, { ...patient, signal: own }));
-        else if (isOwn || path.includes(owner.person)) kept.push(path);
+        else if (isOwn || owner.persons.some((person) => path.includes(person))) kept.push(path);
       }
       after = page.next;
     } while (after !== undefined);

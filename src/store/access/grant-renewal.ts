@@ -17,8 +17,10 @@ export const CALL_TIMEOUT_MS: Millis = 30_000;
 /** A grant is renewed this long before it expires, or after half of its time if that is later. */
 const MARGIN_MS: Millis = 300_000;
 
-/** A null grant means that nobody is signed in. */
-export type LoginOutcome = { readonly grant: ParsedGrant | null } | { readonly failure: string };
+/** A null grant means that nobody is signed in. `cluster` is that of the login's result, which may have none. */
+export type LoginOutcome =
+  | { readonly grant: ParsedGrant | null; readonly cluster?: unknown }
+  | { readonly failure: string };
 
 export class GrantRenewal {
   readonly #login: Login;
@@ -95,7 +97,8 @@ export async function outcomeOf(login: Login): Promise<LoginOutcome> {
   try {
     const answer = await login();
     const grant = answer === null ? null : parseGrant(answer);
-    return grant === undefined ? { failure: "the result is not a grant" } : { grant };
+    if (grant === undefined) return { failure: "the result is not a grant" };
+    return { grant, cluster: (answer as { readonly cluster?: unknown } | null)?.cluster };
   } catch (error) {
     return { failure: String(error) };
   }

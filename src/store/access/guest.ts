@@ -36,6 +36,7 @@ const CONNECTING_MS = 5_000;
 const RECHECK_MS = 10_000;
 const REOPEN = "Open the store again.";
 const OTHER_USER = "another user has signed in";
+const OTHER_CLUSTER = "the login now names another cluster";
 
 export class Guest implements StoreGuest {
   readonly driverCode = driverCode;
@@ -200,6 +201,7 @@ export class Guest implements StoreGuest {
         if (!this.#renewing.has(check)) return;
         if ("failure" in outcome) fail(`the login failed (${outcome.failure})`);
         else if (outcome.grant === null) fail("the user has signed out", REOPEN);
+        else if (this.#isElsewhere(outcome)) fail(OTHER_CLUSTER, REOPEN);
         else if (!this.credentials.isOwn(outcome.grant)) fail(OTHER_USER, REOPEN);
         this.#onLogin(outcome);
         hasGrant = true;
@@ -256,7 +258,8 @@ export class Guest implements StoreGuest {
     const outcome = login && (await outcomeOf(login));
     if (outcome === undefined || "failure" in outcome) return "unknown";
     const { grant } = outcome;
-    const answer = grant === null ? "nobody" : this.credentials.isOwn(grant) ? "same" : "other";
+    const isOwn = grant !== null && this.credentials.isOwn(grant) && !this.#isElsewhere(outcome);
+    const answer = grant === null ? "nobody" : isOwn ? "same" : "other";
     // A new grant with the same terms would only cost a handshake.
     if (this.#store && (answer !== "same" || termsText(grant!) !== termsText(this.grant))) this.#onLogin(outcome);
     return answer;
@@ -361,6 +364,14 @@ export class Guest implements StoreGuest {
     this.#changed();
   }
 
+  /**
+   * A cluster that has restored this one's archive has the same persons. The store must close all the same, because its
+   * outbox would accept writes that no member ever gets.
+   */
+  #isElsewhere({ cluster }: { readonly cluster?: unknown }): boolean {
+    return typeof cluster === "string" && cluster !== this.#lastStore.host.parts().cluster;
+  }
+
   #onLogin(outcome: LoginOutcome): void {
     const { credentials } = this;
     this.#onRenewed();
@@ -368,6 +379,7 @@ export class Guest implements StoreGuest {
     credentials.loginFailure = "failure" in outcome ? outcome.failure : undefined;
     if ("grant" in outcome) {
       const { grant } = outcome;
+      if (this.#isElsewhere(outcome)) return this.#store?.close(OTHER_CLUSTER);
       void credentials.saveLogin(grant);
       if (grant === null) return this.#store?.close("the user has signed out");
       if (!credentials.isOwn(grant)) return this.#store?.close(OTHER_USER);

@@ -4,10 +4,10 @@ import type { AccessChangeReport, Grant, NamedRole, Role } from "../../api.ts";
 import { unreachable } from "../../base/assert.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
-import { spellingsOf } from "../../base/spellings.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../core/access/access-list.ts";
 import { type AccessChange, USERS_SINCE } from "../../core/access/guest-protocol.ts";
 import { isErased } from "../../core/access/user-record.ts";
+import { personsFrom, rolesIn } from "../../core/access/person-sources.ts";
 import { isPerson } from "../../core/access/person.ts";
 import { roleFault } from "../../core/access/role.ts";
 import { unrequiredChecks } from "../../core/access/value-checks.ts";
@@ -18,6 +18,7 @@ import { type GrantIssuer, personOfUser, readGrant } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
 import { certainTime } from "./certain-time.ts";
 import { type UserHost, erasedError, recordForGrant } from "./user-calls.ts";
+import { personsOf, sourceOf } from "./user-persons.ts";
 
 const NOTHING = "Nothing was changed.";
 
@@ -58,7 +59,7 @@ export function setRole({ host }: UserHost, name: unknown, role: unknown, extra:
 
 export async function roles({ host }: UserHost, options: unknown): Promise<NamedRole[]> {
   rejectOptions("roles", options);
-  return (await currentList(host)).roles.map(({ name, role }) => ({ name, role: plainCopy(role) }));
+  return rolesIn(await currentList(host)).map(({ name, role }) => ({ name, role: plainCopy(role) }));
 }
 
 export async function grant(at: UserHost, given: unknown, extra: unknown): Promise<Grant> {
@@ -68,8 +69,9 @@ export async function grant(at: UserHost, given: unknown, extra: unknown): Promi
   const [{ host }, { role, user }] = [at, options];
   const list = await currentList(host);
   const { cluster, invite, secretBytes, random } = host.parts();
-  assertGrantable(list, role, user === undefined ? [] : personsOf(cluster, user));
-  const record = user === undefined ? undefined : await recordForGrant(at, user);
+  const source = sourceOf(host, list);
+  assertGrantable(list, role, user === undefined ? [] : personsOf(source, user));
+  const record = user === undefined ? undefined : await recordForGrant(at, personOfUser(source, user));
   if (record !== undefined && isErased(record)) throw erasedError(NO_GRANT);
   const wall = certainTime(host, NO_GRANT);
   // Older members cannot verify a dated grant. They must not serve a user with a record, which they would ignore.
@@ -77,16 +79,12 @@ export async function grant(at: UserHost, given: unknown, extra: unknown): Promi
   // The grant must be valid although another member, whose clock is ahead, has just ended the user's sessions.
   const issuedAt = isDated ? Math.max(wall, (record?.endedAt ?? 0) + 1) : undefined;
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
-  return newGrant(issuers.get(host)!, options, { seeds: invite?.seeds ?? [], wall, issuedAt, random });
-}
-
-/** Stored keys contain persons, so each spelling of a user's id keeps its own. A revocation covers them all. */
-export function personsOf(cluster: string, user: string): string[] {
-  return spellingsOf(user).map((spelling) => personOfUser(cluster, spelling));
+  const issue = { seeds: invite?.seeds ?? [], wall, personsFrom: personsFrom(list), issuedAt, random };
+  return newGrant(issuers.get(host)!, options, issue);
 }
 
 function assertGrantable(list: AccessList, role: string, persons: readonly string[]): void {
-  const names = list.roles.map(({ name }) => name);
+  const names = rolesIn(list).map(({ name }) => name);
   if (!names.includes(role))
     throw new AccessError(
       `This member knows no role ${JSON.stringify(role.slice(0, 40))}; it knows ${JSON.stringify(names)}. ` +
@@ -100,7 +98,7 @@ function assertGrantable(list: AccessList, role: string, persons: readonly strin
     );
 }
 
-export function revoke({ host }: UserHost, given: unknown, extra: unknown): Promise<AccessChangeReport> {
+export async function revoke({ host }: UserHost, given: unknown, extra: unknown): Promise<AccessChangeReport> {
   rejectExtra("revoke", extra);
   const { keepGuests = false, ...whom } = parseOptions("revoke", given, REVOKE, NOTHING, "refused");
   if (Object.keys(whom).length !== 1)
@@ -110,10 +108,15 @@ export function revoke({ host }: UserHost, given: unknown, extra: unknown): Prom
     throw new InvalidArgumentError(`The option \`keepGuests\` applies only to a grant without a user. ${NOTHING}`);
   if (whom.grant !== undefined)
     return apply(host, { kind: "revoke-grant", grant: contents?.id ?? whom.grant, keepGuests });
-  const persons = whom.person === undefined ? personsOf(host.parts().cluster, whom.user!) : [whom.person];
-  return Promise.all(persons.map((person) => apply(host, { kind: "revoke-person", person }))).then((reports) => ({
-    unconfirmed: [...new Set(reports.flatMap(({ unconfirmed }) => unconfirmed))],
-  }));
+  if (whom.person !== undefined) return apply(host, { kind: "revoke-person", person: whom.person });
+  const revokeUnder = (source: string) =>
+    Promise.all(personsOf(source, whom.user!).map((person) => apply(host, { kind: "revoke-person", person })));
+  // The revocation takes effect at once, although a member that has just started may have yet to learn of a restore.
+  const known = host.driver().access?.personsFrom ?? host.parts().cluster;
+  const reports = await revokeUnder(known);
+  const source = sourceOf(host, await currentList(host));
+  if (source !== known) reports.push(...(await revokeUnder(source)));
+  return { unconfirmed: [...new Set(reports.flatMap(({ unconfirmed }) => unconfirmed))] };
 }
 
 /** The access list, once this member has had the chance to learn of the changes that it missed. */

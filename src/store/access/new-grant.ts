@@ -3,6 +3,7 @@
 import type { Grant, GrantOptions } from "../../api/access.ts";
 import { toHex } from "../../base/bytes.ts";
 import { expiryOfGrant } from "../../core/access/guest-protocol.ts";
+import { markedId } from "../../core/access/person-sources.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { ANY, InvalidArgumentError, type Kinds, TEXT, kind, parseArgument } from "../../driver/arguments.ts";
 import { type GrantIssuer, datedId, issueGrant, personOfUser, scopesFault } from "../../wire/grant.ts";
@@ -37,6 +38,8 @@ export function assertGrantOptions(call: string, given: unknown, options: GrantO
 interface Issue {
   readonly seeds: readonly string[];
   readonly wall: Millis;
+  /** The cluster whose persons the users have, if a restore has taken them over. */
+  readonly personsFrom: string | undefined;
   /** The date of a user's grant. Undefined for a grant that members of protocol 4 must be able to verify. */
   readonly issuedAt: Millis | undefined;
   readonly random: (bytes: number) => Uint8Array;
@@ -44,10 +47,11 @@ interface Issue {
 
 export function newGrant(issuer: GrantIssuer, options: GrantOptions, issue: Issue): Grant {
   const [{ cluster }, { role, expiresMs, user, scope: scopes = [] }] = [issuer, options];
-  const person = user === undefined ? undefined : personOfUser(cluster, user);
+  const person = user === undefined ? undefined : personOfUser(issue.personsFrom ?? cluster, user);
   const issuedAt = person === undefined ? undefined : issue.issuedAt;
   const seconds = Math.min(EXPIRY_SECONDS_MAX, Math.ceil((issue.wall + expiresMs) / 1_000));
-  const undated = toHex(issue.random(6)) + seconds.toString(16).padStart(8, "0");
+  const plain = toHex(issue.random(6)) + seconds.toString(16).padStart(8, "0");
+  const undated = person && issue.personsFrom ? markedId(plain, issue.personsFrom, person) : plain;
   const id = issuedAt === undefined ? undated : datedId(undated, issuedAt);
   const grant = issueGrant(issuer, { id, role, scopes, person }, issuedAt);
   return { cluster, seeds: [...issue.seeds], grant, id, expiresAt: expiryOfGrant(id), ...(person && { person }) };

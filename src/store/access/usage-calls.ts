@@ -18,9 +18,10 @@ import {
 import { partway } from "../backup/rewritten-versions.ts";
 import { USER } from "./new-grant.ts";
 import type { StoreHost } from "../parts.ts";
-import { PERSON, personsOf } from "./member-calls.ts";
+import { PERSON } from "./member-calls.ts";
 import { removeAll, visitRecords } from "./all-records.ts";
 import { type Claim, RemovalPlan, fileOfPart } from "./removal-plan.ts";
+import { personsOf, recentAccessList, sourceOf } from "./user-persons.ts";
 
 // It shares most of its code with `reclaim`, and so its lazy chunk.
 export { eraseUser } from "./erase-user.ts";
@@ -44,7 +45,7 @@ const RECLAIM: Kinds<ReclaimOptions> = {
 export async function usage(host: StoreHost, given: unknown): Promise<UsageReport> {
   const { limit = 100, ...whom } = parseOptions("usage", given, USAGE, NOTHING, "refused");
   const reports = await Promise.all(
-    (personsIn(host, "usage", whom, given) ?? [undefined]).map(async (person) => {
+    ((await personsIn(host, "usage", whom, given)) ?? [undefined]).map(async (person) => {
       const result = await host.driver().changeAccess({ kind: "usage", person }, ListClient);
       if (result.outcome === "changed") return result.usage!;
       throw new NotReadyError(`No member reported the usage; that needs release 0.4.0 or later. ${NOTHING} Retry.`);
@@ -68,7 +69,7 @@ export async function reclaim(host: StoreHost, given: unknown): Promise<ReclaimR
     signal,
     ...whom
   } = parseOptions("reclaim", given, RECLAIM, NOTHING, "refused");
-  const persons = personsIn(host, "reclaim", whom, given);
+  const persons = await personsIn(host, "reclaim", whom, given);
   if (persons === undefined) throw new InvalidArgumentError(`reclaim needs \`person\` or \`user\`. ${NOTHING}`);
   const plan = new RemovalPlan(persons);
   // An application's own keys may look like the records of uploads.
@@ -95,17 +96,17 @@ export async function reclaim(host: StoreHost, given: unknown): Promise<ReclaimR
 }
 
 /** An option that is present but undefined is rejected, because ignoring it would widen the call. */
-function personsIn(
+async function personsIn(
   host: StoreHost,
   call: string,
   { person, user }: UsageOptions,
   given: unknown,
-): Person[] | undefined {
+): Promise<Person[] | undefined> {
   const options = (given ?? {}) as Record<string, unknown>;
   for (const [name, wanted] of Object.entries({ person: PERSON, user: USER, prefix: TEXT }))
     if (name in options) parseArgument(`The option \`${name}\` of ${call}`, options[name], wanted, NOTHING);
   if (person !== undefined && user !== undefined)
     throw new InvalidArgumentError(`${call} takes either \`person\` or \`user\`. ${NOTHING}`);
-  if (user !== undefined) return personsOf(host.parts().cluster, user);
+  if (user !== undefined) return personsOf(sourceOf(host, await recentAccessList(host)), user);
   return person === undefined ? undefined : [person];
 }

@@ -4,6 +4,7 @@ import type { Store, UserChangeReport } from "../../api.ts";
 import { AccessError, NotReadyError } from "../../base/errors.ts";
 import { composed, spellingsOf } from "../../base/spellings.ts";
 import { USERS_SINCE } from "../../core/access/guest-protocol.ts";
+import type { Person } from "../../core/access/person.ts";
 import {
   ERASED,
   NO_RECORD,
@@ -24,6 +25,7 @@ import { USER } from "./new-grant.ts";
 import { personOfUser, scopesFault } from "../../wire/grant.ts";
 import type { StoreHost } from "../parts.ts";
 import { certainTime } from "./certain-time.ts";
+import { recentAccessList, sourceOf } from "./user-persons.ts";
 
 const NOTHING = "Nothing was changed.";
 /** A grant does not wait longer for its user's record. */
@@ -50,10 +52,12 @@ function bucketOf({ store }: UserHost) {
   });
 }
 
-const personOf = ({ host }: UserHost, user: string): string => personOfUser(host.parts().cluster, user);
+async function personOf({ host }: UserHost, user: string): Promise<Person> {
+  return personOfUser(sourceOf(host, await recentAccessList(host)), user);
+}
 
 export async function scopes(at: UserHost, user: unknown): Promise<string[]> {
-  return scopesOf((await readRecord(at, parseUser("scopes", user))).record);
+  return scopesOf((await readRecord(at, await personOf(at, parseUser("scopes", user)))).record);
 }
 
 export function addScopes(at: UserHost, user: unknown, given: unknown): Promise<UserChangeReport> {
@@ -79,9 +83,9 @@ export function setScopes(at: UserHost, user: unknown, given: unknown): Promise<
 export async function endSessions(at: UserHost, given: unknown): Promise<UserChangeReport> {
   const user = parseUser("endSessions", given);
   const end = (spelling: string) =>
-    change(at, spelling, (record) => {
+    change(at, spelling, (record, person) => {
       const wall = Math.floor(certainTime(at.host, NOTHING));
-      const connected = at.host.driver().access?.lastIssuedTo(personOf(at, spelling)) ?? 0;
+      const connected = at.host.driver().access?.lastIssuedTo(person) ?? 0;
       // A member dates a grant just after the previous end if its clock is not past that yet.
       return { ...record, endedAt: Math.max(wall, record.endedAt + 1, Math.min(connected, wall + AHEAD_MS_MAX)) };
     });
@@ -90,8 +94,8 @@ export async function endSessions(at: UserHost, given: unknown): Promise<UserCha
 }
 
 /** Ends the user's sessions for good, and removes its id and scopes from its record. */
-export function eraseRecord(at: UserHost, user: string): Promise<UserChangeReport> {
-  return change(at, user, () => ERASED);
+export function eraseRecord(at: UserHost, user: string, person: Person): Promise<UserChangeReport> {
+  return change(at, user, () => ERASED, person);
 }
 
 export function erasedError(effect: string): AccessError {
@@ -101,34 +105,32 @@ export function erasedError(effect: string): AccessError {
 }
 
 /** Undefined if the user has no record, or it cannot be read promptly. A grant is issued all the same. */
-export function recordForGrant(at: UserHost, user: string): Promise<UserRecord | undefined> {
-  const reading = bucketOf(at).get(personOf(at, user), { r: 1, timeoutMs: GRANT_READ_MS });
+export function recordForGrant(at: UserHost, person: Person): Promise<UserRecord | undefined> {
+  const reading = bucketOf(at).get(person, { r: 1, timeoutMs: GRANT_READ_MS });
   return reading.then(({ value }) => value).catch(() => undefined);
 }
 
-async function readRecord(at: UserHost, user: string) {
-  const { value = NO_RECORD, context, local } = await bucketOf(at).get(personOf(at, user));
+async function readRecord(at: UserHost, person: Person) {
+  const { value = NO_RECORD, context, local } = await bucketOf(at).get(person);
   // The cache may still have a scope that was removed long ago.
   if (local) throw new NotReadyError(`No member has replied. ${NOTHING} Retry when this store is connected.`);
   return { record: value, context };
 }
 
-function change(at: UserHost, user: string, changed: (record: UserRecord) => UserRecord): Promise<UserChangeReport> {
+type Change = (record: UserRecord, person: Person) => UserRecord;
+
+function change(at: UserHost, user: string, changed: Change, person?: Person): Promise<UserChangeReport> {
   const own = turns.get(at.host) ?? turns.set(at.host, new Map()).get(at.host)!;
-  const write = () => writeRecord(at, user, changed);
+  const write = async () => writeRecord(at, user, person ?? (await personOf(at, user)), changed);
   const turn = own.get(user)?.then(write, write) ?? write();
   own.set(user, turn);
   return turn.finally(() => own.get(user) === turn && own.delete(user));
 }
 
 /** An unchanged record is written too, so that repeating a call that has failed brings it to its quorum. */
-async function writeRecord(
-  at: UserHost,
-  user: string,
-  changed: (record: UserRecord) => UserRecord,
-): Promise<UserChangeReport> {
-  const { record: before, context } = await readRecord(at, user);
-  const after = changed(before);
+async function writeRecord(at: UserHost, user: string, person: Person, changed: Change): Promise<UserChangeReport> {
+  const { record: before, context } = await readRecord(at, person);
+  const after = changed(before, person);
   if (isErased(before) && after.added.length > before.added.length) throw erasedError(NOTHING);
   const record = isErased(after) ? ERASED : { ...after, user };
   if (record.added.length > Math.max(USER_SCOPES_MAX, before.added.length))
@@ -137,7 +139,7 @@ async function writeRecord(
         "Remove some, or let one scope stand for several groups.",
       { reason: "limit" },
     );
-  const { reached } = await bucketOf(at).put(personOf(at, user), record, { context });
+  const { reached } = await bucketOf(at).put(person, record, { context });
   const members = at.host.driver().view?.members ?? [];
   const older = members.filter((member) => !hasDeparted(member) && member.protocolMax < USERS_SINCE);
   return { scopes: scopesOf(record), reached, olderMembers: older.map(({ node }) => node) };

@@ -105,9 +105,10 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
           // Each dormant member may have supplied one of a write's acknowledgements.
           const coversW = Math.min(part.coversW + dormant().length, MEMBERS_MAX + 1);
           // The roles are read last, so that the archive has the revocations that were made during the export.
-          if (partition === partitions - 1 && (options.roles ?? options.bucket === undefined)) {
-            const roles = await exportedRoles(host, id);
-            if (roles === undefined && options.incomplete !== "tell") throw incompleteRoles(partitions);
+          if (partition === partitions - 1) {
+            const wantsRoles = options.roles ?? options.bucket === undefined;
+            const roles = await exportedRoles(host, id, wantsRoles);
+            if (roles === undefined && wantsRoles && options.incomplete !== "tell") throw incompleteRoles(partitions);
             roleRecords = roles?.length ?? 1;
             yield* writer.recordsOf(partition, roles ?? [missingRoles(id)]);
           }

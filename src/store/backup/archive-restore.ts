@@ -3,6 +3,8 @@
  * any other write. Each put's operation id is derived from the archive, key and version, so running a restore twice
  * duplicates nothing. `restored-key.ts` decides what happens to each key.
  *
+ * Before it writes, it settles which persons the users of another cluster's archive are (`restored-persons.ts`).
+ *
  * Tables (`table-restore.ts`) are created first and filled last, so that a conflicting table stops the restore at once,
  * and full tables do not hold back the buckets.
  *
@@ -12,6 +14,7 @@
 import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../api.ts";
 import { ArchiveError, ChangedArchiveError, InvalidKeyError, NoTableError } from "../../base/errors.ts";
 import { isInBucket } from "../../base/spellings.ts";
+import { EMPTY_LIST } from "../../core/access/access-list.ts";
 import type { Key, Partition } from "../../core/protocol/identifiers.ts";
 import { InvalidArgumentError } from "../../driver/arguments.ts";
 import { callAside } from "../../driver/request-errors.ts";
@@ -24,11 +27,12 @@ import { restoreRoles } from "./archived-roles.ts";
 import { mergedByKey } from "./bulk-work.ts";
 import { KeyRestore, isClientKey } from "./key-restore.ts";
 import { addToDocument } from "./restored-document.ts";
+import { hasPerson, mentionsPerson, planPersons } from "./restored-persons.ts";
 import { partway } from "./rewritten-versions.ts";
 
 export async function restoreArchive(
   host: StoreHost,
-  store: Pick<Store, "bucket">,
+  store: Pick<Store, "bucket" | "table" | "tables">,
   source: ArchiveSource,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
@@ -37,33 +41,50 @@ export async function restoreArchive(
     throw new InvalidArgumentError(
       "The option `table` cannot be combined with `bucket` or `tables`. Nothing was restored. Make two calls.",
     );
-  const { info: archive, access, hasReceipts, tables: all } = await verify(source, options.signal);
   const rename = renamer(options);
+  let hasPersons = false;
+  const {
+    info: archive,
+    access,
+    hasReceipts,
+    tables: all,
+  } = await verify(source, options.signal, (record) => {
+    hasPersons ||= table === undefined && rename(record.key) !== undefined && hasPerson(record);
+  });
   const isWanted = ({ name }: { readonly name: string }): boolean =>
     table === undefined ? (options.tables ?? bucket === undefined) : name === table;
   const wanted = all.filter(({ archived }) => isWanted(archived));
   if (table !== undefined && wanted.length === 0)
     throw new NoTableError(`The archive has no table ${JSON.stringify(table)}. Nothing was restored. Check the name.`);
   const tables = wanted.length === 0 ? undefined : new (await tableCode()).TableRestore(host, wanted, options);
+  const wantsRoles = options.roles ?? (bucket ?? table) === undefined;
+  const list = access ?? EMPTY_LIST;
+  hasPersons ||= (wantsRoles && list.persons.length > 0) || wanted.some(({ items }) => items.some(mentionsPerson));
+  const {
+    record: recordPersons,
+    translateTo,
+    ...persons
+  } = hasPersons ? await planPersons({ host, store }, { cluster: archive.cluster, list }, options) : {};
   const totals = { of: table === undefined ? archive.records : 0, ofItems: tables?.itemCount ?? 0 };
   const showProgress = (items = 0): void =>
     callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));
-  const keys = new KeyRestore(host, store, archive, options, showProgress);
+  const keys = new KeyRestore(host, store, archive, { ...options, ...(translateTo && { translateTo }) }, showProgress);
   const { counts, skipped, unfit } = keys;
   await tables?.createTables();
   let roles: RestoreReport["roles"] = [];
   try {
+    await recordPersons?.();
     // Receipts go first, or a server's reactions would take each restored key for a new one.
     for (const isReceipt of table !== undefined ? [] : hasReceipts ? [true, false] : [false]) {
       const targetOf = (key: Key) => (key.startsWith(RECEIPTS) === isReceipt ? rename(key) : undefined);
       await restoreBuckets(source, archive, keys, targetOf, options.signal);
     }
-    if (access !== undefined && (options.roles ?? (bucket ?? table) === undefined)) {
+    if (access !== undefined && wantsRoles) {
       keys.hasBegun = true;
       roles = await restoreRoles(host, access, options);
     }
     const restored = (await tables?.restoreItems(showProgress)) ?? [];
-    return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, archive };
+    return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, ...persons, archive };
   } catch (error) {
     // The errors of tables and of a changed archive already say how far the restore got.
     const isTold = error instanceof ArchiveError || /The restore is incomplete/.test(String(error));

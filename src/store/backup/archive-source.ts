@@ -3,6 +3,7 @@
 import type { ArchiveManifestInfo, ArchiveSource } from "../../api.ts";
 import { RECEIPTS } from "../../values/reaction-receipts.ts";
 import { DamagedArchiveError } from "../../base/errors.ts";
+import { personsFrom, rolesIn } from "../../core/access/person-sources.ts";
 import { InvalidArgumentError, describeValue } from "../../driver/arguments.ts";
 import { onDemand } from "../../driver/on-demand.ts";
 import { isBytes } from "../../driver/request.ts";
@@ -61,7 +62,11 @@ export async function verifyArchive(source: ArchiveSource, signal?: AbortSignal)
 }
 
 /** Also returns the tables and roles, so that a restore writes exactly what was validated. */
-export async function verify(source: ArchiveSource, signal: AbortSignal | undefined) {
+export async function verify(
+  source: ArchiveSource,
+  signal: AbortSignal | undefined,
+  visit?: (record: ArchiveRecord) => void,
+) {
   let read: Partial<ArchiveManifestInfo> = {};
   let [records, tableText] = [0, 0];
   const contents: (TableContents & { readonly items: string[] })[] = [];
@@ -76,7 +81,10 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
       const prefix = rolesPrefix(read.id!);
       for (const record of piece.records)
         if (record.key.startsWith(prefix)) ofRoles.push(record);
-        else records++;
+        else {
+          records++;
+          visit?.(record);
+        }
     } else if (piece.kind === "manifest") read = { ...read, ...piece.manifest };
     else {
       if (piece.kind === "table") contents.push({ ...piece.table, items: [] });
@@ -87,12 +95,14 @@ export async function verify(source: ArchiveSource, signal: AbortSignal | undefi
   }
   const whole = read as ArchiveManifestInfo;
   const access = listIn(ofRoles);
+  const from = access && personsFrom(access);
   const info: ArchiveManifestInfo = {
     ...whole,
     records,
     tables: contents.map(({ name, typed, items }) => ({ name, typed, items: items.length })),
     lacksTables: whole.parts.at(-1)?.partition === whole.parameters.partitions,
-    roles: access?.roles.map(({ name }) => name) ?? [],
+    roles: access === undefined ? [] : rolesIn(access).map(({ name }) => name),
+    ...(from !== undefined && { personsFrom: from }),
     lacksRoles: access === undefined,
     partialKeys: [...partial],
   };

@@ -12,7 +12,8 @@ import { type AccessList, EMPTY_LIST, listShape, mergeLists } from "../../core/a
 import { parseJson } from "../../core/access/access-message.ts";
 import type { AccessChange } from "../../core/access/guest-protocol.ts";
 import { ListClient } from "../../core/access/list-client.ts";
-import type { Actor, Key, OperationId } from "../../core/protocol/identifiers.ts";
+import { rolesIn, sourceEntriesIn } from "../../core/access/person-sources.ts";
+import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
 import type { ArchiveRecord } from "../../wire/archive.ts";
 import { CANARY_BUCKET } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
@@ -21,12 +22,20 @@ const NOBODY = { actor: "0".repeat(48) as Actor, counter: 1 };
 
 export const rolesPrefix = (archive: string): string => `${CANARY_BUCKET}/${archive}/roles/`;
 
-/** Returns the records for the cluster's list, or undefined if no member replied. */
-export async function exportedRoles(host: StoreHost, archive: string): Promise<ArchiveRecord[] | undefined> {
+/**
+ * Returns the records for the cluster's list, or undefined if no member replied. Even an archive without roles needs the
+ * sources of its persons.
+ */
+export async function exportedRoles(
+  host: StoreHost,
+  archive: string,
+  wantsRoles: boolean,
+): Promise<ArchiveRecord[] | undefined> {
   // A member loads its code for guests as soon as its disk or another member has a list.
   if (host.parts().light !== true && !host.driver().wantsAccess) return [];
-  const list = await exchange(host, { kind: "compare" });
-  if (list === undefined) return undefined;
+  const whole = (await exchange(host, { kind: "compare" }))?.list;
+  if (whole === undefined) return undefined;
+  const list = wantsRoles ? whole : { ...EMPTY_LIST, roles: sourceEntriesIn(whole) };
   const parts = [{ ...list, roles: [] }, ...list.roles.map((role) => ({ ...EMPTY_LIST, roles: [role] }))];
   return parts
     .map((part) => JSON.stringify(part))
@@ -57,16 +66,15 @@ export function listIn(records: readonly ArchiveRecord[]): AccessList | undefine
 /** Roles and revocations take effect in one change, so that a restored role never admits a guest who was revoked. */
 export async function restoreRoles(
   host: StoreHost,
-  archived: AccessList,
+  list: AccessList,
   { existing }: RestoreOptions,
 ): Promise<RoleRestoreReport[]> {
+  // `restored-persons.ts` has dealt with the sources of persons.
+  const archived = { ...list, roles: rolesIn(list) };
   if (JSON.stringify(archived) === JSON.stringify(EMPTY_LIST)) return [];
-  const confirmed = async (change: AccessChange): Promise<AccessList> => {
-    const list = await exchange(host, change);
-    if (list !== undefined) return list;
-    throw new NotReadyError("No member confirmed the roles. Retry, or restore without them by passing `roles: false`.");
-  };
-  const present = await confirmed({ kind: "compare" });
+  const failure = "No member confirmed the roles. To restore without them, pass `roles: false`.";
+  const confirmed = (change: AccessChange) => changeList(host, change, failure);
+  const { list: present } = await confirmed({ kind: "compare" });
   const planned = archived.roles.map((entry) => {
     const known = present.roles.find(({ name }) => name === entry.name);
     if (known === undefined) return { entry, outcome: "written" } as const;
@@ -79,11 +87,25 @@ export async function restoreRoles(
   return planned.map(({ entry, outcome }) => ({ name: entry.name, outcome }));
 }
 
-/** Returns the list after the change, or undefined if no member replied. */
-async function exchange(host: StoreHost, change: AccessChange): Promise<AccessList | undefined> {
+interface Exchanged {
+  /** The list after the change. */
+  readonly list: AccessList;
+  /** The members that would ignore a source of persons. Only a light client learns of them. */
+  readonly older: readonly NodeId[];
+}
+
+/** Rejects with the message `failure` if no member replies. */
+export async function changeList(host: StoreHost, change: AccessChange, failure: string): Promise<Exchanged> {
+  const exchanged = await exchange(host, change);
+  if (exchanged === undefined) throw new NotReadyError(`${failure} Retry when a member is reachable.`);
+  return exchanged;
+}
+
+/** Undefined if no member replied. */
+async function exchange(host: StoreHost, change: AccessChange): Promise<Exchanged | undefined> {
   const driver = host.driver();
   const result = await driver.changeAccess(change, ListClient);
-  if (result.outcome === "changed") return result.list ?? driver.access!.list;
+  if (result.outcome === "changed") return { list: result.list ?? driver.access!.list, older: result.older ?? [] };
   if (result.code === "overloaded") throw new OverloadedError();
   if (result.code === "storage") throw new StorageError("This node's disk rejected the roles. Free disk space.");
   return undefined;

@@ -13,7 +13,7 @@ type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "preview
 const archives = onDemand("archives", () => import("./archive.ts"));
 const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 
-export function backupCalls(host: StoreHost, store: Pick<Store, "bucket">): BackupCalls {
+export function backupCalls(host: StoreHost, store: Pick<Store, "bucket" | "table" | "tables">): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
     assertNotGuest(host, call);

@@ -17,6 +17,7 @@ import type { StoreHost } from "../parts.ts";
 import { WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 import { DOCUMENTS, planDocument } from "./restored-document.ts";
 import { planRestore } from "./restored-key.ts";
+import type { PersonsPlan } from "./restored-persons.ts";
 import { keepingEndedSessions, targetIn } from "./restored-user.ts";
 import { actorFor, overwrite, withWritersOf } from "./rewritten-versions.ts";
 
@@ -24,6 +25,7 @@ const SKIPPED_MAX = 10_000;
 const KEYS_ONLY = { codec: { encode: () => new Uint8Array(), decode: () => true }, reconcile: () => true };
 
 type Outcome = "written" | "brought-back" | "unchanged" | (SkippedKey | UnfitKey)["reason"];
+type KeyOptions = RestoreOptions & Pick<PersonsPlan, "translateTo">;
 type Target = ArchiveRecord & { readonly target: string };
 type Writable<Fields> = { -readonly [Name in keyof Fields]: Writable<Fields[Name]> };
 
@@ -48,14 +50,14 @@ export class KeyRestore {
   readonly #host: StoreHost;
   readonly #store: Pick<Store, "bucket">;
   readonly #archive: ArchiveManifestInfo;
-  readonly #options: RestoreOptions;
+  readonly #options: KeyOptions;
   readonly #onProgress: () => void;
 
   constructor(
     host: StoreHost,
     store: Pick<Store, "bucket">,
     archive: ArchiveManifestInfo,
-    options: RestoreOptions,
+    options: KeyOptions,
     onProgress: () => void,
   ) {
     this.#host = host;
@@ -133,7 +135,7 @@ export class KeyRestore {
 
   async #restoreKey(record: Target, options: RestoreOptions, signal: AbortSignal): Promise<Outcome> {
     const [host, { key, set }] = [this.#host, record];
-    const target = targetIn(host.parts().cluster, record, record.target);
+    const target = targetIn(this.#options.translateTo, record, record.target);
     if (!isClientKey(target)) return "too-long";
     const isSameKey = this.#archive.cluster === host.parts().cluster && target === key;
     const restoredId = ({ operation }: Sibling) => restoredOperation(this.#archive.id, target, operation);

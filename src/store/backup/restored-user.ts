@@ -8,10 +8,11 @@ import { personOfUser } from "../../wire/grant.ts";
 
 const isUserKey = (key: string): boolean => key.startsWith(`${USERS_BUCKET}/`);
 
-/** In another cluster, a user is another person. */
-export function targetIn(cluster: string, { set }: ArchiveRecord, target: string): string {
-  const user = isUserKey(target) ? userIn(set).user : "";
-  return user === "" ? target : userKey(personOfUser(cluster, user));
+/** `source` is set if the cluster keeps persons that differ from the archive's. The record then moves to that person. */
+export function targetIn(source: string | undefined, { set }: ArchiveRecord, target: string): string {
+  if (source === undefined || !isUserKey(target)) return target;
+  const { user } = userIn(set);
+  return user === "" ? target : userKey(personOfUser(source, user));
 }
 
 /** The versions with which to replace `present`. Like a revocation, the end of a user's sessions is never undone. */
