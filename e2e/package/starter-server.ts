@@ -10,14 +10,19 @@ import { outside } from "./folders.ts";
 let server: ChildServer | undefined;
 let port = "";
 export const kill = () => server?.ended("SIGKILL");
+export const output = () => server!.output;
 
 /** `code` runs first in the server's process, and can inject a fault. */
-export async function restart(code = ""): Promise<void> {
+export async function restart(code = "", variables: Readonly<Record<string, string>> = {}): Promise<void> {
   await server?.ended("SIGTERM");
   const preload = test.info().outputPath("preload.mjs");
   await writeFile(preload, code);
   const args = ["--import", "tsx", "--import", pathToFileURL(preload).href, "server/main.ts"];
-  server = new ChildServer(args, outside("starter"), { PORT: "0", DATA_FOLDER: test.info().outputPath("data") });
+  server = new ChildServer(args, outside("starter"), {
+    ...variables,
+    PORT: "0",
+    DATA_FOLDER: test.info().outputPath("data"),
+  });
   port = await server.printed(/Open http:\/\/localhost:(\d+)\//);
 }
 

@@ -8,6 +8,7 @@ import { ipKeyGenerator, type Options, rateLimit } from "express-rate-limit";
 import type { Store } from "tabring";
 import { z } from "zod";
 import { nameOf } from "../shared/data.ts";
+import { logChange } from "./access-log.ts";
 import { type Account, accountsOf, readAccount } from "./account-table.ts";
 import { startDeletions } from "./deletions.ts";
 import { hashPassword, isPassword } from "./passwords.ts";
@@ -100,6 +101,7 @@ export function accountRoutes(store: Store, data: UserData): Router {
   routes.post("/account/password", ...byAddress, byUser, async (request, response) => {
     const { newPassword } = z.object({ newPassword: Password }).parse(request.body);
     const { user } = await change(request, nameOf(await userOf(store, request)), await hashPassword(newPassword));
+    logChange({ kind: "password", user });
     // Open pages would otherwise keep their access until their grants expire.
     await store.endSessions(user);
     response.json({});
@@ -113,6 +115,7 @@ export function accountRoutes(store: Store, data: UserData): Router {
   // The page has signed out by now, so this route checks only the password, within the limits of a sign-in.
   routes.post("/account/delete", ...byAddress, byNameAndAddress, async (request, response) => {
     const account = await change(request, Credentials.parse(request.body).name, { isDeleting: true });
+    logChange({ kind: "deletion", user: account.user });
     response.json({ isDone: await finishDeletion(account) });
   });
 

@@ -10,6 +10,7 @@ import type { Bucket, Store } from "tabring";
 import { files } from "tabring/files";
 import { z } from "zod";
 import { type Group, nameOf } from "../shared/data.ts";
+import { logChange } from "./access-log.ts";
 import { ensureDeleted, isFull } from "./full-disk.ts";
 import { Refusal } from "./refusal.ts";
 import { userOf } from "./sessions.ts";
@@ -33,6 +34,8 @@ export interface Groups {
   readonly routes: Router;
   readonly bucket: Bucket<Group>;
   leave(user: string, id: string): Promise<unknown>;
+  /** After a restore. The backup may lack the group, or be older than the user's membership. */
+  repeatRemoval(user: string, id: string, endsInvitation: boolean): Promise<void>;
 }
 
 export function startGroups(store: Store): Groups {
@@ -98,15 +101,20 @@ export function startGroups(store: Store): Groups {
     const { value: group } = await groups.get(id);
     const isAllowed = user === member || (user === group?.members[0] && (await hasAccess(user, id)));
     if (!group?.members.includes(member) || !isAllowed) throw new Refusal(403, "You cannot remove this member.");
+    logChange({ kind: user === member ? "leaving" : "removal", user: member, group: id });
+    await takeOut(member, id, group, user !== member);
+    return id;
+  }
+
+  async function takeOut(member: string, id: string, group: Group, endsInvitation: boolean): Promise<void> {
     await store.removeScopes(member, [id]);
     // A removed member knows the invitation, and could return with it.
-    if (user !== member || group.members.length === 1) await ensureDeleted(invitations, group.invitation);
+    if (endsInvitation || group.members.length === 1) await ensureDeleted(invitations, group.invitation);
     await unlist(member, id, group).catch((error: unknown) => {
       if (!isFull(error)) throw error;
       unlistLater(member, id);
       throw new Refusal(507, `${nameOf(member)} has lost access, but stays listed until the server can save again.`);
     });
-    return id;
   }
 
   async function unlist(member: string, id: string, group: Group): Promise<void> {
@@ -140,5 +148,13 @@ export function startGroups(store: Store): Groups {
     await groups.delete(id);
   }
 
-  return { routes, bucket: groups, leave: (user, id) => inTurn(() => remove(user, { id, member: user })) };
+  return {
+    routes,
+    bucket: groups,
+    leave: (user, id) => inTurn(() => remove(user, { id, member: user })),
+    async repeatRemoval(user, id, endsInvitation) {
+      const { value: group } = await groups.get(id);
+      if (group !== undefined) await takeOut(user, id, group, endsInvitation);
+    },
+  };
 }

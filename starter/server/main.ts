@@ -1,10 +1,13 @@
 /** Starts the server for production. `serveApp` reads HOST, PORT and DATA_FOLDER. */
 
+import { readFileSync } from "node:fs";
 import { parseInvite } from "tabring";
 import { serveApp } from "tabring/server";
+import { changesIn } from "./access-log.ts";
 import { startApp } from "./app.ts";
+import { repeatChanges } from "./repeat-changes.ts";
 
-const { ADDRESS, PEER_ADDRESS, INVITE, REPLACES } = process.env;
+const { ADDRESS, PEER_ADDRESS, INVITE, REPLACES, REPEAT, SINCE } = process.env;
 
 const invite = INVITE ? parseInvite(INVITE) : undefined;
 // Without the invite, a server that has lost its folder would create a second cluster behind the same address.
@@ -17,5 +20,14 @@ const cluster = {
   replaces: REPLACES || undefined,
 };
 
-const { address } = await serveApp((setup) => startApp(setup, cluster));
+const since = new Date(SINCE ?? "");
+if (REPEAT && Number.isNaN(since.getTime()))
+  throw new Error("REPEAT needs SINCE: the time at which the backup began, such as 2027-03-01T03:04Z.");
+const changes = REPEAT ? changesIn(readFileSync(REPEAT, "utf8"), since) : undefined;
+
+const { address, store } = await serveApp((setup) => startApp(setup, cluster));
+if (changes !== undefined) {
+  await repeatChanges(store, changes);
+  console.log(`Repeated the changes of access since ${since.toISOString()}: ${changes.length}.`);
+}
 console.log(`Open ${address.href}`);

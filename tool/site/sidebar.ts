@@ -16,7 +16,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     ...docs("dynamodb", "dynamodb-local", "dynamodb-faults", "streams", "partiql"),
   ],
   Operate: [
-    ...docs("operations", "deployment", "servers", "backups", "troubleshooting", "table-availability"),
+    ...docs("operations", "deployment", "servers", "backups", "restoring", "troubleshooting", "table-availability"),
     ...docs("forgetting", "cli", "node", "upgrades"),
   ],
   Reference: [

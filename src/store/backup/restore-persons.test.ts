@@ -117,7 +117,7 @@ test("a restored document and counter are still their user's, and count towards 
     await run(page.bucket("profiles", counter()).update(person, add(1)));
     await run(provider.flush());
     provider.destroy();
-    return [provider.doc.getText().toJSON(), (await run(page.bucket("profiles", counter()).get(person))).value];
+    return [provider.doc.getText().toJSON(), (await run(page.bucket("profiles", counter()).get(person))).value?.total];
   };
   await edit(lost, lost.ada, "world");
   await next.restore(await lost.export());

@@ -24,7 +24,7 @@ import { changeList } from "./archived-roles.ts";
 import { PART_TIMEOUT_MS } from "./bulk-work.ts";
 
 const NOTHING = "Nothing was restored.";
-const PERSON = /(?<![0-9A-Za-z])[0-9a-f]{20}(?![0-9A-Za-z])/;
+const PERSON = /(?:^|[^0-9A-Za-z])[0-9a-f]{20}(?![0-9A-Za-z])/;
 const decoder = new TextDecoder();
 
 /** The server's own code may have stored a person anywhere, so whatever has the form of one counts. */
