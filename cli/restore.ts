@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src/api.ts";
 import { InvalidTableRequestError, NoMajorityError, NoTableError, TablesFullError } from "../src/base/errors.ts";
+import { InvalidArgumentError } from "../src/driver/arguments.ts";
 import { verifyArchive } from "../src/store/backup/archive.ts";
 import { messageOf } from "../signaling/storage/private-files.ts";
 import { withArchive } from "./archive-files.ts";
@@ -121,6 +122,8 @@ async function restoreAll(
       if (signal.aborted && items > 0)
         terminal.complain("The restore was interrupted among the tables. Run the command again to continue.");
       else if (signal.aborted && earlier.written > 0) terminal.complain(`The restore was interrupted. ${sofar}`);
+      // The cluster cannot take the archive without a choice of --persons.
+      if (error instanceof InvalidArgumentError) throw new CommandFailure("usage", error.message);
       // The store has already waited for the tables, and its errors about them say how far it got.
       if (error instanceof NoMajorityError) throw new CommandFailure("unreachable", error.message);
       if (error instanceof NoTableError) throw new CommandFailure("notFound", error.message);

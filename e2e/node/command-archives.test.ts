@@ -185,3 +185,17 @@ describe.concurrent("export and restore", () => {
     expect(await readFile(file, "utf8")).toBe("my link");
   });
 });
+
+test("a restore into a cluster with users asks for --persons, and warns even with --quiet", async (context) => {
+  const { expect } = context;
+  const [lost, next] = [await cluster(context), await cluster(context)];
+  await lost.store.addScopes("ada", ["trip"]);
+  await next.store.addScopes("bob", ["flat"]);
+  await lost.run("export", lost.file);
+  const refused = await next.run("restore", lost.file);
+  expect(refused.errors).toMatch(/^The archive's users .* Nothing was restored.*--persons.*\n$/);
+  expect([refused.code, await next.store.scopes("ada")]).toEqual([2, []]);
+  const forced = await next.run("restore", lost.file, "--persons", "archive", "--quiet");
+  expect(forced.errors).toMatch(/lose its groups/);
+  expect([forced.code, await next.store.scopes("ada")]).toEqual([0, ["trip"]]);
+});

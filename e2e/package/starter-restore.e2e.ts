@@ -1,4 +1,4 @@
-/** Follows docs/restoring.md and the starter's README: the installed starter loses its server, and restores an archive. */
+/** Follows docs/restoring.md and the starter's README: the installed starter restores an archive on a new server. */
 
 import { execFile } from "node:child_process";
 import { readFile, readdir, rm, writeFile } from "node:fs/promises";
@@ -27,7 +27,7 @@ async function filesWith(text: string): Promise<string[]> {
 
 test.afterEach(kill);
 
-test("users find their data in a new cluster, changes of access are repeated, and a deletion leaves no byte", async () => {
+test("in a new cluster, users find their data, removals are repeated, and a deletion leaves no byte", async () => {
   await restart();
   const [ada, bob, eve] = [await enter("sign-up", "ada"), await enter("sign-up", "bob"), await enter("sign-up", "eve")];
   const { id } = await post(ada, "groups/create", { name: "Trip" });

@@ -1,4 +1,4 @@
-/** Follows "Replace a data folder" of docs/backups.md, with guests in three browsers. */
+/** Restores a snapshot as in docs/restoring.md, with guests in three browsers. */
 
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

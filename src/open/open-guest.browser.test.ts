@@ -184,6 +184,26 @@ test("a login names the cluster, which then opens offline until nobody is signed
   await expect(openStore({ seeds: [], grant: () => grantOf("a") })).rejects.toThrow("has no `cluster`");
 });
 
+test("signOut also deletes the person's cache of a former cluster, and its unsent writes only if told to", async () => {
+  const [former, next] = [cluster, newCluster().cluster];
+  onTestFinished(async () => void (await forgetCluster(next)));
+  const grant = grantOf("a", "ada");
+  const visit = (named: string) => openStore({ grant: () => ({ cluster: named, grant }), seeds: [] });
+  const hasCache = async () => (await databases()).some(({ name }) => name!.includes("/device/"));
+  await (await visit(former)).close();
+  await expect.poll(hasCache).toBe(true);
+  await (await visit(next)).signOut();
+  expect(await hasCache()).toBe(false);
+
+  await (await visit(former)).close();
+  const disk = new DeviceDatabase(former, personOfUser(former, "ada"));
+  await disk.write([["outbox/notes/a", { write: {}, isStored: false }]], false).finally(() => disk.close());
+  await (await visit(next)).signOut();
+  expect(await hasCache()).toBe(true);
+  await (await visit(next)).signOut({ discardUnsent: true });
+  expect(await hasCache()).toBe(false);
+});
+
 test("signOut asks about unsent writes, and ends the session once for all tabs only if the user agrees", async () => {
   const disk = new DeviceDatabase(cluster, personOfUser(cluster, "ada"));
   const { session, visit } = application();

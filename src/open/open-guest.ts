@@ -10,6 +10,7 @@ import { Guest } from "../store/access/guest.ts";
 import type { Keyring } from "../store/access/keyring.ts";
 import { proofOfGuest } from "../wire/guest-proof.ts";
 import { addCourier } from "./couriers.ts";
+import { forgetFormerSelf } from "./former-clusters.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
 import { lightParts } from "./light-parts.ts";
 import { type SeededOptions, withKnownLogin } from "./page-login.ts";
@@ -64,7 +65,10 @@ export async function identifyGuest(
     person: credentials.person,
     open() {
       if (cache) addCourier(cluster, credentials.kind + rights, { person: credentials.person, open: courier });
-      return openGuest(options, new Guest(credentials, options.onSignOut), loginListeners);
+      const forgetFormer = async (discards: boolean): Promise<void> => {
+        for (const former of options.formerClusters ?? []) await forgetFormerSelf(former, credentials.person, discards);
+      };
+      return openGuest(options, new Guest(credentials, options.onSignOut, forgetFormer), loginListeners);
     },
   };
 }

@@ -1,7 +1,7 @@
 /**
  * What a page remembers about its login before it knows its cluster: the cluster of the last reply, for offline starts,
- * and the person whose session a sign-out has yet to end. Both are in localStorage, because the databases are named
- * after the cluster, and because a sign-out must be recorded before the page can close.
+ * those of earlier replies, and the person whose session a sign-out has yet to end. They are in localStorage, because
+ * the databases are named after the cluster, and because a sign-out must be recorded before the page can close.
  */
 
 import type { GuestStoreOptions, Login, LoginResult, LoginStoreOptions } from "../api.ts";
@@ -15,12 +15,16 @@ export type SeededOptions = (GuestStoreOptions | LoginStoreOptions) & Pick<Guest
 export interface KnownLogin extends GuestStoreOptions {
   /** Calls `endSession`. The person is that of the grant, which may name none. */
   readonly onSignOut?: ((person?: string) => Promise<void>) | undefined;
+  /** The clusters that this login has named before, most recent first. */
+  readonly formerClusters?: readonly string[];
 }
+
+const FORMER_CLUSTERS_MAX = 8;
 
 /** Returns the item, after storing `value` if there is one. Null deletes the item. */
 function item(name: string, value?: string | null): string | null {
   try {
-    // oxlint-disable-next-line no-restricted-globals -- Neither item is the id of a node.
+    // oxlint-disable-next-line no-restricted-globals -- No item is the id of a node.
     const storage = localStorage;
     if (value === null) storage.removeItem(name);
     else if (value !== undefined) storage.setItem(name, value);
@@ -36,7 +40,8 @@ export async function withKnownLogin(options: SeededOptions): Promise<KnownLogin
   const { grant: login, endSession, seeds } = options;
   if (typeof login === "string") return options as GuestStoreOptions;
   const prefix = `tabring/${options.cluster ?? ""}/login/${seeds.join()}/`;
-  const [clusterItem, leavingItem] = [`${prefix}cluster`, `${prefix}leaving`];
+  const [clusterItem, formerItem, leavingItem] = [`${prefix}cluster`, `${prefix}former`, `${prefix}leaving`];
+  const formerClusters = () => item(formerItem)?.split(" ") ?? [];
 
   async function onSignOut(person = ""): Promise<void> {
     item(leavingItem, person);
@@ -75,9 +80,14 @@ export async function withKnownLogin(options: SeededOptions): Promise<KnownLogin
           "if nobody is signed in.",
       );
     assertCluster(cluster);
+    const last = item(clusterItem);
+    if (last !== null && last !== cluster)
+      item(formerItem, [...new Set([last, ...formerClusters()])].slice(0, FORMER_CLUSTERS_MAX).join(" "));
     item(clusterItem, cluster);
   }
   const grant: Login = () => first.pop() ?? login();
   // No keyring has an empty name, so a first visit without a grant fails just as it does with a known cluster.
-  return { ...options, cluster: cluster ?? item(clusterItem) ?? "", grant, onSignOut: endSession && onSignOut };
+  const known = cluster ?? item(clusterItem) ?? "";
+  const former = formerClusters().filter((each) => each !== known);
+  return { ...options, cluster: known, formerClusters: former, grant, onSignOut: endSession && onSignOut };
 }

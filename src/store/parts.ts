@@ -92,6 +92,8 @@ export interface StoreGuest extends GuestHost {
   readonly mayUseDevice: boolean;
   /** Ends the application's session, if the store was opened with that option. */
   readonly endSession: (() => Promise<void>) | undefined;
+  /** Deletes what this browser has kept of the person in the clusters that the login named before. */
+  readonly forgetFormer: ((discardsUnsent: boolean) => Promise<void>) | undefined;
   ownPart(disk: DeviceDisk): DeviceDisk;
   /** See `access/guarded-bucket.ts`. */
   guard<Bucket extends object>(bucket: Bucket, isJson: boolean): Bucket;

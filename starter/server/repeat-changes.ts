@@ -1,4 +1,4 @@
-/** Repeats the changes of `access-log.ts` after a restore, while users cannot reach the server. It is safe to run again. */
+/** Repeats the changes of `access-log.ts` after a restore, while users cannot reach the server. It is safe to rerun. */
 
 import type { Store } from "tabring";
 import { nameOf } from "../shared/data.ts";

@@ -6,7 +6,10 @@ import { type AccessList, listShape } from "./access-list.ts";
 import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
 import { roleShape } from "./role.ts";
 
-/** A member tells a light client with `knowsSources` that it follows `person-sources.ts`. 0.5.0 has the same protocol. */
+/**
+ * With `knowsSources`, a member tells a light client that it follows `person-sources.ts`. The protocol version cannot
+ * show that, because 0.5.0 has the same one.
+ */
 export type ListMessage = { readonly knowsSources?: true | undefined } &
   /** The digests of the sender's list in memory and on its disk. */
   (

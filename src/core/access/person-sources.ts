@@ -1,7 +1,7 @@
 /**
  * A user's person is a hash of the user's id and of a cluster's id, which is the person's source. Persons are stored in
- * keys and values, where nothing can translate them, so a cluster that restores another's archive takes over its source.
- * It also remembers every other source of its data, so that an erasure finds all persons of a user.
+ * keys and values, where nothing can translate them, so a cluster that restores another's archive takes over its
+ * source. It also remembers every other source of its data, so that an erasure finds all persons of a user.
  *
  * Each source is an entry among the roles of the access list. Releases up to 0.5.0 would drop a new field of the list,
  * but they replicate, store and archive such an entry unchanged. The entry with the highest version above 0 is the

@@ -32,7 +32,7 @@ import { LoginDoubt } from "./login-doubt.ts";
 const REDIALS_MAX = 3;
 const REDIAL_MS = 3_000;
 const CONNECTING_MS = 5_000;
-/** Refused requests make the store call its login at most this often. */
+/** Refused requests, and a server without the cluster, make the store call its login at most this often. */
 const RECHECK_MS = 10_000;
 const REOPEN = "Open the store again.";
 const OTHER_USER = "another user has signed in";
@@ -46,6 +46,7 @@ export class Guest implements StoreGuest {
   readonly Buckets: typeof GuestBuckets = GuestBuckets;
   readonly doubt: LoginDoubt | undefined;
   readonly endSession: StoreGuest["endSession"];
+  readonly forgetFormer: StoreGuest["forgetFormer"];
   rights: Rights | undefined;
   readonly #listeners = new Listeners<{ change: undefined }>();
   /** Undefined while stopped. */
@@ -69,7 +70,12 @@ export class Guest implements StoreGuest {
   /** The calls of `renewGrant` that wait for a decision. */
   readonly #renewing = new Set<() => void>();
 
-  constructor(credentials: Credentials, endSession?: (person?: Person) => Promise<void>) {
+  constructor(
+    credentials: Credentials,
+    endSession?: (person?: Person) => Promise<void>,
+    forgetFormer?: StoreGuest["forgetFormer"],
+  ) {
+    this.forgetFormer = forgetFormer;
     this.endSession = endSession && (() => endSession(credentials.grant.person));
     this.person = credentials.person;
     this.credentials = credentials;
@@ -166,12 +172,15 @@ export class Guest implements StoreGuest {
   }
 
   reported<Refusal extends Error | undefined>(refusal: Refusal): Refusal {
-    const now = this.#store?.host.parts().clock.now() ?? -Infinity;
-    if (refusal instanceof AccessError && refusal.reason === "rights" && this.#isOnline && now > this.#recheckAt) {
-      this.#recheckAt = now + RECHECK_MS;
-      void this.checkLogin();
-    }
+    if (refusal instanceof AccessError && refusal.reason === "rights" && this.#isOnline) this.#recheckLogin();
     return refusal;
+  }
+
+  #recheckLogin(): void {
+    const now = this.#store?.host.parts().clock.now() ?? -Infinity;
+    if (now <= this.#recheckAt) return;
+    this.#recheckAt = now + RECHECK_MS;
+    void this.checkLogin();
   }
 
   renewGrant(): Promise<void> | undefined {
@@ -288,6 +297,10 @@ export class Guest implements StoreGuest {
     if (this.#store === undefined || this.#decision === "revoked") return;
     const { host, refusals } = this.#store;
     const isLinked = this.#members().some((node) => host.driver().linkOf(node) !== undefined);
+    // The server may have a new cluster, which the login then names. Until it does, the user's writes go nowhere.
+    const { serverRefusal, seedState, seedNode } = host.parts().transport;
+    const lacksCluster = serverRefusal !== undefined || (seedState === "connected" && seedNode === undefined);
+    if (!isLinked && lacksCluster && this.rights !== undefined) this.#recheckLogin();
     if (!isLinked && refusals.verdict instanceof AccessError) {
       this.#invalidGrant = refusals.verdict;
       this.#onRefused("invalid-grant");

@@ -168,6 +168,7 @@ export class PersonalData {
           deleted.map((name) => [name, undefined]),
           true,
         );
+      if (leaving?.isCaller) await this.#host.parts().guest?.forgetFormer?.(leaving.discards);
     } catch (error) {
       // The response that ends the session may have cleared the site's data meanwhile.
       if (this.#isDeleted) return;

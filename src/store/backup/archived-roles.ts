@@ -23,8 +23,8 @@ const NOBODY = { actor: "0".repeat(48) as Actor, counter: 1 };
 export const rolesPrefix = (archive: string): string => `${CANARY_BUCKET}/${archive}/roles/`;
 
 /**
- * Returns the records for the cluster's list, or undefined if no member replied. Even an archive without roles needs the
- * sources of its persons.
+ * Returns the records for the cluster's list, or undefined if no member replied. Even an archive without roles needs
+ * the sources of its persons.
  */
 export async function exportedRoles(
   host: StoreHost,

@@ -194,7 +194,7 @@ test.each(["0.4.0", "0.5.0"] as const)("a restore refuses a cluster whose server
   expect(await next.drafts()).toEqual([]);
 });
 
-test("a restore refuses a cluster whose own users have data, and an erasure finds both after either choice", async () => {
+test("a restore refuses a cluster whose users have data, and an erasure finds both after either choice", async () => {
   const lost = await withAdasDiary();
   const archive = await lost.export();
   for (const persons of ["archive", "cluster"] as const) {
@@ -250,7 +250,7 @@ test("a stateless route's grant is admitted only with `personsFrom`", async () =
   expect(await next.drafts(ada, `${lost.person}/`)).toEqual(["written in lost"]);
 });
 
-test("a page of the lost cluster closes when its login names the new one, although the person is the same", async () => {
+test("a page of the lost cluster closes when its login names the new one for the same person", async () => {
   const [lost, next] = [await withAdasDiary(), await clusterNamed("next")];
   await next.restore(await lost.export());
   let grant = await lost.run(lost.server.grant({ ...GRANT, user: "ada" }));

@@ -57,7 +57,7 @@ export interface PersonsPlan {
   readonly record?: () => Promise<void>;
 }
 
-/** Announces the decision, but changes nothing. Call it only if the part of the archive that is to be restored has persons. */
+/** Announces the decision, but changes nothing. Call it only if the data that is to be restored has persons. */
 export async function planPersons(target: Target, exporter: Exporter, options: RestoreOptions): Promise<PersonsPlan> {
   const { host } = target;
   const { cluster } = host.parts();

@@ -8,7 +8,7 @@ import { personOfUser } from "../../wire/grant.ts";
 
 const isUserKey = (key: string): boolean => key.startsWith(`${USERS_BUCKET}/`);
 
-/** `source` is set if the cluster keeps persons that differ from the archive's. The record then moves to that person. */
+/** `source` is set if the cluster keeps persons that differ from the archive's. The record then moves. */
 export function targetIn(source: string | undefined, { set }: ArchiveRecord, target: string): string {
   if (source === undefined || !isUserKey(target)) return target;
   const { user } = userIn(set);
