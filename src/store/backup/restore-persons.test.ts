@@ -187,6 +187,20 @@ test("the previous release keeps the origin of the persons on its disk and in it
   expect(await third.personOf("ada")).toBe(lost.person);
 });
 
+test("a second restore gives back the data that a restore by the previous release has cut off", async () => {
+  const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES["0.5.0"])];
+  await lost.run(lost.server.addScopes("ada", ["flat"]));
+  const archive = await lost.export();
+  await next.run(next.server.restore(archive));
+  await next.run(next.server.close());
+  next.cluster.buildOf = undefined;
+  const upgraded = await next.cluster.open(1);
+  await next.restore(archive, { deleted: "keep", existing: "keep", persons: "archive" }, upgraded);
+  const ada = await next.signIn("ada", upgraded);
+  expect(await next.drafts(ada, `${ada.status.person}/`)).toEqual(["written in lost"]);
+  expect(ada.status.guest!.scopes).toEqual(["flat"]);
+});
+
 test.each(["0.4.0", "0.5.0"] as const)("a restore refuses a cluster whose server runs %s", async (release) => {
   const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES[release])];
   const script = await next.cluster.open(2, true);
