@@ -60,12 +60,16 @@ const USER_MESSAGES: Readonly<Partial<Record<AccessReason, string>>> = {
   "too-old": "This change waited too long, and may not have been saved.",
 };
 
-function userMessageOf(reason: AccessReason, issues: readonly SchemaIssue[] = []): string {
+function textOf(issues: readonly SchemaIssue[]): string {
   const texts = issues.map(({ message, path = [] }) => {
-    const field = path.map((step) => String(typeof step === "object" ? step.key : step)).join(".");
+    const field = Array.from(path, (step) => String(typeof step === "object" ? step.key : step)).join(".");
     return field === "" ? message : `${field}: ${message}`;
   });
-  return texts.join("; ") || (USER_MESSAGES[reason] ?? "You are not allowed to do this.");
+  return texts.join("; ");
+}
+
+function userMessageOf(reason: AccessReason, issues: readonly SchemaIssue[] = []): string {
+  return textOf(issues) || (USER_MESSAGES[reason] ?? "You are not allowed to do this.");
 }
 
 /** A guest tried something that its role or its grant does not allow. */
@@ -94,7 +98,7 @@ export class AccessError extends TabringError {
     this.target = details.target;
     this.allowed = details.allowed;
     this.issues = details.issues;
-    this.userMessage = userMessageOf(this.reason, this.issues);
+    this.userMessage = details.userMessage ?? userMessageOf(this.reason, this.issues);
     if (details.mayTakeEffect === true) this.mayTakeEffect = true;
   }
 }
@@ -520,6 +524,8 @@ export class SchemaError extends TabringError {
   declare readonly value: unknown;
   /** True if the stored value has a newer version than the schema. The page should ask for a reload. */
   declare readonly newer: boolean;
+  /** An English text to show to the user, without the key. For a write, it has the schema's own messages. */
+  declare readonly userMessage: string;
   constructor(
     subject: string,
     issues: readonly SchemaIssue[],
@@ -527,18 +533,22 @@ export class SchemaError extends TabringError {
     value: unknown,
     newer = false,
   ) {
-    const shown = issues.slice(0, 3).map(({ path = [], message }) => {
-      const place = Array.from(path, (step) => String(typeof step === "object" ? step.key : step)).join(".");
-      return (place && `${place}: `) + message;
-    });
+    const shown = textOf(issues.slice(0, 3));
     const repair = during === "read" ? "Convert it with `upgrade`, overwrite it or delete it." : "Correct the value.";
     super(
       "schema",
       `The ${during === "read" ? "stored" : "new"} value of ${subject} ` +
         `${newer ? "is from a newer version of the application" : "does not match the schema"} ` +
-        `(${shown.join("; ")}). Nothing was changed. ${newer ? "Reload the page to get the current schema." : repair}`,
+        `(${shown}). Nothing was changed. ${newer ? "Reload the page to get the current schema." : repair}`,
     );
-    Object.assign(this, { issues, during, value, newer });
+    const unreadable = newer ? "Reload the page to get its latest version." : "This data cannot be read.";
+    Object.assign(this, {
+      issues,
+      during,
+      value,
+      newer,
+      userMessage: during === "write" && !newer ? shown : unreadable,
+    });
   }
 }
 

@@ -69,6 +69,7 @@ describe.each([
         const error = await failure(call());
         expect(error).toMatchObject({ ...invalid("write"), issues: [{}] });
         expect(String(error)).toMatch(/new value of .*\/a does not match the schema \(votes: /);
+        expect(error).toHaveProperty("userMessage", expect.stringMatching(/^votes: [^/]*$/));
       }
       expect(await run(cards.list())).toEqual([]);
       expect((await run(cards.update("a", () => ({ title: "x" })))).value).toEqual({ title: "x", votes: 0 });

@@ -48,7 +48,7 @@ export const standingShape: Shape<GuestStanding> = variant({
     personalGrant: or(undefined, text(1, TEXT_MAX)),
     storedBytes: or(undefined, integer(0)),
   },
-  refused: { why: oneOf(...GUEST_REFUSALS) },
+  refused: { why: oneOf(...GUEST_REFUSALS), isErased: or(undefined, oneOf(true)) },
 });
 
 export function accessMessage(content: ListMessage | GuestStanding): AccessMessage {

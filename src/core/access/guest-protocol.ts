@@ -56,7 +56,8 @@ export type GuestStanding =
       /** Set if `scopes` is empty because this member has already sent those with the same digest. */
       readonly isAbridged?: true | undefined;
     })
-  | { readonly type: "refused"; readonly why: GuestRefusal };
+  /** An erased user is refused as "expired", which guests of every release understand. */
+  | { readonly type: "refused"; readonly why: GuestRefusal; readonly isErased?: true | undefined };
 
 export interface RoleEntry {
   readonly name: string;

@@ -26,7 +26,7 @@ import type { Person } from "./person.ts";
 import { type GuestTerms, Rights } from "./rights.ts";
 import { limitsOf } from "./role.ts";
 import { QUOTAS_SINCE } from "./usage-message.ts";
-import { NO_RECORD, type UserRecord, hasEnded, scopesOf, versionOf } from "./user-record.ts";
+import { NO_RECORD, type UserRecord, hasEnded, isErased, scopesOf, versionOf } from "./user-record.ts";
 import type { ProtocolRange } from "../protocol/protocol-versions.ts";
 
 /** Closing a link drops its queued messages, so a refusal needs this time to reach the guest. */
@@ -56,7 +56,7 @@ type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
       readonly entry: RoleEntry;
       readonly stored: Stored | undefined;
     }
-  | { readonly state: "refused"; readonly why: GuestRefusal; readonly at: Millis }
+  | { readonly state: "refused"; readonly why: GuestRefusal; readonly at: Millis; readonly isErased?: true }
 );
 
 export interface SessionActions {
@@ -177,9 +177,10 @@ export class GuestSessions {
 
   sendStanding(node: NodeId): void {
     const session = this.#sessions.get(node);
-    if (session?.state === "refused")
-      this.#env.send(node, accessMessage({ type: "refused", why: session.why }), "foreground");
-    else if (session?.state === "admitted" && this.#timeLeft(session) > 0) {
+    if (session?.state === "refused") {
+      const standing = { type: "refused", why: session.why, isErased: session.isErased } as const;
+      this.#env.send(node, accessMessage(standing), "foreground");
+    } else if (session?.state === "admitted" && this.#timeLeft(session) > 0) {
       const { rights, entry, pass, stored } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
@@ -232,7 +233,9 @@ export class GuestSessions {
     const verdict = hasEnded(record, pass.issuedAt ?? 0) ? this.#endedVerdictOn(session) : this.#verdictOn(session);
     if (typeof verdict !== "string" && session.state === "waiting" && mustWait(user, pass, verdict)) return;
     const before = session.state === "admitted" ? session.stored : undefined;
-    if (typeof verdict === "string") this.#set({ node, pass, state: "refused", why: verdict, at: this.#env.now });
+    const erased = isErased(record) && { isErased: true as const };
+    if (typeof verdict === "string")
+      this.#set({ node, pass, state: "refused", why: verdict, at: this.#env.now, ...erased });
     else if (session.state === "admitted" && session.entry === verdict && (before?.record ?? NO_RECORD) === record)
       return;
     else {

@@ -111,6 +111,16 @@ test("a device that was offline cannot deliver its writes, and its user gets no 
   await expect(member.addScopes("ada", ["flat"])).rejects.toMatchObject(denied("revoked"));
 });
 
+test("an erased user is told that the account is deleted, and not to sign in again", async () => {
+  const { cluster, member, ada, bob } = await world();
+  await member.eraseUser({ user: "ada" });
+  await member.endSessions("bob");
+  await cluster.pass(1_000);
+  expect(ada.status.reason).toMatch(/^Your account has been deleted\. Sign out/);
+  await expect(notes(ada).put("a", "x")).rejects.toMatchObject({ userMessage: "Your account has been deleted." });
+  expect(bob.status.reason).toContain("sign in again");
+});
+
 test("writes that are in flight during an erasure do not stay", async () => {
   const { cluster, member, ada, left } = await world(3);
   await notes(ada).put("first", "x");

@@ -9,7 +9,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import type { GuestStatus, StoreStatus } from "../../api.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { AccessError, NotReadyError } from "../../base/errors.ts";
-import { refusalError, rightsError, sizeError } from "../../core/access/access-errors.ts";
+import { erasedUserError, refusalError, rightsError, sizeError } from "../../core/access/access-errors.ts";
 import { type GuestRefusal, type GuestStanding, expiryOfGrant } from "../../core/access/guest-protocol.ts";
 import { type Person, guestId, operationPrefix } from "../../core/access/person.ts";
 import { type AccessAction, Rights } from "../../core/access/rights.ts";
@@ -61,6 +61,7 @@ export class Guest implements StoreGuest {
   /** Whether the login has had one chance to replace a refused grant. Until then, the refusal is not reported. */
   #hasRetried = false;
   #invalidGrant: AccessError | undefined;
+  #isErased = false;
   #cancelRedial = (): void => undefined;
   /** Set while the guest counts as connecting. */
   #endConnecting: (() => void) | undefined;
@@ -161,7 +162,7 @@ export class Guest implements StoreGuest {
   get ended(): AccessError | undefined {
     const access = this.#access;
     const isFinal = access === "revoked" || (access === "expired" && this.credentials.login === undefined);
-    return isFinal ? refusalError(access, this.grant.role) : undefined;
+    return isFinal ? this.#errorOf(access) : undefined;
   }
 
   refusal(action: AccessAction, target: string, bytes = 0): AccessError | undefined {
@@ -288,6 +289,7 @@ export class Guest implements StoreGuest {
 
   /** A member has sent its decision. This runs during a step of the node. */
   onStanding(standing: GuestStanding): void {
+    this.#isErased = standing.type === "refused" && standing.isErased === true;
     if (standing.type === "admitted") this.#onAdmitted(standing);
     else this.#onRefused(standing.why);
   }
@@ -311,7 +313,11 @@ export class Guest implements StoreGuest {
   get #refusalNow(): Error | undefined {
     const why = this.#decision;
     if (why === undefined || why === "admitted") return undefined;
-    return why === "invalid-grant" ? this.#invalidGrant : refusalError(why, this.grant.role);
+    return why === "invalid-grant" ? this.#invalidGrant : this.#errorOf(why);
+  }
+
+  #errorOf(why: GuestRefusal): AccessError {
+    return (this.#isErased ? erasedUserError : refusalError)(why, this.grant.role);
   }
 
   get #isRefused(): boolean {
