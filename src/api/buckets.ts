@@ -202,7 +202,8 @@ export interface BucketPutResult extends PutResult {
 }
 
 /**
- * A write that waited in the outbox and was then refused. It stays on the device until retried or discarded.
+ * A write that waited in the outbox and was then refused. It stays on the device until retried or discarded. After a
+ * server was restored from a backup, the store also retries it, and removes it from the list once it is accepted.
  */
 export interface RefusedWrite {
   /** The full key, as `bucket/key`. */
@@ -236,9 +237,11 @@ export interface RefusedWrite {
    */
   retry(): Promise<void>;
   /**
-   * Deletes the write from the device. Rejects with a `NotReadyError` if the store is closed.
+   * Deletes the write from the device, which may have its only copy, so ask the user first. Rejects with a
+   * `NotReadyError` if the store is closed.
    *
    * ```ts
+   * // When the user has chosen to give up all refused changes:
    * for (const write of store.refusedWrites.current) await write.discard();
    * ```
    */

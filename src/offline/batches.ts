@@ -148,7 +148,8 @@ export class Batches {
   /** Later writes do not wait for an entry that is stuck, or for a quorum that needs an absent server. */
   #isAwaited(row: Row): boolean {
     if (isStored(row)) return !this.#lacksQuorum(row) && soleServerQuorum(this.#device.contact.view) === undefined;
-    return !this.#setAside.has(row) && !this.#host.guest()?.outbox.deferralOf(row);
+    const guest = this.#host.guest()?.outbox;
+    return !this.#setAside.has(row) && !guest?.deferralOf(row) && !guest?.isStuck(row);
   }
 
   #lacksQuorum({ key, w }: Row): boolean {

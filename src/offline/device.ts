@@ -498,7 +498,7 @@ export class Device {
   /** Keeps a receipt of the write once it is acknowledged. */
   keepReceipt(key: Key, write: ClientWrite, sending: Promise<Pick<DvvSet, "clock">>): void {
     if (!this.contact.isLight || write.siblingsMax === 0) return;
-    const [row, since] = [this.outbox.find(key, write.operation), write.since ?? this.stamps.generation];
+    const [row, since] = [this.outbox.named(key, write.operation), write.since ?? this.stamps.generation];
     sending.then(
       ({ clock }) => this.receipts.add(key, { ...BLANK, ...write, since }, clock, row),
       () => undefined,

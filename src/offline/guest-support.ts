@@ -57,6 +57,8 @@ export interface GuestDelivery {
   refusalOf(row: Row): Error | undefined;
   /** How much longer this tab leaves the entry to tabs with another grant; 0 if this tab handles it. */
   deferralOf(row: Row): Millis;
+  /** Whether later writes stop waiting for this entry, which keeps failing its check after a restore. */
+  isStuck(row: Row): boolean;
   /** Handles a failed delivery. Resolves with true if the entry needs no backoff of its own. Never rejects. */
   onFailure(row: Row, error: unknown): Promise<boolean>;
 }

@@ -141,7 +141,7 @@ test("a delete during the outage holds against a write that returns later", asyn
   expect((await votes(at(0)).get("a")).values).toEqual([]);
 });
 
-test("writes that today's role or check refuses are listed, and can be retried", async () => {
+test("writes that today's role or check refuses are listed, and return once the role allows them", async () => {
   const { at, backUp, restart, offline, pass } = await serverWithDevices();
   // The device cannot read this key afterwards, but its next write shows that the backup has it.
   await lists(at(ADA)).put("earlier", ["bread"]);
@@ -155,15 +155,14 @@ test("writes that today's role or check refuses are listed, and can be retried",
   await restart(backup, { checks: nodeChecks({ notes: polite }, "test", () => undefined) });
   await at(0).setRole("user", { write: ["notes/"], checked: ["notes"] });
   await offline();
+  await pass(30_000);
   expect(await keysOf(at(0))).toEqual(["earlier", "fine"]);
   expect(refusedOf(at(ADA))).toEqual([
     ["notes/rude", "rude", "invalid"],
     ["lists/a", ["tea"], "rights"],
   ]);
   await at(0).setRole("user", { write: ["lists/"] });
-  await pass(1_000);
-  await at(ADA).refusedWrites.current.at(-1)!.retry();
-  await pass(1_000);
+  await pass(5_000);
   expect((await lists(at(0)).get("a")).values).toEqual([["tea"]]);
 });
 

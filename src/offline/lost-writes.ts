@@ -1,7 +1,8 @@
 /**
  * After a server has restarted, compares the device's receipts (`receipts.ts`) with the cluster, and puts the writes
  * that it has lost back into the outbox. Such an entry keeps its dot, date and stamp, so it is a retry like any other:
- * it takes effect once, passes today's roles and checks, and replaces nothing that was written since.
+ * it takes effect once, passes today's roles and checks, and replaces nothing that was written since. It also keeps its
+ * `order`, and returns with its lost steps, so that checks see the device's writes as they did the first time.
  *
  * A restore loses all writes after some moment, so a few reads of the latest ones show whether to look at the rest.
  */
@@ -17,8 +18,8 @@ import { unseenBy } from "../values/version-order.ts";
 import { isManifestKey } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { isComplete, keptGet } from "./kept-requests.ts";
-import { type Row, includes } from "./outbox-row.ts";
-import type { Receipt } from "./receipts.ts";
+import { type Row, asLostFrom, includes } from "./outbox-row.ts";
+import { type Receipt, STEP } from "./receipts.ts";
 import type { ReportingHost } from "./stale-rows.ts";
 
 /** The newest connections may already be to the restored server, if their writes were faster than their view. */
@@ -67,7 +68,8 @@ export class LostWrites {
       this.#backedUpUntil = found("stored").findLast(isInBackup)?.savedAt ?? 0;
       await this.#checkAll(found("unknown").filter(({ savedAt }) => savedAt > this.#backedUpUntil));
     }
-    receipts.note({ start: this.starts.latest, hasLoss: false });
+    const found = this.#hasLoss && { lossFoundAt: this.#host.wall() };
+    receipts.note({ start: this.starts.latest, hasLoss: false, ...found });
   }
 
   check(key: Key): Promise<Fate[]> {
@@ -110,13 +112,14 @@ export class LostWrites {
     const [cached, tick] = [cache.isOutdated(key) ? EMPTY : cache.get(key), cache.tick];
     const got = own.length > 0 ? await this.#read(key) : undefined;
     const fates = own.map((receipt) => this.#fateOf(receipt, got?.set));
+    const steps = fates.some((fate) => fate === "lost" || fate === "unknown") ? await receipts.read(key, STEP) : [];
     if (fates.includes("lost") && !this.#hasLoss) receipts.note({ hasLoss: true });
     for (const [at, receipt] of own.entries()) {
       this.#fates.set(receipt.operation + key, fates[at]!);
       if (fates[at] !== "lost" && !(fates[at] === "unknown" && receipt.savedAt > this.#backedUpUntil)) continue;
       if (!isWitnessed(got?.set.clock ?? [], dotOf(receipt)) && this.#isWanted(receipt, cached))
-        await this.#bringBack(receipt, got?.set, fates[at]);
-      for (const old of saved) if (includes(receipt, old)) receipts.replace(old);
+        await this.#bringBack(receipt, got?.set, fates[at], steps);
+      for (const old of [...saved, ...steps]) if (includes(receipt, old)) receipts.replace(old);
     }
     receipts.checked.add(key);
     if (got !== undefined && isComplete(got)) device.over(key, got.set, tick);
@@ -159,7 +162,7 @@ export class LostWrites {
     );
   }
 
-  async #bringBack(receipt: Receipt, real: DvvSet | undefined, fate: Fate): Promise<void> {
+  async #bringBack(receipt: Receipt, real: DvvSet | undefined, fate: Fate, steps: readonly Receipt[]): Promise<void> {
     const { outbox } = this.#device;
     const [{ key, value }, row] = [receipt, entryOf(receipt, real)];
     const isDoubtful = fate === "unknown" && this.#mayBeForgotten(receipt);
@@ -169,9 +172,26 @@ export class LostWrites {
     const tooOld = isDoubtful && !key.startsWith(DOCUMENTS) ? new WriteTooOldError(key) : undefined;
     const error = (await this.#hasChunks(receipt)) ? tooOld : lostFileError(key);
     if (outbox.has(row)) return;
-    if (error === undefined) return outbox.queue(row, true);
-    outbox.refuse(row, error);
-    this.#host.undeliverable(key, error);
+    if (error !== undefined) {
+      outbox.refuse(row, error);
+      return this.#host.undeliverable(key, error);
+    }
+    // The entries share a transaction, so that a reload cannot leave a step without the write that replaces it.
+    const earlier = this.#lostSteps(receipt, real, steps).map((step) => entryOf(step, real));
+    const [queuing] = await Promise.allSettled([row, ...earlier].map((each) => outbox.queue(each, true)));
+    if (queuing!.status === "fulfilled") return;
+    // The acknowledgement of a step would overwrite the receipt, which is still the only copy of the last write.
+    for (const step of earlier) if (outbox.has(step)) outbox.remove(step);
+    throw queuing!.reason;
+  }
+
+  /** The steps that lead from the server's record to this write. */
+  #lostSteps(last: Receipt, real: DvvSet | undefined, steps: readonly Receipt[]): Receipt[] {
+    if (last.value === null) return [];
+    const isLost = (step: Receipt) =>
+      !covers(real?.clock ?? [], dotOf(step)) && !isWitnessed(real?.clock ?? [], dotOf(step));
+    const isEarlier = (step: Receipt) => includes(last, step) && !includes(step, last);
+    return this.#earlier(steps).filter((step) => isEarlier(step) && isLost(step) && !this.#mayBeForgotten(step));
   }
 
   async #hasChunks({ key, value, file }: Receipt): Promise<boolean> {
@@ -200,12 +220,11 @@ function entryOf(receipt: Receipt, real: DvvSet | undefined): Row {
   const context = clock
     .map((dot) => (dot.actor === actor ? { actor, counter: dot.counter - 1 } : dot))
     .filter(({ counter }) => counter > 0);
-  return {
+  const row: Row = {
     ...{ key, operation, at, order, since, clock, state: "queued", w: undefined, write: { value, context, actor } },
     ...(file && { file }),
     ...(origin && { origin }),
-    lost: real ? clock.filter((dot) => dot.actor !== actor && !covers(real.clock, dot)) : [],
-    // The condition fails if another device's write, which may have replaced this one, returns in the meantime.
-    spared: real && unseenBy(clock, real.siblings).map((sibling) => sibling.operation),
+    lost: [],
   };
+  return real ? asLostFrom(real, row) : row;
 }

@@ -125,7 +125,10 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   /** Set once members have refused the entry. */
   readonly refusal?:
     | (Pick<AccessError, "message" | "reason" | "role" | "action" | "target" | "allowed"> &
-        Partial<Pick<AccessError, "issues">>)
+        Partial<Pick<AccessError, "issues">> & {
+          /** Set if the write may depend on one that a restored server has lost; see `restore-retries.ts`. */
+          readonly followsRestore?: boolean;
+        })
     | undefined;
 }
 
@@ -219,6 +222,16 @@ export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): 
     spared: undefined,
     guess: needsRead(row) ? undefined : row.guess,
     clearsUntil: undefined,
+  };
+}
+
+/** The entry of a write that is missing from the `real` record of a restored server. */
+export function asLostFrom(real: DvvSet, row: Row): Row {
+  return {
+    ...row,
+    lost: row.clock.filter((dot) => dot.actor !== row.write!.actor && !covers(real.clock, dot)),
+    // The condition fails if another device's write, which may have replaced this one, returns in the meantime.
+    spared: unseenBy(row.clock, real.siblings).map(({ operation }) => operation),
   };
 }
 

@@ -170,7 +170,7 @@ export class Outbox {
     const { key } = row;
     if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
       throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
-    // A guest is not told which buckets have a check, which may need the writes one by one.
+    // Older members do not tell a guest which buckets have a check, which may need the writes one by one.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
     const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
     const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));
@@ -250,17 +250,24 @@ export class Outbox {
     if (this.#byKey.has(row.key) || this.has(row)) this.#replace(row.key, this.#replacedBy(row));
   }
 
-  /** One refused entry stands for the earlier steps that it includes. */
-  refuse(row: Row, { message, reason, role, action, target, allowed, issues }: NonNullable<Row["refusal"]>): void {
-    const refusal = { message, reason, role, action, target, allowed, ...(issues && { issues }) };
-    const refused: Row = { ...released(row), state: "refused", refusal };
+  /** The unsent entries that this one includes. */
+  stepsOf(row: Row, among = this.rowsOf(row.key)): Row[] {
     const isStep = (old: Row) =>
       old.key === row.key &&
       !isStored(old) &&
       old.file === undefined &&
       !this.holds.isInCall(old) &&
       includes(row, old);
-    const steps = [...this.rowsOf(row.key), ...this.refused].filter(isStep);
+    return among.filter(isStep);
+  }
+
+  /** One refused entry replaces the earlier steps that it includes, unless `restore-retries.ts` needs them. */
+  refuse(row: Row, error: NonNullable<Row["refusal"]>, followsRestore = false): void {
+    const { message, reason, role, action, target, allowed, issues } = error;
+    const details = { ...(issues && { issues }), ...(followsRestore && { followsRestore }) };
+    const refusal = { message, reason, role, action, target, allowed, ...details };
+    const refused: Row = { ...released(row), state: "refused", refusal };
+    const steps = followsRestore ? [] : this.stepsOf(row, [...this.rowsOf(row.key), ...this.refused]);
     inherit(refused, steps);
     if (reason === "invalid")
       for (const later of this.rowsOf(row.key)) if (includes(later, row)) this.builtOnRefused.add(later);
@@ -496,6 +503,7 @@ function isSame(a: Row | undefined, b: Row | undefined): boolean {
   return (
     fields.every((field) => a[field] === b[field]) &&
     a.refusal?.message === b.refusal?.message &&
+    a.refusal?.followsRestore === b.refusal?.followsRestore &&
     String(a.spared) === String(b.spared) &&
     a.write?.actor === b.write?.actor &&
     String(a.steps?.map(({ actor }) => actor)) === String(b.steps?.map(({ actor }) => actor)) &&

@@ -3,6 +3,10 @@
  * again if a server is restored from a backup (`lost-writes.ts`). Members need none, because they have replicas.
  * Receipts stay on the disk, and are read only after a server has restarted, and to trim them.
  *
+ * A check may accept the last write only after the earlier ones, or a comment only before its issue was closed. So in
+ * the buckets that a check judges or reads, a guest also keeps each write as a **step**, until it deletes the key.
+ * Steps have their own names, because a tab of 0.5.0 would take one that outlives its receipt for the last write.
+ *
  * Limits: see `receipt-trimming.ts`. A full disk drops all receipts in favour of the outbox.
  */
 
@@ -11,7 +15,7 @@ import { type Generation, floorOf } from "../core/forgetting/horizon.ts";
 import { latestStartOf } from "../core/membership/server-starts.ts";
 import type { Actor, Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, type Dot, covers, joinClocks } from "../core/replica/dvvset.ts";
+import { type Clock, type Dot, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { UNLISTED } from "./device-files.ts";
@@ -20,8 +24,12 @@ import type { HoldsHost } from "./holds.ts";
 import { type Row, includes } from "./outbox-row.ts";
 
 export const RECEIPT = `${UNLISTED}receipt/`;
+export const STEP = `${UNLISTED}receipt-step/`;
+/** Of one actor's writes to a key, the first and this many of the last are kept. */
+const STEPS_MAX = 256;
 const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";
+const SEARCH_FAILURES_MAX = 3;
 const TRIM_EVERY = { ms: 86_400_000, bytes: 4 * 2 ** 20 };
 /** Tabring's own keys, except those of documents. A file's chunks and upload record return with its manifest. */
 const INTERNAL = /^(\$(?!yjs\/)|[^/]*\/(\$|uploads\/.*\/[0-9a-f]{32}$))/s;
@@ -37,6 +45,8 @@ export interface Receipt extends Pick<Row, "key" | "operation" | "at" | "order" 
   readonly start: number;
   readonly link: string;
   readonly savedAt: Millis;
+  /** Set in the copy that is kept as a step: its place among those of its actor. */
+  readonly step?: number;
 }
 
 /** How far this device has got with its receipts. Each open tab makes its own review. */
@@ -45,14 +55,18 @@ interface Reviewed {
   readonly start: number;
   /** A later start has lost writes, and not all of them are back in the outbox yet. */
   readonly hasLoss: boolean;
+  /** When this device last found that a server had been restored. */
+  readonly lossFoundAt?: Millis;
   readonly floor: Generation;
   readonly trimmedAt: Millis;
 }
 
-const prefixOf = (key: Key): string => `${RECEIPT}${key}\0`;
+const prefixOf = (key: Key, kind: string): string => `${kind}${key}\0`;
 const fileBucketOf = (key: Key): string => FILE_BUCKET + key.slice(0, key.indexOf("/") + 1);
 /** An actor's later write replaces its earlier ones, so it takes their place without a read. */
-const nameOf = ({ key, actor }: Receipt): string => prefixOf(key) + actor;
+function nameOf({ key, actor, step }: Receipt): string {
+  return step === undefined ? prefixOf(key, RECEIPT) + actor : `${prefixOf(key, STEP)}${actor}/${step}`;
+}
 
 export const bytesOf = ({ key, value, clock }: Receipt): number =>
   256 + key.length + (value?.length ?? 0) + 64 * clock.length;
@@ -63,6 +77,10 @@ export class Receipts {
   readonly checked = new Set<Key>();
   /** False while the code for the check cannot be loaded, so that nothing waits for it. */
   canCheck = true;
+  /** How often the search for lost writes has failed in a row, for example because the outbox is full. */
+  failures = 0;
+  /** Whether a check judges or reads this key. Set by a guest's store. */
+  needsSteps: ((key: Key) => boolean) | undefined;
   /** Set by `review-schedule.ts`. `check` resolves once the key's lost writes are in the outbox, and never rejects. */
   reviewer: { wake(): void; check(key: Key): Promise<void> } | undefined;
   readonly #host: HoldsHost;
@@ -90,6 +108,11 @@ export class Receipts {
     this.#start = start;
     // A lower number comes from a backup that was restored under an earlier clock.
     return start > 0 && start !== this.reviewed.start;
+  }
+
+  /** Whether lost writes may be about to enter the outbox. Nothing waits for a search that keeps failing. */
+  get isSearching(): boolean {
+    return this.canCheck && this.failures < SEARCH_FAILURES_MAX && this.isCheckDue;
   }
 
   /** Names the page's current connection. */
@@ -147,6 +170,11 @@ export class Receipts {
       ...{ start: latestStartOf(contact.view), link: this.link },
     };
     this.#save(receipt);
+    const counter = counterOf(receipt.clock, actor);
+    const step = counter === 1 ? 0 : 1 + (counter % STEPS_MAX);
+    const hasSteps = this.needsSteps?.(key) === true;
+    if (hasSteps && value !== null && !row?.file) this.#save({ ...receipt, step });
+    else if (hasSteps) this.#dropReplaced(receipt, STEP).catch(() => undefined);
     this.#addedBytes += bytesOf(receipt);
     if (this.isTrimDue) this.reviewer?.wake();
     // What the user has deleted or overwritten must not stay on the device under the actor of an earlier visit.
@@ -175,21 +203,22 @@ export class Receipts {
     else this.#save(next);
   }
 
-  /** The receipts of a key, or of all keys, oldest first. */
-  async read(key?: Key): Promise<Receipt[]> {
+  /** The receipts or the steps of a key, or of all keys, oldest first. */
+  async read(key?: Key, kind = RECEIPT): Promise<Receipt[]> {
     await this.#writer.flush().catch(() => undefined);
-    const entries = await this.#disk()!.read(key === undefined ? RECEIPT : prefixOf(key));
+    const entries = await this.#disk()!.read(key === undefined ? kind : prefixOf(key, kind));
     return entries.map(([, receipt]) => receipt as Receipt).sort((a, b) => a.savedAt - b.savedAt);
   }
 
   async dropAll(): Promise<void> {
     const disk = this.#disk();
-    const deletions = ((await disk?.read(RECEIPT)) ?? []).map(([name]): DeviceEntry => [name, undefined]);
+    const entries = [...((await disk?.read(RECEIPT)) ?? []), ...((await disk?.read(STEP)) ?? [])];
+    const deletions = entries.map(([name]): DeviceEntry => [name, undefined]);
     if (deletions.length > 0) await disk!.write(deletions, false);
   }
 
-  async #dropReplaced(receipt: Receipt): Promise<void> {
-    for (const old of await this.read(receipt.key))
-      if (old.actor !== receipt.actor && includes(receipt, old)) this.replace(old);
+  async #dropReplaced(receipt: Receipt, kind = RECEIPT): Promise<void> {
+    for (const old of await this.read(receipt.key, kind))
+      if ((kind === STEP || old.actor !== receipt.actor) && includes(receipt, old)) this.replace(old);
   }
 }

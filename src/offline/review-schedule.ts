@@ -16,7 +16,7 @@ import type { ReportingHost } from "./stale-rows.ts";
 const START_MS: Millis = 300;
 const RETRY_MS = { search: 3_000, review: 30_000 };
 
-const reviewCode = onDemand("reviewing the cache", () => import("./reviews.ts"));
+export const reviewCode = onDemand("reviewing the cache", () => import("./reviews.ts"));
 
 /** Returns the function to call when the store's status may have changed. */
 export function scheduleReviews(host: ReportingHost, store: NodeHost, device: Device): () => void {
@@ -44,7 +44,11 @@ export function scheduleReviews(host: ReportingHost, store: NodeHost, device: De
     // After a deployment, an open page may not find the code. The receipts then wait for its next visit.
     const loaded = await lostWrites().catch(() => undefined);
     receipts.canCheck = loaded !== undefined;
-    await loaded?.run();
+    await loaded?.run().catch((error: unknown) => {
+      receipts.failures++;
+      throw error;
+    });
+    receipts.failures = 0;
     device.onChecked();
     if (loaded === undefined) await pause(host, RETRY_MS.review, host.closed);
     wake();

@@ -1,7 +1,7 @@
 /**
  * Keys are normally sent independently. But if the check of one bucket reads another, a write to either waits for the
  * device's earlier writes to the other. The check then sees what the user saw: a comment finds its new issue, and
- * arrives before that issue is closed.
+ * arrives before that issue is closed. After a server has restarted, the earlier writes include those that it has lost.
  */
 
 import { composed } from "../base/spellings.ts";
@@ -74,7 +74,9 @@ export class SendOrder {
     const checkReads = this.#host.guest()?.outbox.checkReads;
     if (checkReads === undefined || this.#device.contact.isCutOff) return false;
     const own = this.#bucketOf(row);
-    const hasEarlier = (bucket: string) => ((this.#firsts ??= this.#findFirsts()).get(bucket) ?? Infinity) < row.order;
+    const { isSearching } = this.#device.receipts;
+    const hasEarlier = (bucket: string) =>
+      isSearching || ((this.#firsts ??= this.#findFirsts()).get(bucket) ?? Infinity) < row.order;
     return checkReads.some(({ name, reads }) =>
       name === own ? reads.some(hasEarlier) : reads.includes(own) && hasEarlier(name),
     );

@@ -75,7 +75,8 @@ export interface Check {
 /** `name` is that in `checks`. Returns undefined if the write passes, and throws what the application's code throws. */
 export interface RunCheck {
   (write: CheckedWrite, writer: Writer, name: string): readonly SchemaIssue[] | undefined;
-  reads: readonly string[];
+  /** The buckets that `allow` may read. Undefined if there is only a schema, which judges each value by itself. */
+  reads: readonly string[] | undefined;
 }
 
 const NOTHING = "No check was made.";
@@ -133,7 +134,7 @@ export function check<
       throw error;
     }
   };
-  run.reads = Object.keys(reads).map(composed);
+  run.reads = allow && Object.keys(reads).map(composed);
   return { "~check": run };
 }
 

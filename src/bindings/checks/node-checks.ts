@@ -35,7 +35,7 @@ export function nodeChecks(checks: Checks, cluster: string, notice: (text: strin
       { name, run: run as RunCheck, noticedAt: -Infinity },
     ]),
   );
-  const reads = [...byName].flatMap(([name, { run }]) => (run.reads.length > 0 ? { name, reads: run.reads } : []));
+  const reads = [...byName].flatMap(([name, { run }]) => (run.reads ? { name, reads: run.reads } : []));
   return {
     names: [...byName.keys()],
     reads: reads.length > 0 ? reads : undefined,

@@ -35,7 +35,10 @@ export interface GuestTerms {
   /** The grant's own scopes. Omitted if they are all. */
   readonly grantScopes?: readonly string[] | undefined;
   readonly definition: Role;
-  /** The buckets that each bucket's check reads, in composed form. The guest sends writes to these in order. */
+  /**
+   * The buckets whose check has a rule, and those that each rule reads, in composed form. The guest sends writes to
+   * these in order, and keeps their steps for a restore. Members of 0.5.0 list only the rules that read.
+   */
   readonly checkReads?: readonly { readonly name: string; readonly reads: readonly string[] }[] | undefined;
   /** Set by a guest that is linked to a member of protocol 4, which matches only one Unicode spelling of a name. */
   readonly isExact?: true | undefined;

@@ -101,7 +101,7 @@ export function bucketHost(
       followed.review();
       sender.lanes.retryAll();
     });
-    return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device));
+    return (guestBuckets = new own.Buckets(storeHost, { ...requests, ...calls }, device, sender.requests));
   };
   const requests: RequestHost = {
     ...calls,
@@ -207,6 +207,7 @@ export function bucketHost(
       sender.lanes.onStatus();
       files.onStatus();
       reviewCache();
+      guestBuckets?.outbox.wakeRetries();
       void conflicts.readDue();
       followed.onStatus();
     },

@@ -25,6 +25,7 @@ import type { KeyForms } from "./key-forms.ts";
 import type { OperationIds } from "../../values/operation-ids.ts";
 import { RejectedDots } from "./rejected-dots.ts";
 import type { Acknowledged, Got, ReadOptions, RequestHost, SendOptions } from "../../offline/request-host.ts";
+import type { RowRequests } from "../../offline/row-requests.ts";
 
 const MOVED_KEYS_MAX = 256;
 
@@ -40,14 +41,14 @@ export class GuestBuckets implements GuestSupport {
   readonly #requests: RequestHost;
   readonly #device: Device;
 
-  constructor(store: StoreHost, requests: RequestHost, device: Device) {
+  constructor(store: StoreHost, requests: RequestHost, device: Device, rowRequests: RowRequests) {
     this.#store = store;
     this.#guest = store.guest()!;
     this.#requests = requests;
     this.#device = device;
     this.ids = guestOperationIds(this.#guest);
     this.pacer = new GuestPacer(requests, () => (device.contact.isCutOff ? undefined : this.#guest.rights));
-    this.outbox = new GuestOutbox(store, requests, device);
+    this.outbox = new GuestOutbox(store, requests, device, rowRequests);
   }
 
   assertAllowed(action: "read" | "write", key: Key): void {

@@ -5,9 +5,14 @@
  * own rights and the writer's allow it. Only a tab with the writer's role and scopes may mark the entry as refused, so
  * that opening a read-only link does not discard the edits made through another link. That tab sends the entry even if
  * its own copy of the role forbids it, because the copy may be out of date.
+ *
+ * After a restore, a write may fail only because another has not returned yet. Such a denial is not final during the
+ * first moments of a connection, and `restore-retries.ts` takes over afterwards.
  */
 
 import { AccessError, OverloadedError } from "../../base/errors.ts";
+import { composed } from "../../base/spellings.ts";
+import { bucketIn } from "../../core/access/value-checks.ts";
 import { Rights } from "../../core/access/rights.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { type Dot, counterOf } from "../../core/replica/dvvset.ts";
@@ -18,6 +23,10 @@ import type { RequestHost } from "../../offline/request-host.ts";
 import type { StoreHost } from "../parts.ts";
 import type { Device } from "../../offline/device.ts";
 import { type Origin, type Row, isStored, rowUnderLoan } from "../../offline/outbox-row.ts";
+import type { RowRequests } from "../../offline/row-requests.ts";
+import { PASSING, chainsOf, followsRestore } from "../../offline/restore-refusals.ts";
+import type { RestoreRetries } from "../../offline/restore-retries.ts";
+import { reviewCode } from "../../offline/review-schedule.ts";
 
 /** Delivery pauses this long when the guest exceeds its rates, which members measure per second. */
 const THROTTLED_MS: Millis = 1_000;
@@ -29,20 +38,37 @@ const DISPUTED_DENIALS_MAX = 5;
  */
 const ORPHANED_MS: Millis = 30_000;
 
+/**
+ * Devices reconnect to a restored server within seconds of each other, so a write keeps its place in the order for a
+ * while. Then later writes overtake it, because it may need one of them if its own steps are gone. Then it is listed.
+ */
+const RETURNING_MS = { inOrder: 10_000, unlisted: 30_000 };
+
 export class GuestOutbox implements GuestDelivery {
   resumesAt: Millis = 0;
+  /** The list of refused writes gets this from here, so that it loads with the guests' chunk. */
+  readonly followsRestore = followsRestore;
   readonly #store: StoreHost;
   readonly #requests: RequestHost;
   readonly #device: Device;
   readonly #disputed = new WeakMap<Row, number>();
   /** The entries that have failed a check when this tab sent them. A check sees the sender's role and scopes. */
   readonly #invalid = new WeakSet<Row>();
+  readonly #rowRequests: RowRequests;
+  #retries: RestoreRetries | undefined;
   #progressAt: Millis = 0;
 
-  constructor(store: StoreHost, requests: RequestHost, device: Device) {
+  constructor(store: StoreHost, requests: RequestHost, device: Device, rowRequests: RowRequests) {
     this.#store = store;
     this.#requests = requests;
     this.#device = device;
+    this.#rowRequests = rowRequests;
+    store.guest()!.onChange(() => this.#retries?.onRightsChanged());
+    device.watch(() => this.#retries ?? this.wakeRetries());
+    device.receipts.needsSteps = (key) => {
+      const bucket = composed(bucketIn(key));
+      return this.checkReads?.some(({ name, reads }) => name === bucket || reads.includes(bucket)) === true;
+    };
     const { count, refused } = device.outbox;
     let before = 0;
     count.subscribe((waiting) => {
@@ -72,6 +98,35 @@ export class GuestOutbox implements GuestDelivery {
     if (origin.grant !== undefined || own.grant !== undefined) return Infinity;
     const quietSince = Math.max(this.#progressAt, this.#device.contact.changedAt);
     return Math.max(0, quietSince + ORPHANED_MS - this.#requests.now());
+  }
+
+  /** See `chainsOf`. */
+  get refusedChains(): Map<Row, readonly Row[]> {
+    return chainsOf(this.#device.outbox.refused);
+  }
+
+  /** Loads the code for the retries only if an entry needs it. If that fails, the next call tries again. */
+  wakeRetries(): void {
+    if (this.#retries !== undefined) return this.#retries.wake();
+    if (![...this.#device.outbox.refused].some(followsRestore)) return;
+    reviewCode().then(
+      (code) =>
+        (this.#retries ??= new code.RestoreRetries(this.#requests, this.#device, this.#rowRequests, this)).wake(),
+      () => undefined,
+    );
+  }
+
+  isStuck(row: Row): boolean {
+    return this.#invalid.has(row) && this.#mayNeedLostWrite(row) && this.#connectedMs >= RETURNING_MS.inOrder;
+  }
+
+  get #connectedMs(): Millis {
+    return this.#requests.now() - this.#device.contact.changedAt;
+  }
+
+  /** A write from before the device met the restored server may build on what that has lost, even if it is new. */
+  #mayNeedLostWrite({ lost, order }: Row): boolean {
+    return lost !== undefined || order <= (this.#device.receipts.reviewed?.lossFoundAt ?? -Infinity);
   }
 
   refusalOf(row: Row): AccessError | undefined {
@@ -104,7 +159,9 @@ export class GuestOutbox implements GuestDelivery {
     const { outbox } = this.#device;
     if (!outbox.rowsOf(row.key).includes(row)) return true;
     if (hasArrived) outbox.settle(row);
-    else outbox.refuse(row, error);
+    else if (!this.#mayNeedLostWrite(row) || !PASSING.includes(error.reason)) outbox.refuse(row, error);
+    else
+      outbox.together(() => new Set([...outbox.stepsOf(row), row]).forEach((each) => outbox.refuse(each, error, true)));
     return true;
   }
 
@@ -123,6 +180,10 @@ export class GuestOutbox implements GuestDelivery {
 
   #isFinal(row: Row, { reason }: AccessError): boolean {
     if (this.deferralOf(row) > 0) return false;
+    // Until the search for lost writes is over, the device does not know whether the server was restored.
+    if (this.#device.receipts.isSearching && this.#device.contact.isLinked && !this.hasEnded) return false;
+    const mayPassSoon = (reason === "invalid" || reason === "quota") && row.file === undefined;
+    if (mayPassSoon && this.#mayNeedLostWrite(row) && this.#connectedMs < RETURNING_MS.unlisted) return false;
     if (["limit", "quota", "invalid"].includes(reason) || this.refusalOf(row) !== undefined) return true;
     if (reason !== "rights") return false;
     const denials = (this.#disputed.get(row) ?? 0) + 1;

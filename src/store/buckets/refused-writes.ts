@@ -23,7 +23,9 @@ export function showRefusedWrites(
   const writeOf = (row: Row) => writes.get(row) ?? writes.set(row, refusedWrite(store, device, guest(), row)).get(row)!;
   let before: readonly Row[] = [];
   const show = (): void => {
-    const rows = [...device.outbox.refused].filter((row) => store.guest()?.mayShow(row) !== false);
+    const chains = guest()?.refusedChains;
+    const isListed = (row: Row) => chains?.has(row) !== false && store.guest()?.mayShow(row) !== false;
+    const rows = [...device.outbox.refused].filter(isListed);
     if (rows.length === before.length && rows.every((row, i) => row === before[i])) return;
     before = rows;
     list.set(rows.map(writeOf).sort((a, b) => a.at - b.at));
@@ -37,6 +39,7 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | und
   const at = row.madeAt ?? row.at;
   const bytes = write!.value && withoutDeadline(write!.value);
   const isTooOld = refusal!.reason === "too-old";
+  const withSteps = () => guest?.refusedChains.get(row) ?? [row];
   return {
     key,
     value: bytes === null ? undefined : parsed(bytes),
@@ -58,11 +61,14 @@ function refusedWrite(store: StoreHost, device: Device, guest: GuestOutbox | und
       // The chunks of a file that was deleted are gone too.
       if (isTooOld && row.file !== undefined) await device.files.setProgress({ ...row.file, key }, undefined);
       const origin = guest && { origin: guest.origin };
-      await outbox.queue({ ...withNewDot(row), state: "queued", refusal: undefined, since: UNSENT, ...origin }, false);
+      const queue = (each: Row) =>
+        outbox.queue({ ...each, state: "queued", refusal: undefined, since: UNSENT, ...origin }, false);
+      // Another tab may be sending a returning write right now, and other devices know it by its dot.
+      await Promise.all((guest?.followsRestore(row) ? withSteps() : [withNewDot(row)]).map(queue));
     },
     async discard() {
       store.assertOpen();
-      if (outbox.refused.has(row)) outbox.remove(row);
+      if (outbox.refused.has(row)) outbox.together(() => withSteps().forEach((each) => outbox.remove(each)));
       await device.flush();
     },
   };
