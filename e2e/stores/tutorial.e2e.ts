@@ -114,8 +114,10 @@ test("two users of the tutorial's application share a group, within its role and
   await expectNotes(ada, "ada: Milk");
   await startServer(port);
   await expect(ada.locator("#saved")).toHaveText("Saved.");
-  await expect(ada.getByRole("alert")).toHaveText("This is not your note.");
+  await expect(ada.locator("#refused")).toContainText("A deletion was not saved. This is not your note.");
   await expectNotes(ada, "bob: Jam", "ada: Milk");
+  await Promise.all([ada.waitForEvent("dialog").then((dialog) => dialog.accept()), press(ada, "Discard")]);
+  await expect(ada.locator("#refused")).toBeEmpty();
 
   await ada.reload();
   await expectNotes(ada, "bob: Jam", "ada: Milk");
@@ -123,6 +125,48 @@ test("two users of the tutorial's application share a group, within its role and
   await expectNotes(ada);
   await expect(ada.getByLabel("Password")).toBeVisible();
   expect(await (await ada.request.post(`${href}grant`)).json()).toBeNull();
+});
+
+test("the tutorial's application keeps a refused note until its user retries or discards it", async ({ browser }) => {
+  await buildPage();
+  const { href } = await startServer("0");
+  await using phone = await browser.newPage();
+  await phone.goto(href);
+  await signIn(phone, "ada", "engine");
+  await press(phone, "Join lobby");
+
+  for (const text of ["", "x".repeat(201)]) {
+    await add(phone, text);
+    await expect(phone.getByRole("alert")).toHaveText("text: Enter 1 to 200 characters.");
+    await expect(phone.getByLabel("Note")).toHaveValue(text);
+  }
+
+  // The page cannot reach a server on another port, so its notes wait while Ada leaves the group.
+  await stopServer();
+  await expect(phone.locator("#status")).toContainText("Offline");
+  for (const text of ["Tea", "Jam"]) await add(phone, text);
+  await expect(phone.locator("#status")).toContainText("2 changes are waiting");
+  await expect(await phone.request.post(`${(await startServer("0")).href}leave/lobby`)).toBeOK();
+  await stopServer();
+  await startServer(new URL(href).port);
+  const refused = phone.locator("#refused p");
+  await expect(refused).toHaveCount(2);
+  await phone.reload();
+  await expect(refused).toHaveText([/^"Tea" was not saved\. You are not allowed/, /^"Jam" was not saved/]);
+
+  await Promise.all([phone.waitForEvent("dialog").then((dialog) => dialog.dismiss()), press(phone, "Discard")]);
+  await press(phone, "Join lobby");
+  await expect(phone.getByLabel("Note")).toBeVisible();
+  await press(phone, "Retry");
+  await expectNotes(phone, "ada: Tea");
+  await Promise.all([phone.waitForEvent("dialog").then((dialog) => dialog.accept()), press(phone, "Discard")]);
+  await expect(refused).toHaveCount(0);
+});
+
+test("the tutorial's server answers /health with its state, and not with the page", async ({ request }) => {
+  await buildPage();
+  const { href } = await startServer("0");
+  expect(await (await request.get(`${href}health`)).text()).toMatch(/^ok\b/);
 });
 
 test("the tutorial's application tells a user that another device has hidden her edit", async ({ browser }) => {

@@ -73,14 +73,19 @@ function Refused({ write }: { write: RefusedWrite }) {
   const { run, alert } = useAction();
   const { data: expense } = Expense.safeParse(write.value);
   const other = write.deleted ? "A deletion" : write.key.startsWith("receipts/") ? "A receipt" : "A change";
+  const what = expense ? describe(expense) : other;
+  function discard() {
+    if (confirm(`Discard ${expense ? what : what.toLowerCase()}? This device has the only copy.`))
+      run(() => write.discard());
+  }
   return (
     <section className="card" aria-label="Refused change">
-      <strong>{expense ? describe(expense) : other} was not saved.</strong>
+      <strong>{what} was not saved.</strong>
       <small>{messageOf(write.error)}</small>
       {alert}
       <div className="row">
         <button onClick={() => run(() => write.retry())}>Try again</button>
-        <button onClick={() => run(() => write.discard())}>Discard</button>
+        <button onClick={discard}>Discard</button>
       </div>
     </section>
   );

@@ -47,6 +47,16 @@ test("a group shares expenses and receipts, until a member is removed", async ({
     await bob.setOffline(false);
     await expect(bob.page.getByText("Create a group, or open an invitation.")).toBeVisible();
     await expect(bob.page.getByText("Cheese (€7.00) was not saved.")).toBeVisible();
+    // The card has the only copy of the expense, so it outlasts a reload and a slip of the finger.
+    const asked = await bob.page.evaluate(() => {
+      const questions: unknown[] = [];
+      window.confirm = (question) => questions.push(question) < 0;
+      document.querySelector<HTMLElement>("[aria-label='Refused change'] button:last-child")!.click();
+      return questions;
+    });
+    expect(asked).toEqual(["Discard Cheese (€7.00)? This device has the only copy."]);
+    await bob.page.reload();
+    await expect(bob.page.getByText("Cheese (€7.00) was not saved.")).toBeVisible();
     await join(bob, invitation);
     await expect(bob.page.getByRole("alert")).toContainText("This invitation has ended");
 

@@ -16,7 +16,7 @@ export async function app({ http, dataFolder, pages = staticPages("dist") }: App
   await store.setRole("user", { write: ["notes/{scope}/"] });
 
   async function answer(request: IncomingMessage, response: ServerResponse) {
-    if (request.method !== "POST") return pages(request, response);
+    if (request.method !== "POST") return server.monitoring(request, response, () => void pages(request, response));
     if (request.url === "/sign-in") return signIn(request, response);
     if (request.url === "/sign-out") return signOut(request, response);
     const user = await userOf(request);

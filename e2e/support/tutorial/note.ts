@@ -1,3 +1,4 @@
 import { z } from "zod";
 
-export const Note = z.object({ text: z.string().min(1).max(200), by: z.string() });
+const LENGTH = "Enter 1 to 200 characters.";
+export const Note = z.object({ text: z.string().min(1, LENGTH).max(200, LENGTH), by: z.string() });
