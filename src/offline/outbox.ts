@@ -264,8 +264,7 @@ export class Outbox {
   /** One refused entry replaces the earlier steps that it includes, unless `restore-retries.ts` needs them. */
   refuse(row: Row, error: NonNullable<Row["refusal"]>, followsRestore = false): void {
     const { message, reason, role, action, target, allowed, issues } = error;
-    const details = { ...(issues && { issues }), ...(followsRestore && { followsRestore }) };
-    const refusal = { message, reason, role, action, target, allowed, ...details };
+    const refusal = { message, reason, role, action, target, allowed, followsRestore, ...(issues && { issues }) };
     const refused: Row = { ...released(row), state: "refused", refusal };
     const steps = followsRestore ? [] : this.stepsOf(row, [...this.rowsOf(row.key), ...this.refused]);
     inherit(refused, steps);

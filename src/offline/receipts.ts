@@ -23,13 +23,14 @@ import type { DeviceWriter } from "./device-writer.ts";
 import type { HoldsHost } from "./holds.ts";
 import { type Row, includes } from "./outbox-row.ts";
 
-export const RECEIPT = `${UNLISTED}receipt/`;
-export const STEP = `${UNLISTED}receipt-step/`;
+const BOTH = `${UNLISTED}receipt`;
+export const RECEIPT = `${BOTH}/`;
+export const STEP = `${BOTH}-step/`;
 /** Of one actor's writes to a key, the first and this many of the last are kept. */
 const STEPS_MAX = 256;
 const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";
-const SEARCH_FAILURES_MAX = 3;
+const SEARCHES_AWAITED_MAX = 3;
 const TRIM_EVERY = { ms: 86_400_000, bytes: 4 * 2 ** 20 };
 /** Tabring's own keys, except those of documents. A file's chunks and upload record return with its manifest. */
 const INTERNAL = /^(\$(?!yjs\/)|[^/]*\/(\$|uploads\/.*\/[0-9a-f]{32}$))/s;
@@ -77,8 +78,8 @@ export class Receipts {
   readonly checked = new Set<Key>();
   /** False while the code for the check cannot be loaded, so that nothing waits for it. */
   canCheck = true;
-  /** How often the search for lost writes has failed in a row, for example because the outbox is full. */
-  failures = 0;
+  /** The attempts of the current search for lost writes. An attempt fails, for example, if the outbox is full. */
+  searches = 0;
   /** Whether a check judges or reads this key. Set by a guest's store. */
   needsSteps: ((key: Key) => boolean) | undefined;
   /** Set by `review-schedule.ts`. `check` resolves once the key's lost writes are in the outbox, and never rejects. */
@@ -112,7 +113,7 @@ export class Receipts {
 
   /** Whether lost writes may be about to enter the outbox. Nothing waits for a search that keeps failing. */
   get isSearching(): boolean {
-    return this.canCheck && this.failures < SEARCH_FAILURES_MAX && this.isCheckDue;
+    return this.canCheck && this.searches <= SEARCHES_AWAITED_MAX && this.isCheckDue;
   }
 
   /** Names the page's current connection. */
@@ -212,8 +213,7 @@ export class Receipts {
 
   async dropAll(): Promise<void> {
     const disk = this.#disk();
-    const entries = [...((await disk?.read(RECEIPT)) ?? []), ...((await disk?.read(STEP)) ?? [])];
-    const deletions = entries.map(([name]): DeviceEntry => [name, undefined]);
+    const deletions = ((await disk?.read(BOTH)) ?? []).map(([name]): DeviceEntry => [name, undefined]);
     if (deletions.length > 0) await disk!.write(deletions, false);
   }
 

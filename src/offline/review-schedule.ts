@@ -44,11 +44,9 @@ export function scheduleReviews(host: ReportingHost, store: NodeHost, device: De
     // After a deployment, an open page may not find the code. The receipts then wait for its next visit.
     const loaded = await lostWrites().catch(() => undefined);
     receipts.canCheck = loaded !== undefined;
-    await loaded?.run().catch((error: unknown) => {
-      receipts.failures++;
-      throw error;
-    });
-    receipts.failures = 0;
+    receipts.searches++;
+    await loaded?.run();
+    receipts.searches = 0;
     device.onChecked();
     if (loaded === undefined) await pause(host, RETRY_MS.review, host.closed);
     wake();
