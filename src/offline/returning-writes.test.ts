@@ -6,7 +6,11 @@ import { GuestRequests } from "../core/access/guest-requests.ts";
 import { add, counter, including, record, setOf } from "../crdt.ts";
 import type { Clock } from "../driver/ports.ts";
 import { files } from "../files.ts";
+import * as version6 from "../sim/older-builds/version-6.js";
+import { MemoryKeyring } from "../store/access/keyring.ts";
 import { quietProvider } from "../testing/application/kinds.ts";
+import type { version4 } from "../testing/recorded-release.ts";
+import { LostWrites } from "./lost-writes.ts";
 import {
   NOT_OPEN,
   comments,
@@ -87,21 +91,31 @@ test.each([
   expect([[...refused], at(ADA).unspread.current]).toEqual([[], 0]);
 });
 
-test("comments return from the receipts of 0.5.0, which have only the last write of each issue", async () => {
-  const world = await issueTracker(["comments"]);
-  const { at, backUp, restart, pass } = world;
+test.each(["before", "after"])("comments of a 0.5.0 page return if it is upgraded %s the restore", async (when) => {
+  const { at, backUp, restart, reload, pass, nodes } = await issueTracker(["comments"]);
   const backup = backUp();
+  // The recorded builds have the same classes, which only the type of 0.3.0 declares.
+  const old = version6 as unknown as typeof version4;
+  const logIn = async (_: number, grant: string, cache: boolean, random: (bytes: number) => Uint8Array) =>
+    new old.Guest(await old.Credentials.open({ grant, keyring: new MemoryKeyring(), cache, random }));
+  Object.assign(nodes, { logIn, buildOf: (n: number) => (n === 0 ? undefined : old) });
+  await reload(ADA);
   for (const key of TEN) {
     await revise(at(ADA), key);
     await comments(at(ADA)).put(key, key);
     await revise(at(ADA), key, { title: "Renamed" });
   }
-  await pass(1_000);
-  for (const name of stepsIn(world)) for (const disk of disksOf(world)) disk.delete(name);
+  const upgrade = () => {
+    for (const name of ["logIn", "buildOf"]) Reflect.deleteProperty(nodes, name);
+    return reload(ADA);
+  };
+  if (when === "before") await upgrade();
   const refused = watchRefusals(at(ADA));
   await restart(backup);
+  if (when === "after") await upgrade();
   await pass(MINUTE_MS);
-  expect([await keysIn(at(0), "comments"), [...refused]]).toEqual([TEN, []]);
+  expect([await keysIn(at(0), "comments"), refusedOf(at(ADA))]).toEqual([TEN, []]);
+  expect(refused.size).toBe(when === "before" ? 0 : TEN.length);
 });
 
 test("a rule about `previous` gets the steps of several visits and devices, whichever returns first", async () => {
@@ -159,6 +173,29 @@ test("a write whose dependency never returns costs one attempt in five minutes, 
   requests.mockClear();
   await pass(10 * MINUTE_MS);
   expect([requests.mock.calls, refusedOf(at(BOB))]).toEqual([[], [["comments/1", "a", "invalid"]]]);
+});
+
+test("a comment stays listed if another device's closing of its issue returns first, until it is reopened", async () => {
+  const { at, backUp, restart, offline, pass } = await issueTracker();
+  await revise(at(ADA), "a");
+  const backup = backUp();
+  await comments(at(BOB)).put("1", "a");
+  await revise(at(ADA), "a", { isOpen: false });
+  await offline(BOB);
+  await restart(backup);
+  await offline();
+  await pass(MINUTE_MS);
+  expect(refusedOf(at(BOB))).toEqual([["comments/1", "a", "invalid"]]);
+  await revise(at(ADA), "a", { isOpen: true });
+  await pass(MINUTE_MS);
+  expect([await keysIn(at(0), "comments"), refusedOf(at(BOB))]).toEqual([["1"], []]);
+});
+
+test("new writes do not wait for a search for lost writes that keeps failing", async () => {
+  const { at, restart } = await issueTracker();
+  using _ = vi.spyOn(LostWrites.prototype, "run").mockRejectedValue(new Error("The outbox is full."));
+  await restart(undefined, {}, () => revise(at(ADA), "a"));
+  expect(await keysIn(at(0), "issues")).toEqual(["a"]);
 });
 
 test("a discarded write stays away, with its steps, also after another restore", async () => {
