@@ -18,7 +18,7 @@ import { unseenBy } from "../values/version-order.ts";
 import { isManifestKey } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import { isComplete, keptGet } from "./kept-requests.ts";
-import { type Row, asLostFrom, includes } from "./outbox-row.ts";
+import { type Row, includes } from "./outbox-row.ts";
 import { type Receipt, STEP } from "./receipts.ts";
 import type { ReportingHost } from "./stale-rows.ts";
 
@@ -212,6 +212,16 @@ function lostFileError(key: Key): AccessError {
 }
 
 const dotOf = ({ actor, clock }: Receipt) => ({ actor, counter: counterOf(clock, actor) });
+
+/** The entry of a write that is missing from the `real` record of a restored server. */
+export function asLostFrom(real: DvvSet, row: Row): Row {
+  return {
+    ...row,
+    lost: row.clock.filter((dot) => dot.actor !== row.write!.actor && !covers(real.clock, dot)),
+    // The condition fails if another device's write, which may have replaced this one, returns in the meantime.
+    spared: unseenBy(row.clock, real.siblings).map(({ operation }) => operation),
+  };
+}
 
 function entryOf(receipt: Receipt, real: DvvSet | undefined): Row {
   const { key, operation, at, order, since, actor, value, file, origin } = receipt;

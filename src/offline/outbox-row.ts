@@ -225,16 +225,6 @@ export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): 
   };
 }
 
-/** The entry of a write that is missing from the `real` record of a restored server. */
-export function asLostFrom(real: DvvSet, row: Row): Row {
-  return {
-    ...row,
-    lost: row.clock.filter((dot) => dot.actor !== row.write!.actor && !covers(real.clock, dot)),
-    // The condition fails if another device's write, which may have replaced this one, returns in the meantime.
-    spared: unseenBy(row.clock, real.siblings).map(({ operation }) => operation),
-  };
-}
-
 /** The entry once any tab may send it. */
 export function released(row: Row): Row {
   return { ...row, state: "queued", holder: undefined, heldUntil: undefined };

@@ -2,10 +2,7 @@
  * A guest or light client keeps a **receipt** of its last acknowledged write of each key, so that it can send the write
  * again if a server is restored from a backup (`lost-writes.ts`). Members need none, because they have replicas.
  * Receipts stay on the disk, and are read only after a server has restarted, and to trim them.
- *
- * A check may accept the last write only after the earlier ones, or a comment only before its issue was closed. So in
- * the buckets that a check judges or reads, a guest also keeps each write as a **step**, until it deletes the key.
- * Steps have their own names, because a tab of 0.5.0 would take one that outlives its receipt for the last write.
+ * For some keys, a guest also keeps the earlier writes (`receipt-steps.ts`).
  *
  * Limits: see `receipt-trimming.ts`. A full disk drops all receipts in favour of the outbox.
  */
@@ -15,7 +12,7 @@ import { type Generation, floorOf } from "../core/forgetting/horizon.ts";
 import { latestStartOf } from "../core/membership/server-starts.ts";
 import type { Actor, Key, Millis } from "../core/protocol/identifiers.ts";
 import type { ClientWrite } from "../core/protocol/message.ts";
-import { type Clock, type Dot, counterOf, covers, joinClocks } from "../core/replica/dvvset.ts";
+import { type Clock, type Dot, covers, joinClocks } from "../core/replica/dvvset.ts";
 import type { DeviceDisk, DeviceEntry } from "../driver/device-disk.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { UNLISTED } from "./device-files.ts";
@@ -25,9 +22,8 @@ import { type Row, includes } from "./outbox-row.ts";
 
 const BOTH = `${UNLISTED}receipt`;
 export const RECEIPT = `${BOTH}/`;
+/** Steps have their own names, because a tab of 0.5.0 would take one that outlives its receipt for the last write. */
 export const STEP = `${BOTH}-step/`;
-/** Of one actor's writes to a key, the first and this many of the last are kept. */
-const STEPS_MAX = 256;
 const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";
 const SEARCHES_AWAITED_MAX = 3;
@@ -80,8 +76,8 @@ export class Receipts {
   canCheck = true;
   /** The attempts of the current search for lost writes. An attempt fails, for example, if the outbox is full. */
   searches = 0;
-  /** Whether a check judges or reads this key. Set by a guest's store. */
-  needsSteps: ((key: Key) => boolean) | undefined;
+  /** Set by a guest's store, which keeps steps. */
+  onAdded: ((receipt: Receipt) => void) | undefined;
   /** Set by `review-schedule.ts`. `check` resolves once the key's lost writes are in the outbox, and never rejects. */
   reviewer: { wake(): void; check(key: Key): Promise<void> } | undefined;
   readonly #host: HoldsHost;
@@ -170,12 +166,8 @@ export class Receipts {
       ...{ order: row?.order ?? host.wall(), file: row?.file, origin: row?.origin },
       ...{ start: latestStartOf(contact.view), link: this.link },
     };
-    this.#save(receipt);
-    const counter = counterOf(receipt.clock, actor);
-    const step = counter === 1 ? 0 : 1 + (counter % STEPS_MAX);
-    const hasSteps = this.needsSteps?.(key) === true;
-    if (hasSteps && value !== null && !row?.file) this.#save({ ...receipt, step });
-    else if (hasSteps) this.#dropReplaced(receipt, STEP).catch(() => undefined);
+    this.save(receipt);
+    this.onAdded?.(receipt);
     this.#addedBytes += bytesOf(receipt);
     if (this.isTrimDue) this.reviewer?.wake();
     // What the user has deleted or overwritten must not stay on the device under the actor of an earlier visit.
@@ -193,7 +185,7 @@ export class Receipts {
     return (await this.#disk()!.read(fileBucketOf(key))).length > 0;
   }
 
-  #save(receipt: Receipt): void {
+  save(receipt: Receipt): void {
     this.#writer.set(nameOf(receipt), { value: () => receipt, isOptional: true });
   }
 
@@ -201,7 +193,7 @@ export class Receipts {
   replace(receipt: Receipt, next?: Receipt): void {
     if (this.#writer.isPending(nameOf(receipt))) return;
     if (next === undefined) this.#writer.set(nameOf(receipt), {});
-    else this.#save(next);
+    else this.save(next);
   }
 
   /** The receipts or the steps of a key, or of all keys, oldest first. */
@@ -217,8 +209,8 @@ export class Receipts {
     if (deletions.length > 0) await disk!.write(deletions, false);
   }
 
-  async #dropReplaced(receipt: Receipt, kind = RECEIPT): Promise<void> {
-    for (const old of await this.read(receipt.key, kind))
-      if ((kind === STEP || old.actor !== receipt.actor) && includes(receipt, old)) this.replace(old);
+  async #dropReplaced(receipt: Receipt): Promise<void> {
+    for (const old of await this.read(receipt.key))
+      if (old.actor !== receipt.actor && includes(receipt, old)) this.replace(old);
   }
 }

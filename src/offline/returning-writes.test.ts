@@ -175,7 +175,7 @@ test("a write whose dependency never returns costs one attempt in five minutes, 
   expect([requests.mock.calls, refusedOf(at(BOB))]).toEqual([[], [["comments/1", "a", "invalid"]]]);
 });
 
-test("a comment stays listed if another device's closing of its issue returns first, until it is reopened", async () => {
+test("a comment stays listed if another device has closed its issue first, until that is reopened", async () => {
   const { at, backUp, restart, offline, pass } = await issueTracker();
   await revise(at(ADA), "a");
   const backup = backUp();

@@ -11,8 +11,6 @@
  */
 
 import { AccessError, OverloadedError } from "../../base/errors.ts";
-import { composed } from "../../base/spellings.ts";
-import { bucketIn } from "../../core/access/value-checks.ts";
 import { Rights } from "../../core/access/rights.ts";
 import type { Millis } from "../../core/protocol/identifiers.ts";
 import { type Dot, counterOf } from "../../core/replica/dvvset.ts";
@@ -24,6 +22,7 @@ import type { StoreHost } from "../parts.ts";
 import type { Device } from "../../offline/device.ts";
 import { type Origin, type Row, isStored, rowUnderLoan } from "../../offline/outbox-row.ts";
 import type { RowRequests } from "../../offline/row-requests.ts";
+import { keepStep } from "../../offline/receipt-steps.ts";
 import { PASSING, chainsOf, followsRestore } from "../../offline/restore-refusals.ts";
 import type { RestoreRetries } from "../../offline/restore-retries.ts";
 import { reviewCode } from "../../offline/review-schedule.ts";
@@ -65,10 +64,7 @@ export class GuestOutbox implements GuestDelivery {
     this.#rowRequests = rowRequests;
     store.guest()!.onChange(() => this.#retries?.onRightsChanged());
     device.watch(() => this.#retries ?? this.wakeRetries());
-    device.receipts.needsSteps = (key) => {
-      const bucket = composed(bucketIn(key));
-      return this.checkReads?.some(({ name, reads }) => name === bucket || reads.includes(bucket)) === true;
-    };
+    device.receipts.onAdded = (receipt) => keepStep(device.receipts, receipt, this.checkReads);
     const { count, refused } = device.outbox;
     let before = 0;
     count.subscribe((waiting) => {
