@@ -55,6 +55,16 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "if (stale.length < 0)",
     },
   },
+  "core/access/access-list.ts": {
+    "grant-from-before-a-restore-is-admitted": {
+      trap: "After a restore, a page writes as a person whose data its user never sees again.",
+      bug: "The mark in a grant's id is not checked.",
+      caughtBy: ["test"],
+      test: { file: "store/backup/restore-persons.test.ts", title: "signed in before the restore" },
+      find: "grant !== markedId(grant, source, person)",
+      replace: "false",
+    },
+  },
   "core/access/own-standing.ts": {
     "lost-scopes-stay-lost": {
       trap: "A page never learns of a group that it has joined.",

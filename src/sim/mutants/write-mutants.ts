@@ -98,7 +98,23 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "return false && row.since === UNSENT",
     },
   },
+  "offline/restore-retries.ts": {
+    "returning-write-is-tried-once": {
+      trap: "A comment that returns before its issue stays refused.",
+      bug: "A write that was refused after a restore is not sent again.",
+      ...by("returning-writes", "returns after its issue"),
+      find: "if (due.length === 0) return;",
+      replace: "if (due.length >= 0) return;",
+    },
+  },
   "offline/lost-writes.ts": {
+    "steps-do-not-return": {
+      trap: "After a restore, a check sees only the last state of a key, and refuses it.",
+      bug: "A lost write returns without the earlier writes to its key.",
+      ...by("returning-writes", "gets the steps of several visits"),
+      find: "this.#lostSteps(receipt, real, steps)",
+      replace: "this.#lostSteps(receipt, real, [])",
+    },
     "forgetting-passes-for-a-restore": {
       trap: "A restart brings back a deleted value.",
       bug: "Every write without a trace counts as lost.",
