@@ -7,7 +7,7 @@ import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
 import { roleShape } from "./role.ts";
 
 /**
- * With `knowsSources`, a member tells a light client that it follows `person-sources.ts`. The protocol version cannot
+ * With `knowsSources`, a member says that it follows `person-sources.ts`. The protocol version cannot
  * show that, because 0.5.0 has the same one.
  */
 export type ListMessage = { readonly knowsSources?: true | undefined } &

@@ -124,7 +124,7 @@ export type AccessChangeResult =
       readonly outcome: "changed";
       readonly unconfirmed: readonly NodeId[];
       readonly list?: AccessList;
-      /** For a light client: the members that have replied, but do not know `person-sources.ts`. */
+      /** The members that have replied, but do not know `person-sources.ts`. */
       readonly older?: readonly NodeId[];
       readonly usage?: UsageFigures;
     }

@@ -47,6 +47,8 @@ interface Peer {
   digest?: number;
   /** True once this node's list includes a list of the peer. */
   isCompared?: boolean;
+  /** True if the peer's messages lack `knowsSources`. */
+  isOlder?: boolean;
   /** The list that was last sent to the peer, and when. */
   sent?: { readonly digest: number; readonly at: Millis };
 }
@@ -123,6 +125,7 @@ export class ListReplication {
     if (message === undefined) return;
     this.activate();
     const peer = this.#peer(from);
+    peer.isOlder = message.knowsSources === undefined;
     if (message.type === "list") {
       peer.digest = copyOf(message.list).digest;
       peer.isCompared = true;
@@ -178,7 +181,10 @@ export class ListReplication {
   }
 
   #apply(request: RequestId, change: ListChange): void {
-    if (change.kind === "compare") return this.#answer(request, { outcome: "changed", unconfirmed: [] });
+    if (change.kind === "compare") {
+      const older = this.#others().flatMap(({ node }) => (this.#peers.get(node)?.isOlder === true ? node : []));
+      return this.#answer(request, { outcome: "changed", unconfirmed: [], ...(older.length > 0 && { older }) });
+    }
     const changed = withChange(this.list, change, this.#node.wall());
     if (typeof changed === "string") return this.#answer(request, { outcome: "failed", code: changed });
     const unconfirmed = new Set(this.#others().map(({ node }) => node));
@@ -278,8 +284,7 @@ export class ListReplication {
 
   #send(to: NodeId, message: ListMessage): boolean {
     const env = this.#env;
-    const isClient = env.ring !== undefined && memberOf(env.ring.view, to) === undefined;
-    const sent = accessMessage(isClient ? { ...message, knowsSources: true } : message);
+    const sent = accessMessage({ ...message, knowsSources: true });
     return env.reachable(to) && env.reads(to, "access-message") && env.send(to, sent, "foreground");
   }
 

@@ -208,6 +208,14 @@ test.each(["0.4.0", "0.5.0"] as const)("a restore refuses a cluster whose server
   expect(await next.drafts()).toEqual([]);
 });
 
+test("a restore on a member refuses a cluster in which another member runs 0.5.0", async () => {
+  const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES["0.5.0"])];
+  const member = await next.cluster.open(2);
+  await next.cluster.clock.pass(20_000);
+  await expect(next.restore(await lost.export(), {}, member)).rejects.toThrow(/older release.*Nothing was restored/);
+  expect(await next.drafts()).toEqual([]);
+});
+
 test("a restore refuses a cluster whose users have data, and an erasure finds both after either choice", async () => {
   const lost = await withAdasDiary();
   const archive = await lost.export();
