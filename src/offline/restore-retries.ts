@@ -29,7 +29,7 @@ const PAUSE_MS = { min: 1_000, max: 300_000 };
 const BYTES_PER_MS = 10;
 const REQUEST_BYTES = 512;
 /** Devices keep their receipts for as long. */
-const RETRIED_MS: Millis = 30 * 86_400_000;
+const RETRIED_MS = 30 * 86_400_000;
 
 const asQueued = (row: Row): Row => ({ ...row, state: "queued", refusal: undefined });
 

@@ -47,6 +47,11 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
 
   cache: from("offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
   "acknowledged writes kept for a restore": from("offline/receipt-trimming", "RECEIPTS_MS", "RECEIPTS_BYTES_MAX"),
+  "their earlier steps, in buckets that a check judges or reads": [
+    from("offline/receipt-trimming", "RECEIPTS_MS", "STEPS_BYTES_MAX"),
+    from("offline/receipt-steps", "STEPS_MAX"),
+  ],
+  "retries of writes that are refused after a restore": from("offline/restore-retries", "RETRIED_MS", "BYTES_PER_MS"),
   outbox: from("offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
   "unsent steps of one key": from("offline/outbox", "STEPS_MAX"),
   "files on the device": from("offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
