@@ -88,9 +88,16 @@ test("a server warns that an installed Vite would serve the data, unless the pro
   const { at, create, notices } = await project();
   await create();
   expect(notices).toEqual([]);
+  // Vitest installs Vite too, in projects that have no page for it to serve.
   await mkdir(at("node_modules/vite"), { recursive: true });
   await create();
-  expect(notices.splice(0)).toEqual([expect.stringMatching(/would serve the data in .*Add the plugin/)]);
+  expect(notices).toEqual([]);
+  for (const name of ["index.html", "package.json"]) {
+    await writeFile(at(name), '{ "workspaces": ["web"] }');
+    await create();
+    expect(notices.splice(0)).toEqual([expect.stringMatching(/would serve the data in .*Add the plugin/)]);
+    await rm(at(name));
+  }
   await writeFile(at("vite.config.js"), 'import tabring from "tabring/vite";');
   await create();
   expect(notices).toEqual([]);

@@ -17,21 +17,27 @@ export function viteProjectsAround(folder: string): string[] {
   return SIGNS.some((name) => existsSync(join(here, name))) ? [here, ...above] : above;
 }
 
-function hasPlugin(project: string): boolean {
-  return CONFIGURATIONS.some((name) => {
-    try {
-      return readFileSync(join(project, name), "utf8").includes("tabring/vite");
-    } catch {
-      return false;
-    }
-  });
+function mentions(path: string, text: string): boolean {
+  try {
+    return readFileSync(path, "utf8").includes(text);
+  } catch {
+    return false;
+  }
 }
+
+const hasPlugin = (project: string): boolean =>
+  CONFIGURATIONS.some((name) => mentions(join(project, name), "tabring/vite"));
+
+/** Vite serves its root, and the whole workspace around it. Other projects may have Vite only for their tools. */
+const isServed = (project: string): boolean =>
+  [...CONFIGURATIONS, "index.html", "pnpm-workspace.yaml"].some((name) => existsSync(join(project, name))) ||
+  mentions(join(project, "package.json"), '"workspaces"');
 
 /** The warning for a folder or file that an installed Vite would serve. `what` names the content and its path. */
 export function exposureWarnings(folder: string, what: string): string[] {
   const projects = guardedFolders.has(folder) ? [] : viteProjectsAround(folder);
   const hasVite = projects.some((project) => existsSync(join(project, "node_modules/vite")));
-  if (!hasVite || projects.some(hasPlugin)) return [];
+  if (!hasVite || !projects.some(isServed) || projects.some(hasPlugin)) return [];
   return [
     `Warning: Vite's development server would serve ${what}, and an outdated Vite also the secret's key. Add the ` +
       "plugin from tabring/vite to Vite's configuration, or keep the data folder outside the project.",

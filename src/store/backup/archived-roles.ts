@@ -90,7 +90,7 @@ export async function restoreRoles(
 interface Exchanged {
   /** The list after the change. */
   readonly list: AccessList;
-  /** The members that would ignore a source of persons. Only a light client learns of them. */
+  /** The members that would ignore a source of persons. */
   readonly older: readonly NodeId[];
 }
 
