@@ -79,7 +79,8 @@ async function unitTests(command, args = []) {
   return vitest(args, { ...QUIET, env, without: "@long", report: `unit-${command}`, minutes: 60 });
 }
 
-const serverTests = (command) => unitTests(command, ["--project=node", "signaling/", "cli/", "e2e/node/", "src/node/"]);
+const serverTests = (command) =>
+  unitTests(command, ["--project=node", "signaling/", "src/server/", "cli/", "e2e/node/", "src/client/node/"]);
 
 /** The Playwright projects of each part. */
 const PROJECTS = { e2e: ["shops", "lab", "stores"], package: ["package"], site: ["site"] };

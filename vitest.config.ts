@@ -95,7 +95,7 @@ export default defineConfig({
       provider: "v8",
       // Report on the library and the server. The simulator, the lab and the paper's experiments are not shipped.
       include: ["{src,signaling,cli,playwright}/**/*.ts"],
-      exclude: ["src/{sim,lab,paper}/**", "**/*.d.ts", "{src/*,src/*/*,signaling,signaling/*,cli}/testing/**"],
+      exclude: ["src/sim/**", "**/*.d.ts", "{src/*/**,signaling,cli}/testing/**"],
       reporter: ["text-summary", "html"],
       reportOnFailure: true,
     },
@@ -132,12 +132,12 @@ export default defineConfig({
         extends: true,
         resolve: { alias: [...aliasesOf(ENTRY_POINTS), ...react18] },
         optimizeDeps: {
-          entries: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
+          entries: ["src/client/bindings/react.test.ts", "src/client/bindings/react.browser.test.ts"],
           include: ["react/jsx-dev-runtime", "fast-check", "simple-peer/simplepeer.min.js"],
         },
         test: {
           name: "react-18",
-          include: ["src/bindings/react.test.ts", "src/bindings/react.browser.test.ts"],
+          include: ["src/client/bindings/react.test.ts", "src/client/bindings/react.browser.test.ts"],
           exclude,
           browser: chromium(),
         },

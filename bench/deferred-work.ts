@@ -1,7 +1,7 @@
 /** Runs in a tab: inspects Tabring's journal, and forces a checkpoint between rounds. */
 
-import { rowRange } from "../src/browser/indexeddb-storage.ts";
-import { JOURNAL_LIMITS } from "../src/driver/journal.ts";
+import { rowRange } from "../src/host/browser/indexeddb-storage.ts";
+import { JOURNAL_LIMITS } from "../src/host/driver/journal.ts";
 import type { Store } from "../src/index.ts";
 
 const LOOK_MS = 250;

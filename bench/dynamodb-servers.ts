@@ -4,7 +4,7 @@ import { exec } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { ChildServer } from "../signaling/testing/child-server.ts";
+import { ChildServer } from "../src/server/testing/child-server.ts";
 import type { Scope } from "./scope.ts";
 
 export const DYNALITE_VERSION = "4.0.0";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { encodeMessage } from "../src/wire/codec.ts";
-import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../src/wire/frame.ts";
+import { encodeMessage } from "../src/host/wire/codec.ts";
+import { controlFrame, FRAME_BYTES_MAX, LaneSender, NO_NOTES } from "../src/host/wire/frame.ts";
 import {
   type Figures,
   figuresOf,

@@ -1,8 +1,8 @@
 /** One tab of the benchmark. It hosts a replica of each open system and runs the load. The files in parts/ call it. */
 
 import type { PeerName } from "./compare/peers.ts";
-import type { Key } from "../src/core/protocol/identifiers.ts";
-import { positionOf } from "../src/core/ring/address.ts";
+import type { Key } from "../src/core/dynamo/protocol/identifiers.ts";
+import { positionOf } from "../src/core/dynamo/ring/address.ts";
 import { openStore, type OpenStoreOptions, type Store } from "../src/index.ts";
 import { closedLoop, forEach, load, type Round, type Sample } from "./closed-loop.ts";
 import { finishDeferredWork, journalRow } from "./deferred-work.ts";

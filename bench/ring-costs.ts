@@ -2,11 +2,11 @@
 
 import { Prng } from "../src/base/prng.ts";
 import { DynamoNode } from "../src/core/dynamo-node.ts";
-import { defaultConfig, parametersFrom, storeDefaults } from "../src/core/protocol/config.ts";
-import type { Effect } from "../src/core/protocol/effect.ts";
-import type { Key, Millis, NodeId, OperationId } from "../src/core/protocol/identifiers.ts";
-import type { ClientResult } from "../src/core/protocol/message.ts";
-import { standingView } from "../src/lab/worlds/preformed-view.ts";
+import { defaultConfig, parametersFrom, storeDefaults } from "../src/core/dynamo/protocol/config.ts";
+import type { Effect } from "../src/core/dynamo/protocol/effect.ts";
+import type { Key, Millis, NodeId, OperationId } from "../src/core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../src/core/dynamo/protocol/message.ts";
+import { standingView } from "../src/sim/world/preformed-view.ts";
 import { Simulator } from "../src/sim/world/simulator.ts";
 import { calmNetwork } from "../src/sim/world/virtual-network.ts";
 import { calmStorage } from "../src/sim/world/virtual-storage.ts";

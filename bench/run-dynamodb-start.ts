@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { COUNTERS } from "../src/dynamodb/testing/requests.ts";
+import { COUNTERS } from "../src/client/dynamodb/testing/requests.ts";
 import { DynamoDbLoad } from "./dynamodb-load.ts";
 import { type Endpoint, installDynalite, startBuiltCommand, startInstalledDynalite } from "./dynamodb-servers.ts";
 import { median, sum } from "./figures.ts";

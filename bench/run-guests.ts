@@ -13,7 +13,7 @@ import { availableParallelism, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type TabringServer, startServer } from "../signaling/store-server.ts";
+import { type TabringServer, startServer } from "../src/server/store-server.ts";
 import type { GuestInvite, Store } from "../src/api.ts";
 import { type System, closedLoop, load } from "./closed-loop.ts";
 import { joinGuests, openMember } from "./guest-crowd.ts";

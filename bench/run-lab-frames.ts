@@ -8,9 +8,9 @@
 
 import { parseArgs } from "node:util";
 import { chromium } from "@playwright/test";
-import type { LabAction } from "../src/lab/worlds/actions.ts";
-import { defaultLabOptions } from "../src/lab/worlds/options.ts";
-import { encodeRun } from "../src/lab/time/run-link.ts";
+import type { LabAction } from "../app/lab/model/worlds/actions.ts";
+import { defaultLabOptions } from "../app/lab/model/worlds/options.ts";
+import { encodeRun } from "../app/lab/model/time/run-link.ts";
 import { chromiumLaunch } from "../e2e/support/browser.ts";
 import { serveStaticFiles } from "../e2e/support/static-files.ts";
 

@@ -10,9 +10,9 @@ import { loadavg } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { ChildServer } from "../signaling/testing/child-server.ts";
+import { ChildServer } from "../src/server/testing/child-server.ts";
 import { Prng } from "../src/base/prng.ts";
-import { TablesFullError, openStore, parseInvite } from "../src/node/index.ts";
+import { TablesFullError, openStore, parseInvite } from "../src/client/node/index.ts";
 import { Scope } from "./scope.ts";
 
 const MIB = 1_048_576;

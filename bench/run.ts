@@ -9,7 +9,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, loadavg, type } from "node:os";
 import { PEERS } from "./compare/peers.ts";
-import { defaultParameters } from "../src/core/protocol/config.ts";
+import { defaultParameters } from "../src/core/dynamo/protocol/config.ts";
 import { sectionsOf, writeDocs } from "./docs-page.ts";
 import { processorTimes, stolenShare } from "./host.ts";
 import { VALUE_BYTES } from "./items.ts";

@@ -2,10 +2,10 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 import { Prng } from "../src/base/prng.ts";
-import { defaultConfig, parametersFrom } from "../src/core/protocol/config.ts";
-import type { Key, NodeId, OperationId } from "../src/core/protocol/identifiers.ts";
-import type { ClientResult } from "../src/core/protocol/message.ts";
-import { standingView } from "../src/lab/worlds/preformed-view.ts";
+import { defaultConfig, parametersFrom } from "../src/core/dynamo/protocol/config.ts";
+import type { Key, NodeId, OperationId } from "../src/core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../src/core/dynamo/protocol/message.ts";
+import { standingView } from "../src/sim/world/preformed-view.ts";
 import type { Simulator } from "../src/sim/world/simulator.ts";
 import { Items, keyOf, range } from "./items.ts";
 

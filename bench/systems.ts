@@ -6,8 +6,8 @@ import type { Page } from "@playwright/test";
 import { PEERS, type PeerName } from "./compare/peers.ts";
 import { startLibraryServer } from "./compare/start-server.ts";
 import type { OpenStoreOptions } from "../src/index.ts";
-import { parseInvite } from "../src/open/invite.ts";
-import { ChildServer } from "../signaling/testing/child-server.ts";
+import { parseInvite } from "../src/client/open/invite.ts";
+import { ChildServer } from "../src/server/testing/child-server.ts";
 import type { SystemName } from "./page.ts";
 import { type Tabs, call } from "./tabs.ts";
 

@@ -4,8 +4,8 @@
  * baseline counts its own messages.
  */
 
-import { LANES } from "../src/core/protocol/link-progress.ts";
-import { FRAME_KIND, FrameReader, readNotes } from "../src/wire/frame.ts";
+import { LANES } from "../src/core/dynamo/protocol/link-progress.ts";
+import { FRAME_KIND, FrameReader, readNotes } from "../src/host/wire/frame.ts";
 
 export interface Traffic {
   readonly writeTransactions: number;

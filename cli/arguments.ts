@@ -1,7 +1,7 @@
 /** Parses the arguments of a subcommand, and formats its help. */
 
 import { parseArgs } from "node:util";
-import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
+import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
 import type { Call, Command, Flags } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 

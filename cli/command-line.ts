@@ -124,7 +124,7 @@ export async function runCommand(
 async function connectTo({ flags, timeoutMs, signal }: Call, environment: NodeJS.ProcessEnv): Promise<Store> {
   const [{ inviteOf }, { openClient }] = await Promise.all([
     import("./link-source.ts"),
-    import("../src/node/open-client.ts"),
+    import("../src/client/node/open-client.ts"),
   ]);
   const { isLocalTls = false, ...invite } = await inviteOf(flags, environment);
   const limit = AbortSignal.timeout(timeoutMs);

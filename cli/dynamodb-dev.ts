@@ -2,9 +2,9 @@
 
 import { once } from "node:events";
 import { resolve } from "node:path";
-import { startDynamoDbDev } from "../signaling/dynamodb/dev-server.ts";
-import { isHostName } from "../signaling/dynamodb/web-pages.ts";
-import { endpointVariables } from "../signaling/dynamodb-lines.ts";
+import { startDynamoDbDev } from "../src/server/dynamodb/dev-server.ts";
+import { isHostName } from "../src/server/dynamodb/web-pages.ts";
+import { endpointVariables } from "../src/server/dynamodb-lines.ts";
 import { durationOf, usageFailure } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { fromDynamoDbLocal } from "./dynamodb-local-flags.ts";

@@ -2,7 +2,7 @@
 
 import type { ArchiveManifestInfo, Store } from "../src/api.ts";
 import { IncompleteGatheringError } from "../src/base/errors.ts";
-import { verifyArchive } from "../src/store/backup/archive.ts";
+import { verifyArchive } from "../src/client/store/backup/archive.ts";
 import { ArchiveDraft } from "./archive-files.ts";
 import { bucketNamed, usageFailure } from "./arguments.ts";
 import { DATA_AWAY, isDataAway, linksSettled } from "./cluster-waits.ts";

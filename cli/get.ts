@@ -1,9 +1,9 @@
 /** `tabring get`: prints a key's value, or all its siblings. */
 
 import type { GetResult, Store } from "../src/api.ts";
-import { isSealed } from "../src/store/buckets/value-cipher.ts";
-import { soleServerQuorum } from "../src/core/membership/sole-server.ts";
-import type { Key } from "../src/core/protocol/identifiers.ts";
+import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
+import { soleServerQuorum } from "../src/core/dynamo/membership/sole-server.ts";
+import type { Key } from "../src/core/dynamo/protocol/identifiers.ts";
 import { assertOneOf, countOf, usageFailure } from "./arguments.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";

@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
 import type { IceServer, IceServers } from "../src/api.ts";
-import { checkIceServers } from "../src/wire/ice-list.ts";
-import { decodeText, readUserFile } from "../signaling/user-files.ts";
+import { checkIceServers } from "../src/host/wire/ice-list.ts";
+import { decodeText, readUserFile } from "../src/server/user-files.ts";
 
 export const ICE_FLAG_ADVICE =
   "Use --ice stun:HOST,stun:HOST. TURN needs a password, so pass a JSON file with up to 16 servers, such as " +

@@ -1,8 +1,8 @@
 /** `--hide-secret`: keeps the invite links out of the server's output, which a service manager or a container logs. */
 
 import { resolve } from "node:path";
-import { exposureWarnings } from "../signaling/storage/vite-projects.ts";
-import { causeOf, writePrivate } from "../signaling/storage/private-files.ts";
+import { exposureWarnings } from "../src/server/storage/vite-projects.ts";
+import { causeOf, writePrivate } from "../src/server/storage/private-files.ts";
 
 /** Saves the lines that contain the secret in the data folder, and returns what to print instead of `lines`. */
 export async function withoutSecret(lines: readonly string[], secret: string, dataFolder: string): Promise<string[]> {

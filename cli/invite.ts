@@ -1,8 +1,8 @@
 /** `tabring invite`: the link with which a further server joins. A server inside an application prints none. */
 
-import { signalAddressOf } from "../signaling/http/listening.ts";
-import { publicAddressOf } from "../signaling/server-options.ts";
-import { inviteLink } from "../src/open/invite.ts";
+import { signalAddressOf } from "../src/server/http/listening.ts";
+import { publicAddressOf } from "../src/server/server-options.ts";
+import { inviteLink } from "../src/client/open/invite.ts";
 import { usageFailure } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";

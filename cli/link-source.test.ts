@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { IDENTITY_FILE } from "../signaling/storage/private-files.ts";
+import { IDENTITY_FILE } from "../src/server/storage/private-files.ts";
 import { CommandRun } from "./testing/command-run.ts";
 
 test("a data folder that is unreadable despite its permissions is a usage error that names the cause", async () => {

@@ -2,8 +2,8 @@
 
 import { type RequestListener, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { DEFAULT_HOST, listen } from "../signaling/http/listening.ts";
-import { answerText, requestedPath, serveStatic } from "../signaling/http/static-files.ts";
+import { DEFAULT_HOST, listen } from "../src/server/http/listening.ts";
+import { answerText, requestedPath, serveStatic } from "../src/server/http/static-files.ts";
 
 export interface LocalPage {
   readonly address: string;

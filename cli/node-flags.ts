@@ -1,6 +1,6 @@
 /** The flags that configure the server's node: its disk, its metrics, and the options that all members must share. */
 
-import type { ServerOptions } from "../signaling/server-options.ts";
+import type { ServerOptions } from "../src/server/server-options.ts";
 
 /** For each flag, the placeholder of its value and its help text. */
 export const NODE_FLAGS = {

@@ -5,9 +5,9 @@
 
 import { randomBytes } from "node:crypto";
 import type { PutOptions, Store } from "../src/api.ts";
-import { isSealed } from "../src/store/buckets/value-cipher.ts";
-import { decodeText } from "../signaling/user-files.ts";
-import { messageOf } from "../signaling/storage/private-files.ts";
+import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
+import { decodeText } from "../src/server/user-files.ts";
+import { messageOf } from "../src/server/storage/private-files.ts";
 import { assertOneOf, durationOf, usageFailure } from "./arguments.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command, Flags } from "./command.ts";

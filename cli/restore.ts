@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src/api.ts";
 import { InvalidTableRequestError, NoMajorityError, NoTableError, TablesFullError } from "../src/base/errors.ts";
-import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { verifyArchive } from "../src/store/backup/archive.ts";
-import { messageOf } from "../signaling/storage/private-files.ts";
+import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
+import { verifyArchive } from "../src/client/store/backup/archive.ts";
+import { messageOf } from "../src/server/storage/private-files.ts";
 import { withArchive } from "./archive-files.ts";
 import { assertOneOf, bucketNamed, usageFailure } from "./arguments.ts";
 import { RETRY_MS, assertDataOnline, isPassing, linksSettled } from "./cluster-waits.ts";

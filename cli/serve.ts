@@ -6,18 +6,18 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
-import { serveAccessCalls } from "../src/bindings/access-relay.ts";
-import { serveKeyReports } from "../src/bindings/key-reports.ts";
-import { inviteLink } from "../src/open/invite.ts";
-import { dynamoDbLines } from "../signaling/dynamodb-lines.ts";
+import { serveAccessCalls } from "../src/client/bindings/access-relay.ts";
+import { serveKeyReports } from "../src/client/bindings/key-reports.ts";
+import { inviteLink } from "../src/client/open/invite.ts";
+import { dynamoDbLines } from "../src/server/dynamodb-lines.ts";
 import { withoutSecret } from "./invite-file.ts";
-import { inviteLines, linkAt } from "../signaling/invite-lines.ts";
+import { inviteLines, linkAt } from "../src/server/invite-lines.ts";
 import { fail, say } from "./process-output.ts";
-import { signalAddressOf } from "../signaling/http/listening.ts";
-import { isFolder } from "../signaling/server-options.ts";
+import { signalAddressOf } from "../src/server/http/listening.ts";
+import { isFolder } from "../src/server/server-options.ts";
 import { type Settings, settingsFrom } from "./settings.ts";
-import { isDemo } from "../signaling/http/static-files.ts";
-import { type TabringServer, startServer } from "../signaling/store-server.ts";
+import { isDemo } from "../src/server/http/static-files.ts";
+import { type TabringServer, startServer } from "../src/server/store-server.ts";
 
 const DEMO = join(dirname(fileURLToPath(import.meta.url)), "..", "app", "dist");
 

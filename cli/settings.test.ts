@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { iceServersOf } from "../signaling/rooms/ice-refresh.ts";
+import { iceServersOf } from "../src/server/ice-refresh.ts";
 import { settingsFrom, UsageError } from "./settings.ts";
 
 const here = fileURLToPath(new URL(".", import.meta.url));

@@ -6,14 +6,14 @@
 import { parseArgs } from "node:util";
 import type { IceServers, Invite } from "../src/api.ts";
 import { TabringError } from "../src/base/errors.ts";
-import { parseInvite } from "../src/open/invite.ts";
-import { type Certificate, tidyPem } from "../signaling/http/certificate.ts";
+import { parseInvite } from "../src/client/open/invite.ts";
+import { type Certificate, tidyPem } from "../src/server/http/certificate.ts";
 import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
-import { DEFAULT_HOST } from "../signaling/http/listening.ts";
+import { DEFAULT_HOST } from "../src/server/http/listening.ts";
 import { LIST_FLAGS, NODE_FLAGS, type NodeOptions, nodeOptionsOf } from "./node-flags.ts";
-import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
-import { SECRET_LABEL, isFolder, publicAddressOf } from "../signaling/server-options.ts";
-import { readUserFile } from "../signaling/user-files.ts";
+import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
+import { SECRET_LABEL, isFolder, publicAddressOf } from "../src/server/server-options.ts";
+import { readUserFile } from "../src/server/user-files.ts";
 
 /** A flag or its value is invalid. Nothing was started. */
 export class UsageError extends TabringError {

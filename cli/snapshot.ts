@@ -1,9 +1,9 @@
 /** `tabring snapshot`: copies a server's data folder, with its tables, while the server keeps running. */
 
 import { resolve } from "node:path";
-import { filesFolderOf } from "../signaling/storage/git-subfolder.ts";
-import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
-import { saveSnapshot } from "../signaling/storage/snapshot.ts";
+import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
+import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
+import { saveSnapshot } from "../src/server/storage/snapshot.ts";
 import { usageFailure } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { counted, shownName, shownSize } from "./printable.ts";

@@ -1,16 +1,16 @@
 /** `tabring status`: the cluster as a client sees it. */
 
-import { readIdentityFile } from "../signaling/node/seed-identity.ts";
-import { recordedClock } from "../signaling/node/server-clock.ts";
-import { redundancySummary } from "../signaling/node/redundancy.ts";
-import { parseRedundancy } from "../signaling/node/server-report.ts";
-import { filesFolderOf } from "../signaling/storage/git-subfolder.ts";
-import { DEFAULT_DATA_FOLDER } from "../signaling/option-kinds.ts";
+import { readIdentityFile } from "../src/server/node/seed-identity.ts";
+import { recordedClock } from "../src/server/node/server-clock.ts";
+import { redundancySummary } from "../src/server/node/redundancy.ts";
+import { parseRedundancy } from "../src/server/node/server-report.ts";
+import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
+import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
-import { distanceOf, serverAdvice } from "../src/driver/clock-messages.ts";
+import { distanceOf, serverAdvice } from "../src/host/driver/clock-messages.ts";
 import type { TabringStore } from "../src/store.ts";
-import { INTERNALS } from "../src/store/internals.ts";
+import { INTERNALS } from "../src/client/store/internals.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";

@@ -1,7 +1,7 @@
 /** `tabring trace`: serves a test's trace and the page that shows it, until it is interrupted. */
 
 import { once } from "node:events";
-import { readUserFile } from "../signaling/user-files.ts";
+import { readUserFile } from "../src/server/user-files.ts";
 import { usageFailure } from "./arguments.ts";
 import { builtFolder } from "./built-folder.ts";
 import type { Command } from "./command.ts";

@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { newCertificate } from "../signaling/http/certificate.ts";
-import { iceServersOf } from "../signaling/rooms/ice-refresh.ts";
-import { serverOptions } from "../signaling/server-options.ts";
+import { newCertificate } from "../src/server/http/certificate.ts";
+import { iceServersOf } from "../src/server/ice-refresh.ts";
+import { serverOptions } from "../src/server/server-options.ts";
 import { UsageError, settingsFrom } from "./settings.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "tabring-user-files-"));

@@ -6,10 +6,10 @@
  * siblings, and comparing them sends nothing: a read would repair the very difference that a test looks for.
  */
 
-import { LEAVES_PER_PARTITION, partitionOfLeaf } from "../src/core/repair/merkle-forest.ts";
-import { descends } from "../src/core/replica/dvvset.ts";
-import { partitionRange } from "../src/core/ring/address.ts";
-import { LeafJournal } from "../src/driver/leaf-journal.ts";
+import { LEAVES_PER_PARTITION, partitionOfLeaf } from "../src/core/dynamo/repair/merkle-forest.ts";
+import { descends } from "../src/core/dynamo/replica/dvvset.ts";
+import { partitionRange } from "../src/core/dynamo/ring/address.ts";
+import { LeafJournal } from "../src/host/driver/leaf-journal.ts";
 import type { StoreProbe, StoreState } from "./store-probe.ts";
 
 /** How many differing leaves are read to name their keys. */

@@ -6,8 +6,8 @@
 import { readdir } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { DEFAULT_HOST, listen } from "../signaling/http/listening.ts";
+import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
+import { DEFAULT_HOST, listen } from "../src/server/http/listening.ts";
 import type { RunningApp, StartApp } from "./fixture-api.ts";
 
 export interface Started extends RunningApp {

@@ -3,7 +3,7 @@
 import type { Server } from "node:http";
 import type { BrowserContext, BrowserContextOptions, JSHandle, Page } from "@playwright/test";
 import type { GrantOptions, Invite, Store } from "../src/api.ts";
-import type { ServerOptions } from "../signaling/server-options.ts";
+import type { ServerOptions } from "../src/server/server-options.ts";
 
 /**
  * The option `tabringOptions`. It also takes the options of `startServer`, with the same defaults, except those that

@@ -1,9 +1,9 @@
 /** The fixture `tabring`. It owns one test's server, devices, network and trace. */
 
 import type { Browser } from "@playwright/test";
-import { InvalidArgumentError, OBJECT, kind, parseArgument } from "../src/driver/arguments.ts";
-import { inviteLink } from "../src/open/invite.ts";
-import { startServer } from "../signaling/store-server.ts";
+import { InvalidArgumentError, OBJECT, kind, parseArgument } from "../src/host/driver/arguments.ts";
+import { inviteLink } from "../src/client/open/invite.ts";
+import { startServer } from "../src/server/store-server.ts";
 import { type Sample, obstaclesToOnline, replicaDifferences, unfinishedWork, unobservedMembers } from "./agreement.ts";
 import { startApp } from "./app-server.ts";
 import { DeviceProxy } from "./device-proxy.ts";

@@ -3,7 +3,7 @@
 import type { BrowserContext, Frame, JSHandle, Page } from "@playwright/test";
 import type { Store } from "../src/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
-import { FLAG, FUNCTION, kind, parseArgument } from "../src/driver/arguments.ts";
+import { FLAG, FUNCTION, kind, parseArgument } from "../src/host/driver/arguments.ts";
 import type { Sample } from "./agreement.ts";
 import type { Direction } from "./device-line.ts";
 import { DeviceLogin } from "./device-login.ts";

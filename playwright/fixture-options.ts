@@ -15,9 +15,9 @@ import {
   oneOf,
   parseArgument,
   parseOptions,
-} from "../src/driver/arguments.ts";
-import { NOTHING_STARTED } from "../signaling/option-kinds.ts";
-import { SERVER_OPTIONS } from "../signaling/server-options.ts";
+} from "../src/host/driver/arguments.ts";
+import { NOTHING_STARTED } from "../src/server/option-kinds.ts";
+import { SERVER_OPTIONS } from "../src/server/server-options.ts";
 import type {
   DeviceOptions,
   FaultName,

@@ -7,7 +7,7 @@
  */
 
 import type { BrowserContext, Route } from "@playwright/test";
-import { isLoopback } from "../src/wire/signaling-news.ts";
+import { isLoopback } from "../src/host/wire/signaling-news.ts";
 import type { DeviceProxy } from "./device-proxy.ts";
 import type { Reach } from "./page-gate.ts";
 

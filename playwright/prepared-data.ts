@@ -3,10 +3,10 @@
 import { existsSync } from "node:fs";
 import { chmod, cp, readdir, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { readLock } from "../signaling/storage/lock-file.ts";
-import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE } from "../signaling/storage/private-files.ts";
-import { hasCode, messageOf } from "../signaling/storage/private-files.ts";
+import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
+import { readLock } from "../src/server/storage/lock-file.ts";
+import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE } from "../src/server/storage/private-files.ts";
+import { hasCode, messageOf } from "../src/server/storage/private-files.ts";
 import type { Started } from "./app-server.ts";
 
 /** Fills the empty folder `to`, calls `start`, and checks that the server has opened the copied data. */

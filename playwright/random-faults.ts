@@ -9,7 +9,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
 import { NotReadyError } from "../src/base/errors.ts";
 import { Prng } from "../src/base/prng.ts";
-import { InvalidArgumentError } from "../src/driver/arguments.ts";
+import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
 import { type Injection, type Lane, type NamedFault, FaultRunner } from "./fault-runner.ts";
 import type { ActionRecord, RandomFaultsOptions, RandomFaultsReport, Tabring } from "./fixture-api.ts";
 import type { DeviceHost, FixtureDevice } from "./fixture-device.ts";

@@ -4,9 +4,9 @@
  */
 
 import type { NodeInfo, Store, StoreStatus } from "../src/api.ts";
-import type { Clock } from "../src/core/replica/dvvset.ts";
-import type { AddressRange } from "../src/core/ring/address.ts";
-import type { ScanRange, Storage } from "../src/driver/ports.ts";
+import type { Clock } from "../src/core/dynamo/replica/dvvset.ts";
+import type { AddressRange } from "../src/core/dynamo/ring/address.ts";
+import type { ScanRange, Storage } from "../src/host/driver/ports.ts";
 
 export interface StoreState {
   readonly status: StoreStatus;

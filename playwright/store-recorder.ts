@@ -7,8 +7,8 @@
  */
 
 import type { Store } from "../src/api.ts";
-import type { StoredRecord } from "../src/core/protocol/effect.ts";
-import type { StoreInternals } from "../src/store/internals.ts";
+import type { StoredRecord } from "../src/core/dynamo/protocol/effect.ts";
+import type { StoreInternals } from "../src/client/store/internals.ts";
 
 /**
  * Calls `write` with batches of lines, beginning with the `earlier` records of the disk. Returns a function that writes

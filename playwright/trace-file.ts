@@ -1,7 +1,7 @@
 /**
  * Collects the trace of one test: JSON lines, each with `what` and `at` (milliseconds since 1970). After a header come
  * the test's own actions, and then the steps, disk writes and states of the nodes (`store-recorder.ts`). The lab reads
- * the file with `src/lab/tabs/test-trace-format.ts`, so change FORMAT in both files together.
+ * the file with `app/lab/model/tabs/test-trace-format.ts`, so change FORMAT in both files together.
  *
  * Limits: CHARACTERS_MAX for the nodes' lines, and ACTIONS_MAX. The oldest lines are dropped first, and the header says
  * so. Actions have their own limit, because an old action may have started a fault that lasts until the end.

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import type { NodeId } from "../src/core/protocol/identifiers.ts";
-import { encodeRelay, type ServerMessage } from "../src/wire/signaling.ts";
-import { PortTakenError } from "./http/listening.ts";
+import type { NodeId } from "../src/core/dynamo/protocol/identifiers.ts";
+import { encodeRelay, type ServerMessage } from "../src/host/wire/signaling.ts";
+import { PortTakenError } from "../src/server/http/listening.ts";
 import { type RunningServer, type ServerOptions, startSignaling } from "./server.ts";
 import { Client } from "./testing/room-client.ts";
 

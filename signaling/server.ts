@@ -19,21 +19,21 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { assert, unreachable } from "../src/base/assert.ts";
 import { TokenBucket } from "../src/base/token-bucket.ts";
 import { TabringError } from "../src/base/errors.ts";
-import type { NodeId } from "../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../src/core/dynamo/protocol/identifiers.ts";
 import {
   decodeRelay,
   encodeRelay,
   formatMessage,
   parseClientMessage,
   type SignalingErrorCode,
-} from "../src/wire/signaling.ts";
-import { TICKET_SESSION, parseTicket } from "../src/wire/join-ticket.ts";
-import { isLoopback } from "../src/wire/signaling-news.ts";
-import { InvalidArgumentError } from "../src/driver/arguments.ts";
-import { type Certificate, namesOf } from "./http/certificate.ts";
-import { ConnectionLimit } from "./http/connection-limit.ts";
-import type { ServerHealth } from "./http/health.ts";
-import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "./http/listening.ts";
+} from "../src/host/wire/signaling.ts";
+import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
+import { isLoopback } from "../src/host/wire/signaling-news.ts";
+import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
+import { type Certificate, namesOf } from "../src/server/http/certificate.ts";
+import { ConnectionLimit } from "../src/server/http/connection-limit.ts";
+import type { ServerHealth } from "../src/server/http/health.ts";
+import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "../src/server/http/listening.ts";
 import {
   Admission,
   type AdmissionOptions,
@@ -42,11 +42,11 @@ import {
   defaultRoomLimits,
 } from "./rooms/admission.ts";
 import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
-import { JoinCodes } from "./http/join-codes.ts";
-import { type Routes, answer } from "./http/routes.ts";
-import { answerText, isDemo, requestedPath } from "./http/static-files.ts";
-import { acceptTls } from "./http/tls-port.ts";
-import { onWebSocketUpgrade } from "./http/upgrades.ts";
+import { JoinCodes } from "../src/server/http/join-codes.ts";
+import { type Routes, answer } from "../src/server/http/routes.ts";
+import { answerText, isDemo, requestedPath } from "../src/server/http/static-files.ts";
+import { acceptTls } from "../src/server/http/tls-port.ts";
+import { onWebSocketUpgrade } from "./upgrades.ts";
 
 export interface ServerLimits extends RoomLimits {
   /** The maximum number of connections of any kind; see `http/connection-limit.ts`. */

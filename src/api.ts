@@ -25,7 +25,7 @@ import type {
   UsageOptions,
   UsageReport,
   UserChangeReport,
-} from "./api/access.ts";
+} from "./client/api/access.ts";
 import type {
   ArchiveManifestInfo,
   ArchiveSource,
@@ -35,22 +35,22 @@ import type {
   RewindOptions,
   RewindPreview,
   RewindReport,
-} from "./api/backups.ts";
-import type { BucketListing, ListBucketsOptions } from "./api/bucket-listing.ts";
-import type { Bucket, BucketEntry, BucketSettings, RefusedWrite } from "./api/buckets.ts";
-import type { Channel } from "./api/channels.ts";
-import type { StoreEvents } from "./api/events.ts";
-import type { FaultControls } from "./api/faults.ts";
-import type { StoreInspector } from "./api/inspector.ts";
-import type { Live } from "./api/live.ts";
-import type { MembershipPlan, NodeInfo, OperatorChange } from "./api/membership.ts";
-import type { Invite } from "./api/open-store-options.ts";
-import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./api/requests.ts";
-import type { SchemaOptions, TypedBucketOptions } from "./api/schemas.ts";
-import type { SetAsideValue } from "./api/set-aside.ts";
-import type { Canary, ClusterStatistics } from "./api/statistics.ts";
-import type { StoreStatus } from "./api/status.ts";
-import type { HistorySpan, RestoreTableOptions, TableRestored } from "./api/table-history.ts";
+} from "./client/api/backups.ts";
+import type { BucketListing, ListBucketsOptions } from "./client/api/bucket-listing.ts";
+import type { Bucket, BucketEntry, BucketSettings, RefusedWrite } from "./client/api/buckets.ts";
+import type { Channel } from "./client/api/channels.ts";
+import type { StoreEvents } from "./client/api/events.ts";
+import type { FaultControls } from "./client/api/faults.ts";
+import type { StoreInspector } from "./client/api/inspector.ts";
+import type { Live } from "./client/api/live.ts";
+import type { MembershipPlan, NodeInfo, OperatorChange } from "./client/api/membership.ts";
+import type { Invite } from "./client/api/open-store-options.ts";
+import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./client/api/requests.ts";
+import type { SchemaOptions, TypedBucketOptions } from "./client/api/schemas.ts";
+import type { SetAsideValue } from "./client/api/set-aside.ts";
+import type { Canary, ClusterStatistics } from "./client/api/statistics.ts";
+import type { StoreStatus } from "./client/api/status.ts";
+import type { HistorySpan, RestoreTableOptions, TableRestored } from "./client/api/table-history.ts";
 import type {
   Got,
   LeftItem,
@@ -64,29 +64,29 @@ import type {
   TableWrite,
   TransactOptions,
   Written,
-} from "./api/tables.ts";
-import type { NodeId, Partition } from "./core/protocol/identifiers.ts";
-import type { StatisticsFigures } from "./core/statistics/statistics.ts";
+} from "./client/api/tables.ts";
+import type { NodeId, Partition } from "./core/dynamo/protocol/identifiers.ts";
+import type { StatisticsFigures } from "./core/dynamo/statistics/statistics.ts";
 
-export type * from "./api/access.ts";
-export type * from "./api/backups.ts";
-export type * from "./api/bucket-listing.ts";
-export type * from "./api/buckets.ts";
-export type * from "./api/bulk.ts";
-export type * from "./api/channels.ts";
-export type * from "./api/events.ts";
-export type * from "./api/faults.ts";
-export type * from "./api/inspector.ts";
-export type * from "./api/live.ts";
-export type * from "./api/membership.ts";
-export type * from "./api/open-store-options.ts";
-export type * from "./api/requests.ts";
-export type * from "./api/schemas.ts";
-export type * from "./api/set-aside.ts";
-export type * from "./api/statistics.ts";
-export type * from "./api/status.ts";
-export type * from "./api/table-history.ts";
-export type * from "./api/tables.ts";
+export type * from "./client/api/access.ts";
+export type * from "./client/api/backups.ts";
+export type * from "./client/api/bucket-listing.ts";
+export type * from "./client/api/buckets.ts";
+export type * from "./client/api/bulk.ts";
+export type * from "./client/api/channels.ts";
+export type * from "./client/api/events.ts";
+export type * from "./client/api/faults.ts";
+export type * from "./client/api/inspector.ts";
+export type * from "./client/api/live.ts";
+export type * from "./client/api/membership.ts";
+export type * from "./client/api/open-store-options.ts";
+export type * from "./client/api/requests.ts";
+export type * from "./client/api/schemas.ts";
+export type * from "./client/api/set-aside.ts";
+export type * from "./client/api/statistics.ts";
+export type * from "./client/api/status.ts";
+export type * from "./client/api/table-history.ts";
+export type * from "./client/api/tables.ts";
 
 /** This tab's node of a cluster, and the entry point for reading and writing data. Returned by `openStore`. */
 export interface Store extends AsyncDisposable {

@@ -1,21 +1,21 @@
 /**
  * `tabring/crdt`: counters, sets and records that many devices can change concurrently. For counters and sets, callers
  * see a total or a plain Set. The history needed for merging is kept in a side table, so only values created by this
- * module can be stored. Records are in `bindings/records`.
+ * module can be stored. Records are in `client/bindings/records`.
  */
 
 import type { BucketOptions } from "./api.ts";
-import { actors } from "./bindings/page-actors.ts";
-import { WrongKindError } from "./bindings/wrong-kind-error.ts";
-import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
-import { CHANGE_IS_BLIND, CHANGE_REMOVES, CODEC_RUNS } from "./store/change-traits.ts";
-import { CHANGE_INTENT } from "./store/extension-host.ts";
+import { actors } from "./client/bindings/page-actors.ts";
+import { WrongKindError } from "./client/bindings/wrong-kind-error.ts";
+import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
+import { CHANGE_IS_BLIND, CHANGE_REMOVES, CODEC_RUNS } from "./client/store/change-traits.ts";
+import { CHANGE_INTENT } from "./client/store/extension-host.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
 import * as counters from "./reconcile/up-down-counter.ts";
 
 export { WrongKindError };
-export { type Conflicts, conflictsOf, edited, record, resolving } from "./bindings/records/record.ts";
+export { type Conflicts, conflictsOf, edited, record, resolving } from "./client/bindings/records/record.ts";
 
 /** A number that many devices can change concurrently. Change it with {@link add}. */
 export interface Counter {

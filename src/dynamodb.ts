@@ -1,13 +1,13 @@
 /** `tabring/dynamodb`: connects the AWS SDK's DynamoDB client to a store, without HTTP. See `docs/dynamodb.md`. */
 
 import type { Store } from "./api.ts";
-import { FLAG, MILLIS, parseOptions } from "./driver/arguments.ts";
-import { INJECTOR, type WithInjector } from "./dynamodb/faults/attached-injector.ts";
-import { type DynamoDbRequest, Gateway } from "./dynamodb/gateway.ts";
-import { type DynamoDbHandler, handlerOf } from "./dynamodb/sdk-handler.ts";
-import { fastForward } from "./store/fast-forward.ts";
+import { FLAG, MILLIS, parseOptions } from "./host/driver/arguments.ts";
+import { INJECTOR, type WithInjector } from "./client/dynamodb/faults/attached-injector.ts";
+import { type DynamoDbRequest, Gateway } from "./client/dynamodb/gateway.ts";
+import { type DynamoDbHandler, handlerOf } from "./client/dynamodb/sdk-handler.ts";
+import { fastForward } from "./client/store/fast-forward.ts";
 
-export type { DynamoDbHandler } from "./dynamodb/sdk-handler.ts";
+export type { DynamoDbHandler } from "./client/dynamodb/sdk-handler.ts";
 
 /** The options of `dynamodbConfig`. */
 export interface DynamoDbOptions {

@@ -1,16 +1,19 @@
-/** `tabring/files`: Blobs of up to 100 MiB, stored in verified chunks. `files/formats.ts` describes what is stored. */
+/**
+ * `tabring/files`: Blobs of up to 100 MiB, stored in verified chunks. `client/files/formats.ts` describes what is
+ * stored.
+ */
 
 import type { Store } from "./api.ts";
 import { spellingsOf } from "./base/spellings.ts";
-import { ANY, FLAG, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import type { Files, FilesOptions } from "./files/file-api.ts";
-import { FileBucket } from "./files/file-bucket.ts";
-import { fileCalls } from "./files/file-calls.ts";
-import { spelledFiles } from "./files/spelled-files.ts";
-import { extensionHost } from "./store/extension-host.ts";
+import { ANY, FLAG, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
+import type { Files, FilesOptions } from "./client/files/file-api.ts";
+import { FileBucket } from "./client/files/file-bucket.ts";
+import { fileCalls } from "./client/files/file-calls.ts";
+import { spelledFiles } from "./client/files/spelled-files.ts";
+import { extensionHost } from "./client/store/extension-host.ts";
 
-export type * from "./files/file-api.ts";
-export * from "./files/file-errors.ts";
+export type * from "./client/files/file-api.ts";
+export * from "./client/files/file-errors.ts";
 
 const NOTHING = "Nothing was sent.";
 const NAME_PATTERN = /^[^/]{1,64}$/;

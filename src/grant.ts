@@ -1,11 +1,11 @@
 /** `tabring/grant`: issues grants from the secret alone. It opens no store, socket or file, so it runs in any route. */
 
-import type { Grant, GrantOptions } from "./api/access.ts";
-import { ROLE_NAME } from "./core/access/role.ts";
-import { ANY, InvalidArgumentError, type Kinds, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import { GRANT, NO_GRANT, assertGrantOptions, newGrant } from "./store/access/new-grant.ts";
-import { parseSecret, random } from "./store/access/secret.ts";
-import type { GrantIssuer } from "./wire/grant.ts";
+import type { Grant, GrantOptions } from "./client/api/access.ts";
+import { ROLE_NAME } from "./core/extensions/access/role.ts";
+import { ANY, InvalidArgumentError, type Kinds, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
+import { GRANT, NO_GRANT, assertGrantOptions, newGrant } from "./client/store/access/new-grant.ts";
+import { parseSecret, random } from "./client/store/access/secret.ts";
+import type { GrantIssuer } from "./host/wire/grant.ts";
 
 export type { Grant, GrantOptions };
 

@@ -4,22 +4,22 @@
  */
 
 export type * from "./api.ts";
-export { newCluster, openStore, parseSecret } from "./open/open-store.ts";
-export { newSealKey } from "./store/access/secret.ts";
-export { personOf } from "./store/access/store-access.ts";
-export { InvalidClusterOptionsError } from "./store/open-options.ts";
-export { ChannelLimitError } from "./store/channels.ts";
-export { InvalidFaultError } from "./store/faults.ts";
-export { DepartedError, MembershipChangeError } from "./store/membership/operator.ts";
-export { SealError } from "./store/buckets/seal-error.ts";
-export { mergeOf } from "./store/buckets/versions.ts";
-export { DamagedInviteError, inviteLink, parseInvite } from "./open/invite.ts";
-export { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
-export { json } from "./store/json.ts";
-export { InvalidArgumentError } from "./driver/arguments.ts";
-export type { BucketProperties } from "./core/membership/buckets.ts";
-export { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
-export type { Dot, Sibling } from "./core/replica/dvvset.ts";
+export { newCluster, openStore, parseSecret } from "./client/open/open-store.ts";
+export { newSealKey } from "./client/store/access/secret.ts";
+export { personOf } from "./client/store/access/store-access.ts";
+export { InvalidClusterOptionsError } from "./client/store/open-options.ts";
+export { ChannelLimitError } from "./client/store/channels.ts";
+export { InvalidFaultError } from "./client/store/faults.ts";
+export { DepartedError, MembershipChangeError } from "./client/store/membership/operator.ts";
+export { SealError } from "./client/store/buckets/seal-error.ts";
+export { mergeOf } from "./client/store/buckets/versions.ts";
+export { DamagedInviteError, inviteLink, parseInvite } from "./client/open/invite.ts";
+export { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
+export { json } from "./client/store/json.ts";
+export { InvalidArgumentError } from "./host/driver/arguments.ts";
+export type { BucketProperties } from "./core/dynamo/membership/buckets.ts";
+export { type ClusterParameters, defaultParameters } from "./core/dynamo/protocol/config.ts";
+export type { Dot, Sibling } from "./core/dynamo/replica/dvvset.ts";
 export type {
   Balance,
   LatencySummary,
@@ -27,11 +27,11 @@ export type {
   NodeBalance,
   OperationFigures,
   StatisticsFigures,
-} from "./core/statistics/statistics.ts";
-export type { RequestReport } from "./core/protocol/message.ts";
-export type { ArchivePart } from "./wire/archive.ts";
+} from "./core/dynamo/statistics/statistics.ts";
+export type { RequestReport } from "./core/dynamo/protocol/message.ts";
+export type { ArchivePart } from "./host/wire/archive.ts";
 export * from "./base/errors.ts";
-export { SignalingError } from "./browser/signaling.ts";
-export { forgetCluster } from "./open/forget-cluster.ts";
-export { InsecureContextError, InvalidClusterError } from "./browser/page-checks.ts";
-export { knownClusters } from "./browser/slots.ts";
+export { SignalingError } from "./host/browser/signaling.ts";
+export { forgetCluster } from "./client/open/forget-cluster.ts";
+export { InsecureContextError, InvalidClusterError } from "./host/browser/page-checks.ts";
+export { knownClusters } from "./host/browser/slots.ts";

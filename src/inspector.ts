@@ -6,13 +6,13 @@
 
 import type { Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
-import { InvalidArgumentError, OBJECT, parseOptions } from "./driver/arguments.ts";
-import { onDemand } from "./driver/on-demand.ts";
-import type { Panel } from "./inspector/panel.ts";
-import { observeStores } from "./open/store-observers.ts";
-import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
-import { INTERNALS } from "./store/internals.ts";
-import { reportAside } from "./values/live.ts";
+import { InvalidArgumentError, OBJECT, parseOptions } from "./host/driver/arguments.ts";
+import { onDemand } from "./host/driver/on-demand.ts";
+import type { Panel } from "./client/inspector/panel.ts";
+import { observeStores } from "./client/open/store-observers.ts";
+import { type ExtensionHost, extensionHost } from "./client/store/extension-host.ts";
+import { INTERNALS } from "./client/store/internals.ts";
+import { reportAside } from "./client/values/live.ts";
 
 /** Options for {@link openInspector}. */
 export interface InspectorOptions {
@@ -21,7 +21,7 @@ export interface InspectorOptions {
 }
 
 const NOTHING = "The inspector was not opened.";
-const panelCode = onDemand("the inspector", () => import("./inspector/panel.ts"));
+const panelCode = onDemand("the inspector", () => import("./client/inspector/panel.ts"));
 
 /** The open stores. They are keyed by their hosts, because a shared store has a handle for each caller. */
 const stores = new Map<ExtensionHost, Store>();

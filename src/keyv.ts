@@ -9,10 +9,17 @@
 
 import type { KeyvStoreAdapter } from "keyv";
 import type { Bucket, Store } from "./api.ts";
-import { INCOMPLETE, NO_ADAPTER, adaptedBucket, allEntries, deleteAll, readKey } from "./bindings/adapted-bucket.ts";
-import { TEXT, parseOptions } from "./driver/arguments.ts";
-import { DELETE_FINDS } from "./store/change-traits.ts";
-import type { DeleteFinds } from "./offline/request-host.ts";
+import {
+  INCOMPLETE,
+  NO_ADAPTER,
+  adaptedBucket,
+  allEntries,
+  deleteAll,
+  readKey,
+} from "./client/bindings/adapted-bucket.ts";
+import { TEXT, parseOptions } from "./host/driver/arguments.ts";
+import { DELETE_FINDS } from "./client/store/change-traits.ts";
+import type { DeleteFinds } from "./client/offline/request-host.ts";
 
 /** Options for {@link keyvTabring}. */
 export interface KeyvOptions {

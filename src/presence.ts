@@ -1,11 +1,11 @@
-/** `tabring/presence`: who is online, and what they are doing. `bindings/presence/room.ts` has the protocol. */
+/** `tabring/presence`: who is online, and what they are doing. `client/bindings/presence/room.ts` has the protocol. */
 
 import type { Store } from "./api.ts";
-import { type Presence, Room } from "./bindings/presence/room.ts";
-import { kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
-import { extensionHost } from "./store/extension-host.ts";
+import { type Presence, Room } from "./client/bindings/presence/room.ts";
+import { kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
+import { extensionHost } from "./client/store/extension-host.ts";
 
-export type { Present } from "./bindings/presence/peers.ts";
+export type { Present } from "./client/bindings/presence/peers.ts";
 export type { Presence };
 
 const ROOM = kind("a string of at most 200 characters", (room) => typeof room === "string" && room.length <= 200);

@@ -34,17 +34,17 @@ import type {
   Table,
   TypedBucketOptions,
 } from "./api.ts";
-import { type Edit, EditedValue } from "./bindings/edited-value.ts";
-import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
-import { liveStatus } from "./bindings/live-status.ts";
-import { LoginWatch } from "./bindings/login-watch.ts";
+import { type Edit, EditedValue } from "./client/bindings/edited-value.ts";
+import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
+import { liveStatus } from "./client/bindings/live-status.ts";
+import { LoginWatch } from "./client/bindings/login-watch.ts";
 import { NotReadyError } from "./base/errors.ts";
-import { WeakValues } from "./store/buckets/weak-values.ts";
-import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import { warnIgnored, warnOnce } from "./driver/invalid-argument.ts";
-import { extensionHost } from "./store/extension-host.ts";
-import { reportAside } from "./values/live.ts";
-import { openStore } from "./open/open-store.ts";
+import { WeakValues } from "./client/store/buckets/weak-values.ts";
+import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
+import { warnIgnored, warnOnce } from "./host/driver/invalid-argument.ts";
+import { extensionHost } from "./client/store/extension-host.ts";
+import { reportAside } from "./client/values/live.ts";
+import { openStore } from "./client/open/open-store.ts";
 
 export type { Edit };
 

@@ -1,7 +1,7 @@
 /**
  * The implementation of `Store`: this tab's node of a cluster, and the methods that applications call. `api.ts`
- * documents each method. `put` and `get` validate their arguments here, the driver (`driver/driver.ts`) passes them to
- * the node (`core/node.ts`), and the node coordinates or forwards the request.
+ * documents each method. `put` and `get` validate their arguments here, the driver (`host/driver/driver.ts`) passes
+ * them to the node (`core/node.ts`), and the node coordinates or forwards the request.
  *
  * A store is open or closed. After `close`, the next `openStore` resumes as the same node, with its data.
  */
@@ -40,11 +40,18 @@ import {
   assertNotGuest,
   loadMemberCalls,
   personOf,
-} from "./store/access/store-access.ts";
-import { withCheckedContext } from "./offline/context-checks.ts";
-import { makeBucket } from "./store/buckets/bucket.ts";
-import { bucketHost } from "./store/buckets/bucket-host.ts";
-import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "./offline/request-host.ts";
+} from "./client/store/access/store-access.ts";
+import { withCheckedContext } from "./client/offline/context-checks.ts";
+import { makeBucket } from "./client/store/buckets/bucket.ts";
+import { bucketHost } from "./client/store/buckets/bucket-host.ts";
+import type {
+  Acknowledged,
+  Got,
+  ReadOptions,
+  SendOptions,
+  WriteOptions,
+  WriteTerms,
+} from "./client/offline/request-host.ts";
 import {
   CANARY,
   TIMED_AND_STOPPABLE,
@@ -54,55 +61,61 @@ import {
   STOPPABLE,
   isNotShared,
   requestOptions,
-} from "./store/call-options.ts";
-import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, validateCanaryInterval, clientKey } from "./store/canary.ts";
-import type { RunningCanary } from "./driver/running-canary.ts";
-import { type BucketEntry, isReservedEntry } from "./core/membership/buckets.ts";
-import { holds, memberOf } from "./core/membership/membership.ts";
+} from "./client/store/call-options.ts";
+import {
+  CANARY_BUCKET,
+  CANARY_INTERVAL_MS,
+  LIGHT_CANARY,
+  validateCanaryInterval,
+  clientKey,
+} from "./client/store/canary.ts";
+import type { RunningCanary } from "./host/driver/running-canary.ts";
+import { type BucketEntry, isReservedEntry } from "./core/dynamo/membership/buckets.ts";
+import { holds, memberOf } from "./core/dynamo/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
-import { type ClusterParameters, defaultParameters } from "./core/protocol/config.ts";
-import type { Key, NodeId, OperationId } from "./core/protocol/identifiers.ts";
-import type { ClientWrite } from "./core/protocol/message.ts";
-import { partitionOf, positionOf } from "./core/ring/address.ts";
-import { Ring } from "./core/ring/ring.ts";
-import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/statistics/statistics.ts";
-import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "./driver/arguments.ts";
-import { Driver } from "./driver/driver.ts";
-import { FreezableInput } from "./driver/freezable-input.ts";
-import { reworded } from "./driver/guest-errors.ts";
-import { onDemand } from "./driver/on-demand.ts";
-import { checkQuorum, parseKey, parseOperation, parseValue } from "./driver/request.ts";
-import { type Deadline, loadedWithin } from "./driver/time-limit.ts";
-import { isError, notOpenError } from "./driver/request-errors.ts";
-import { expiryOf, readableAt, withDeadline } from "./values/expiry.ts";
-import { onOwnClock } from "./values/call-order.ts";
-import { EXTENSION_HOST } from "./store/extension-host.ts";
-import type { Founding } from "./driver/founding.ts";
-import { SIGNED_OUT } from "./values/live.ts";
-import { PersonalData } from "./store/access/personal-data.ts";
-import { loneServerFor } from "./store/lone-requests.ts";
-import { Listeners } from "./store/listeners.ts";
-import { InvalidClusterOptionsError } from "./store/open-options.ts";
-import { DepartedError } from "./store/membership/operator.ts";
-import { Refusals } from "./store/membership/refusals.ts";
-import { backupCalls } from "./store/backup/backups.ts";
-import { StoreChannels } from "./store/channels.ts";
-import { StoreFaults } from "./store/faults.ts";
-import { inspectorOf } from "./store/inspector.ts";
-import { INTERNALS, type StoreInternals } from "./store/internals.ts";
-import { StoreMembership } from "./store/membership/membership.ts";
-import { type Spares, type StoreHost, type StoreParts, configOf } from "./store/parts.ts";
-import { copyOfDot, copyOfSibling } from "./store/sibling-copies.ts";
-import { type Validator, validatorIn } from "./store/schema.ts";
-import { ExpectedLinks } from "./store/expected-links.ts";
-import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./store/status.ts";
-import { StoreTables } from "./store/tables/store-tables.ts";
-import { decodeContext, encodeContext } from "./wire/context.ts";
+import { type ClusterParameters, defaultParameters } from "./core/dynamo/protocol/config.ts";
+import type { Key, NodeId, OperationId } from "./core/dynamo/protocol/identifiers.ts";
+import type { ClientWrite } from "./core/dynamo/protocol/message.ts";
+import { partitionOf, positionOf } from "./core/dynamo/ring/address.ts";
+import { Ring } from "./core/dynamo/ring/ring.ts";
+import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/dynamo/statistics/statistics.ts";
+import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "./host/driver/arguments.ts";
+import { Driver } from "./host/driver/driver.ts";
+import { FreezableInput } from "./host/driver/freezable-input.ts";
+import { reworded } from "./host/driver/guest-errors.ts";
+import { onDemand } from "./host/driver/on-demand.ts";
+import { checkQuorum, parseKey, parseOperation, parseValue } from "./host/driver/request.ts";
+import { type Deadline, loadedWithin } from "./host/driver/time-limit.ts";
+import { isError, notOpenError } from "./host/driver/request-errors.ts";
+import { expiryOf, readableAt, withDeadline } from "./client/values/expiry.ts";
+import { onOwnClock } from "./client/values/call-order.ts";
+import { EXTENSION_HOST } from "./client/store/extension-host.ts";
+import type { Founding } from "./host/driver/founding.ts";
+import { SIGNED_OUT } from "./client/values/live.ts";
+import { PersonalData } from "./client/store/access/personal-data.ts";
+import { loneServerFor } from "./client/store/lone-requests.ts";
+import { Listeners } from "./client/store/listeners.ts";
+import { InvalidClusterOptionsError } from "./client/store/open-options.ts";
+import { DepartedError } from "./client/store/membership/operator.ts";
+import { Refusals } from "./client/store/membership/refusals.ts";
+import { backupCalls } from "./client/store/backup/backups.ts";
+import { StoreChannels } from "./client/store/channels.ts";
+import { StoreFaults } from "./client/store/faults.ts";
+import { inspectorOf } from "./client/store/inspector.ts";
+import { INTERNALS, type StoreInternals } from "./client/store/internals.ts";
+import { StoreMembership } from "./client/store/membership/membership.ts";
+import { type Spares, type StoreHost, type StoreParts, configOf } from "./client/store/parts.ts";
+import { copyOfDot, copyOfSibling } from "./client/store/sibling-copies.ts";
+import { type Validator, validatorIn } from "./client/store/schema.ts";
+import { ExpectedLinks } from "./client/store/expected-links.ts";
+import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./client/store/status.ts";
+import { StoreTables } from "./client/store/tables/store-tables.ts";
+import { decodeContext, encodeContext } from "./host/wire/context.ts";
 
-const loadBucketNames = onDemand("listBuckets", () => import("./store/buckets/bucket-names.ts"));
-const loadPurge = onDemand("purge", () => import("./store/purge.ts"));
-const loadSetAside = onDemand("setAside", () => import("./store/set-aside.ts"));
-const loadClusterMetrics = onDemand("statistics", () => import("./store/cluster-figures.ts"));
+const loadBucketNames = onDemand("listBuckets", () => import("./client/store/buckets/bucket-names.ts"));
+const loadPurge = onDemand("purge", () => import("./client/store/purge.ts"));
+const loadSetAside = onDemand("setAside", () => import("./client/store/set-aside.ts"));
+const loadClusterMetrics = onDemand("statistics", () => import("./client/store/cluster-figures.ts"));
 
 /** Status changes within this interval are reported as one event. */
 const STATUS_MS = 30;

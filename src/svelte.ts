@@ -5,10 +5,10 @@
 
 import { createSubscriber } from "svelte/reactivity";
 import type { KeyPart, Live, Store, StoreStatus, Table } from "./api.ts";
-import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./bindings/live-query.ts";
-import { liveStatus } from "./bindings/live-status.ts";
-import { InvalidArgumentError, isPlain, kind, parseArgument, rejectOptions } from "./driver/arguments.ts";
-import { extensionHost } from "./store/extension-host.ts";
+import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
+import { liveStatus } from "./client/bindings/live-status.ts";
+import { InvalidArgumentError, isPlain, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
+import { extensionHost } from "./client/store/extension-host.ts";
 
 const NOTHING = "Nothing was subscribed.";
 const LIVE = kind(

@@ -9,10 +9,10 @@
 import type { CollectionConfig, PendingMutation } from "@tanstack/db";
 import type { Bucket, BucketOptions, Entry, Live, Schema, SchemaOptions, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
-import { CollectionSource } from "./bindings/tanstack/collection-source.ts";
-import { PREFIXES, type Settings, type TabringCollectionStatus } from "./bindings/tanstack/collection-sync.ts";
-import type { RefusedRow } from "./bindings/tanstack/refused-rows.ts";
-import { type Fields, type RowKey, type RowState, rowSchema } from "./bindings/tanstack/rows.ts";
+import { CollectionSource } from "./client/bindings/tanstack/collection-source.ts";
+import { PREFIXES, type Settings, type TabringCollectionStatus } from "./client/bindings/tanstack/collection-sync.ts";
+import type { RefusedRow } from "./client/bindings/tanstack/refused-rows.ts";
+import { type Fields, type RowKey, type RowState, rowSchema } from "./client/bindings/tanstack/rows.ts";
 import {
   ANY,
   FUNCTION,
@@ -25,8 +25,8 @@ import {
   kind,
   parseArgument,
   parseOptions,
-} from "./driver/arguments.ts";
-import { SCHEMA_OPTIONS } from "./store/schema.ts";
+} from "./host/driver/arguments.ts";
+import { SCHEMA_OPTIONS } from "./client/store/schema.ts";
 
 export type { RefusedRow, RowState, TabringCollectionStatus };
 

@@ -2,11 +2,11 @@
 
 import type { GuestInvite, Login, OpenStoreOptions, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
-import type { Check } from "./bindings/checks/check.ts";
-import { CHECKS, nodeChecks } from "./bindings/checks/node-checks.ts";
+import type { Check } from "./client/bindings/checks/check.ts";
+import { CHECKS, nodeChecks } from "./client/bindings/checks/node-checks.ts";
 import { type TestNodeOptions, TestNodes } from "./testing/test-nodes.ts";
 import { FORGET_AFTER, refuseLackingOptions } from "./testing/test-servers.ts";
-import { type ClusterParameters, parametersFault, parametersFrom } from "./core/protocol/config.ts";
+import { type ClusterParameters, parametersFault, parametersFrom } from "./core/dynamo/protocol/config.ts";
 import {
   FLAG,
   InvalidArgumentError,
@@ -16,13 +16,13 @@ import {
   kind,
   parseArgument,
   parseOptions,
-} from "./driver/arguments.ts";
-import { memberOptions } from "./driver/member-options.ts";
-import type { LineSpeed } from "./driver/memory-line.ts";
-import { TABLE_BYTES, defaultTableBytes } from "./driver/table-memory.ts";
-import { GRANT_SOURCE, InvalidClusterOptionsError } from "./store/open-options.ts";
+} from "./host/driver/arguments.ts";
+import { memberOptions } from "./host/driver/member-options.ts";
+import type { LineSpeed } from "./host/driver/memory-line.ts";
+import { TABLE_BYTES, defaultTableBytes } from "./host/driver/table-memory.ts";
+import { GRANT_SOURCE, InvalidClusterOptionsError } from "./client/store/open-options.ts";
 
-export type { DynamoDbFault, InjectedFault } from "./dynamodb/faults/fault-options.ts";
+export type { DynamoDbFault, InjectedFault } from "./client/dynamodb/faults/fault-options.ts";
 export { type AddedFault, type DynamoDbFaults, dynamodbFaults } from "./testing/dynamodb-faults.ts";
 
 const SIZE_MAX = 64;

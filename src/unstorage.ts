@@ -10,8 +10,8 @@ import {
   deleteAll,
   readKey,
   watchAll,
-} from "./bindings/adapted-bucket.ts";
-import { ANY, TEXT, kind, parseOptions } from "./driver/arguments.ts";
+} from "./client/bindings/adapted-bucket.ts";
+import { ANY, TEXT, kind, parseOptions } from "./host/driver/arguments.ts";
 
 const SECONDS = kind("a number of seconds, 0 or more", (given) => typeof given === "number" && given >= 0);
 

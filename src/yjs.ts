@@ -1,6 +1,6 @@
 /**
- * `tabring/yjs`: a Yjs provider. Each change travels by two paths. The store (`bindings/yjs/stored-document.ts`)
- * persists it and eventually delivers it to every page. A channel (`bindings/yjs/update-channel.ts`) delivers it
+ * `tabring/yjs`: a Yjs provider. Each change travels by two paths. The store (`client/bindings/yjs/stored-document.ts`)
+ * persists it and eventually delivers it to every page. A channel (`client/bindings/yjs/update-channel.ts`) delivers it
  * sooner, if the change fits into a message and the message is not lost.
  */
 
@@ -8,22 +8,22 @@ import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { Live, Person, Store } from "./api.ts";
 import { AccessError, NotReadyError, OutboxFullError, type TabringError } from "./base/errors.ts";
-import { FLAG, FUNCTION, kind, parseArgument, parseOptions } from "./driver/arguments.ts";
-import { callAside } from "./driver/request-errors.ts";
-import { type ExtensionHost, extensionHost } from "./store/extension-host.ts";
-import type { DocumentDeletedError } from "./bindings/yjs/deletion.ts";
-import type { OrphanedUpdates } from "./bindings/yjs/orphans.ts";
-import { isLinked } from "./bindings/is-linked.ts";
-import { PendingChanges, storeClosedError } from "./bindings/yjs/pending-changes.ts";
-import { NAME } from "./bindings/yjs/pieces.ts";
-import { ProviderEmitter, type ProviderEvents, type ProviderStatus } from "./bindings/yjs/provider-events.ts";
-import { reportUnexpected } from "./bindings/yjs/retries.ts";
-import { SharedAwareness } from "./bindings/yjs/shared-awareness.ts";
-import { StoredDocument } from "./bindings/yjs/stored-document.ts";
-import { UpdateChannel } from "./bindings/yjs/update-channel.ts";
-import { applyUntrusted, mergeAll } from "./bindings/yjs/updates.ts";
+import { FLAG, FUNCTION, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
+import { callAside } from "./host/driver/request-errors.ts";
+import { type ExtensionHost, extensionHost } from "./client/store/extension-host.ts";
+import type { DocumentDeletedError } from "./client/bindings/yjs/deletion.ts";
+import type { OrphanedUpdates } from "./client/bindings/yjs/orphans.ts";
+import { isLinked } from "./client/bindings/is-linked.ts";
+import { PendingChanges, storeClosedError } from "./client/bindings/yjs/pending-changes.ts";
+import { NAME } from "./client/bindings/yjs/pieces.ts";
+import { ProviderEmitter, type ProviderEvents, type ProviderStatus } from "./client/bindings/yjs/provider-events.ts";
+import { reportUnexpected } from "./client/bindings/yjs/retries.ts";
+import { SharedAwareness } from "./client/bindings/yjs/shared-awareness.ts";
+import { StoredDocument } from "./client/bindings/yjs/stored-document.ts";
+import { UpdateChannel } from "./client/bindings/yjs/update-channel.ts";
+import { applyUntrusted, mergeAll } from "./client/bindings/yjs/updates.ts";
 
-export { DocumentDeletedError, deleteDocument } from "./bindings/yjs/deletion.ts";
+export { DocumentDeletedError, deleteDocument } from "./client/bindings/yjs/deletion.ts";
 export type { OrphanedUpdates, ProviderEvents, ProviderStatus };
 
 const NOTHING = "No provider was created.";

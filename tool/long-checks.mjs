@@ -123,7 +123,7 @@ const STEPS = [
   ],
   ["application", "the same, all with forgetting", () => seeds(DAILY_SEED, 200, "--workload=application,forgetting")],
   ["application", "the same, with only edits of lists", () => seeds(DAILY_SEED, FRESH_SEEDS, "--workload=edits")],
-  ["application", "three simulated years", () => program(["src/testing/years/run-years.ts"], HOURS)],
+  ["application", "three simulated years", () => program(["src/sim/stores/years/run-years.ts"], HOURS)],
   [
     "lines",
     `simulator, ${LINE_SEEDS} fresh seeds on slow lines`,

@@ -1,8 +1,8 @@
 <!-- The drawing of one round, as the students see it. When the answer is revealed, the round's events play in it. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
-  import { Calls } from "../../src/lab/tables/calls.ts";
-  import type { LabWorld } from "../../src/lab/worlds/world.ts";
+  import { Calls } from "../lab/model/tables/calls.ts";
+  import type { LabWorld } from "../lab/model/worlds/world.ts";
   import { assignmentNamed } from "../lab/assignments/index.ts";
   import { lessonNamed } from "../lab/lessons/index.ts";
   import { pictureOf, subjectOf } from "../lab/lessons/lesson.ts";

@@ -1,7 +1,7 @@
 /** The teacher's control over who is in the class: the class link, the students' role, and the removal of students. */
 
 import type { Store } from "../../src/api.ts";
-import { type AccessCalls, accessCallsOf } from "../../src/bindings/access-relay.ts";
+import { type AccessCalls, accessCallsOf } from "../../src/client/bindings/access-relay.ts";
 import { PUPIL, pupilRole } from "../shared/roles.ts";
 import { DAY_MS, GuestLink } from "../state/guest-link.svelte.ts";
 import { Rereader } from "../state/rereader.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/api.ts";
-import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
+import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
 import { testCluster } from "../../src/testing.ts";
 import { PUPIL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";
 import { DAY_MS, GuestLink } from "../state/guest-link.svelte.ts";

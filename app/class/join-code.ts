@@ -1,4 +1,4 @@
-/** The page's side of the short codes for joining a class. `signaling/http/join-codes.ts` explains the design. */
+/** The page's side of the short codes for joining a class. `src/server/http/join-codes.ts` explains the design. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";

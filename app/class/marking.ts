@@ -1,7 +1,7 @@
 /** Marks and counts the students' votes. The right answers come from running the task's simulation. */
 
-import { Calls } from "../../src/lab/tables/calls.ts";
-import { Timeline } from "../../src/lab/time/timeline.ts";
+import { Calls } from "../lab/model/tables/calls.ts";
+import { Timeline } from "../lab/model/time/timeline.ts";
 import { type Posed, answerTo, answerWords, isRight } from "../lab/assignments/assignment.ts";
 import { assignmentNamed } from "../lab/assignments/index.ts";
 import { lessonNamed } from "../lab/lessons/index.ts";

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
   import type { Store } from "../../src/api.ts";
-  import { accessCallsOf } from "../../src/bindings/access-relay.ts";
+  import { accessCallsOf } from "../../src/client/bindings/access-relay.ts";
   import { unconfirmedWords } from "../shared/access-words.ts";
   import { type Invite, guestInvite } from "../shared/invite.ts";
   import { CART_VIEWER, CART_VIEWER_ROLE } from "../shared/roles.ts";

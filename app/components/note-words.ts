@@ -1,7 +1,7 @@
 /** Describes a node's trace events as sentences, for the shop's event list. */
 
-import type { AdmissionReason, Note } from "../../src/core/protocol/effect.ts";
-import type { Message } from "../../src/core/protocol/message.ts";
+import type { AdmissionReason, Note } from "../../src/core/dynamo/protocol/effect.ts";
+import type { Message } from "../../src/core/dynamo/protocol/message.ts";
 import { count } from "../shared/words.ts";
 
 /** Delimits a node id, so that the page can render the node's letter and colour there. No valid key contains it. */

@@ -1,7 +1,7 @@
 /** The lab's labels for node states, message outcomes and message roles. */
 
-import type { Millis } from "../../src/core/protocol/identifiers.ts";
-import type { Fate, NodeState, Role } from "../../src/lab/worlds/world.ts";
+import type { Millis } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Fate, NodeState, Role } from "./model/worlds/world.ts";
 
 export const STATE_WORDS: Readonly<Record<NodeState, string>> = {
   running: "running",

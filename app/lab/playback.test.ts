@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { sampleOf } from "../../src/base/testing/sample.ts";
-import { Calls } from "../../src/lab/tables/calls.ts";
-import { Timeline } from "../../src/lab/time/timeline.ts";
-import { type LabOptions, defaultLabOptions } from "../../src/lab/worlds/options.ts";
+import { Calls } from "./model/tables/calls.ts";
+import { Timeline } from "./model/time/timeline.ts";
+import { type LabOptions, defaultLabOptions } from "./model/worlds/options.ts";
 import { eventWords, latestEvent } from "./bench/narration.ts";
 import { tagsOf } from "./bench/node-tags.ts";
 import { lessons } from "./lessons/index.ts";

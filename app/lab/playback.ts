@@ -5,10 +5,10 @@
  * time, or HURRY times faster while a lesson is waiting. The speed never affects the simulation's results.
  */
 
-import type { Millis } from "../../src/core/protocol/identifiers.ts";
-import type { LabTime } from "../../src/lab/time/lab-time.ts";
-import type { LabAction } from "../../src/lab/worlds/actions.ts";
-import type { Flight } from "../../src/lab/worlds/world.ts";
+import type { Millis } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabTime } from "./model/time/lab-time.ts";
+import type { LabAction } from "./model/worlds/actions.ts";
+import type { Flight } from "./model/worlds/world.ts";
 import type { Move, Stop, Wait } from "./lessons/lesson.ts";
 
 /** The speed setting that adapts to the messages in flight. */

@@ -1,6 +1,6 @@
 /**
  * The addresses of releases up to 0.4.0, which live on in slides and plans. None of them names a panel. Links to runs
- * are tested in src/lab/time.
+ * are tested in app/lab/model/time.
  */
 
 import { expect, test } from "vitest";

@@ -9,14 +9,14 @@
  * If an action is rejected, nothing changes and `refusal` gives the reason.
  */
 
-import type { Millis, NodeId, RequestId } from "../../src/core/protocol/identifiers.ts";
-import { type LabAction, isRequest } from "../../src/lab/worlds/actions.ts";
-import { defaultLabOptions, type LabOptions } from "../../src/lab/worlds/options.ts";
-import type { Calls } from "../../src/lab/tables/calls.ts";
-import type { RunLink } from "../../src/lab/time/run-link.ts";
-import { Timeline } from "../../src/lab/time/timeline.ts";
-import type { LabTime } from "../../src/lab/time/lab-time.ts";
-import { LabError, isServing, type Flight, type LabNode, type LabWorld } from "../../src/lab/worlds/world.ts";
+import type { Millis, NodeId, RequestId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { type LabAction, isRequest } from "./model/worlds/actions.ts";
+import { defaultLabOptions, type LabOptions } from "./model/worlds/options.ts";
+import type { Calls } from "./model/tables/calls.ts";
+import type { RunLink } from "./model/time/run-link.ts";
+import { Timeline } from "./model/time/timeline.ts";
+import type { LabTime } from "./model/time/lab-time.ts";
+import { LabError, isServing, type Flight, type LabNode, type LabWorld } from "./model/worlds/world.ts";
 import { nodeMarks } from "../components/node-marks.ts";
 import { type Lesson, type Move, setupOf } from "./lessons/lesson.ts";
 import type { SeedVisit } from "./seeds/seed-visit.ts";

@@ -1,6 +1,6 @@
 /** What the page `#/try` knows about its three nodes at one moment, and what follows from it. */
 
-import { type Clock, type DvvSet, EMPTY, equal, sync } from "../../src/core/replica/dvvset.ts";
+import { type Clock, type DvvSet, EMPTY, equal, sync } from "../../src/core/dynamo/replica/dvvset.ts";
 import { type Cart, decodeCart, reconciledQuantities } from "../../src/reconcile/cart.ts";
 import { type Flight, type Link, NODES, type NodeName, nameOf, sidesOf } from "./network.ts";
 

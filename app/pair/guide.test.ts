@@ -3,7 +3,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../src/base/testing/sample.ts";
-import { LeapingClock } from "../../src/driver/leaping-clock.ts";
+import { LeapingClock } from "../../src/host/driver/leaping-clock.ts";
 import { BOOKS, booksIn, versionsAt } from "./cluster-state.ts";
 import { stepOf } from "./guide.ts";
 import { LINKS, NODES, type NodeName, TRAVEL_MS } from "./network.ts";

@@ -4,13 +4,13 @@
  * once.
  */
 
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Message } from "../../src/core/protocol/message.ts";
-import { type DvvSet, descends } from "../../src/core/replica/dvvset.ts";
-import { MemoryHub, MemoryTransport, type MemoryTransportOptions } from "../../src/driver/memory-transport.ts";
-import type { Clock } from "../../src/driver/ports.ts";
-import type { StoreTransport } from "../../src/store/parts.ts";
-import { decodeMessage } from "../../src/wire/codec.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../src/core/dynamo/protocol/message.ts";
+import { type DvvSet, descends } from "../../src/core/dynamo/replica/dvvset.ts";
+import { MemoryHub, MemoryTransport, type MemoryTransportOptions } from "../../src/host/driver/memory-transport.ts";
+import type { Clock } from "../../src/host/driver/ports.ts";
+import type { StoreTransport } from "../../src/client/store/parts.ts";
+import { decodeMessage } from "../../src/host/wire/codec.ts";
 
 export const NODES = ["A", "B", "C"] as const;
 export type NodeName = (typeof NODES)[number];

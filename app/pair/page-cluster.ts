@@ -4,10 +4,10 @@
  */
 
 import { Prng } from "../../src/base/prng.ts";
-import { parametersFrom } from "../../src/core/protocol/config.ts";
-import { EMPTY } from "../../src/core/replica/dvvset.ts";
-import { MemoryStorage } from "../../src/driver/memory-storage.ts";
-import type { Clock } from "../../src/driver/ports.ts";
+import { parametersFrom } from "../../src/core/dynamo/protocol/config.ts";
+import { EMPTY } from "../../src/core/dynamo/replica/dvvset.ts";
+import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
+import type { Clock } from "../../src/host/driver/ports.ts";
 import { type Cart, CartWriter, EMPTY_CART } from "../../src/reconcile/cart.ts";
 import { decodeCart, encodeCart, reconcileCarts, setCopies } from "../../src/reconcile/cart.ts";
 import { TabringStore } from "../../src/store.ts";

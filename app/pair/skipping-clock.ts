@@ -1,6 +1,6 @@
 /** A real-time clock that can skip ahead, so that the visitor need not wait the seconds that nodes take to join. */
 
-import type { Clock } from "../../src/driver/ports.ts";
+import type { Clock } from "../../src/host/driver/ports.ts";
 
 /** Far below the nodes' timeouts, so that no node takes a skip for a failure. */
 const SKIP_MS = 100;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import fc from "fast-check";
-import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
+import { REFUSED, REPAIRED } from "../../src/client/open/testing/invite-variants.ts";
 import { fragmentOf, newInvite, parseInvite, projectedPlaceIn, readInvite } from "./invite.ts";
 
 test("an invite survives encoding as a link and pasting with text around it", () => {

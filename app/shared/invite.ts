@@ -14,7 +14,7 @@
  */
 
 import { toBase64Url } from "../../src/base/base64.ts";
-import { CUT_OFF, type LinkFault, findLink } from "../../src/open/invite-text.ts";
+import { CUT_OFF, type LinkFault, findLink } from "../../src/client/open/invite-text.ts";
 
 export interface Invite {
   /** 1 to 64 characters of a-z, A-Z, 0-9, `-` and `_`. */

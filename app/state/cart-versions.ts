@@ -5,7 +5,7 @@
  */
 
 import type { GetResult } from "../../src/api.ts";
-import type { Dot } from "../../src/core/replica/dvvset.ts";
+import type { Dot } from "../../src/core/dynamo/replica/dvvset.ts";
 import { decodeCart, MalformedCartError, type Cart } from "../../src/reconcile/cart.ts";
 import { observedRemoveCart, type ObservedCart } from "../../src/reconcile/observed-remove-cart.ts";
 

@@ -14,7 +14,7 @@
 
 import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/api.ts";
 import { NotReadyError, QuorumError } from "../../src/base/errors.ts";
-import { SINGLE_USE } from "../../src/core/protocol/identifiers.ts";
+import { SINGLE_USE } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";
 import { defaultCartStrategy, QUANTITY_MAX, type CartStrategy } from "../../src/reconcile/cart-names.ts";
 import {

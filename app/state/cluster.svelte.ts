@@ -8,10 +8,10 @@
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
 import { LatestMap } from "../../src/base/bounded-map.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
-import type { Note } from "../../src/core/protocol/effect.ts";
-import { MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
-import { serveAccessCalls } from "../../src/bindings/access-relay.ts";
-import { serveKeyReports } from "../../src/bindings/key-reports.ts";
+import type { Note } from "../../src/core/dynamo/protocol/effect.ts";
+import { MEMBERS_MAX, type NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
+import { serveKeyReports } from "../../src/client/bindings/key-reports.ts";
 import { type Invite, isLight } from "../shared/invite.ts";
 import { LabDoor } from "../lab/tabs/lab-door.ts";
 import { rememberInvite, rememberTabFact, tabFact } from "../shared/remembered.ts";

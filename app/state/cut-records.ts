@@ -4,8 +4,8 @@
  */
 
 import * as v from "valibot";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Cut } from "../../src/driver/cut-keeper.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Cut } from "../../src/host/driver/cut-keeper.ts";
 import { nodeSchema, sideSchema } from "./fault-channel.ts";
 
 const cutRecord = v.object({

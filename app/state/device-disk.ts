@@ -6,7 +6,7 @@
  */
 
 import { openDB, type IDBPDatabase } from "idb";
-import type { DeviceEntry } from "../../src/driver/device-disk.ts";
+import type { DeviceEntry } from "../../src/host/driver/device-disk.ts";
 import { SideStorage } from "./side-storage.ts";
 import { tabCutOf } from "./tab-cut.ts";
 

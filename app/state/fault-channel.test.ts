@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import fc from "fast-check";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { FaultChannel, parseFaultMessage } from "./fault-channel.ts";
 
 const A = "a".repeat(32) as NodeId;

@@ -6,7 +6,7 @@
  */
 
 import * as v from "valibot";
-import { isNodeId, MEMBERS_MAX, type NodeId } from "../../src/core/protocol/identifiers.ts";
+import { isNodeId, MEMBERS_MAX, type NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 
 export type Sides = readonly [readonly NodeId[], readonly NodeId[]];
 

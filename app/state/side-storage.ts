@@ -6,7 +6,7 @@
  * Limits: the chunks of files are not copied, and neither is anything else if the disk is full.
  */
 
-import type { DeviceDisk, DeviceEntry } from "../../src/driver/device-disk.ts";
+import type { DeviceDisk, DeviceEntry } from "../../src/host/driver/device-disk.ts";
 
 /** These names sort after the range that a read of all shared entries covers. */
 const PRIVATE = "\uffff\uffffcut/";

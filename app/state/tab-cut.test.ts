@@ -1,9 +1,9 @@
 /** The tabs of one browser, with Web Storage and the device's disk in memory, and without Web Locks. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Cut } from "../../src/driver/cut-keeper.ts";
-import { type DeviceEntry, MemoryDevice } from "../../src/driver/device-disk.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Cut } from "../../src/host/driver/cut-keeper.ts";
+import { type DeviceEntry, MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { TabCut } from "./tab-cut.ts";
 
 const [A, B, C, D] = ["a", "b", "c", "d"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId, NodeId];

@@ -6,9 +6,9 @@
  * cut ends after RELOAD_MS, and the tabs that are not cut deliver its writes.
  */
 
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Cut, CutKeeper, KeptNode } from "../../src/driver/cut-keeper.ts";
-import type { DeviceDisk } from "../../src/driver/device-disk.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Cut, CutKeeper, KeptNode } from "../../src/host/driver/cut-keeper.ts";
+import type { DeviceDisk } from "../../src/host/driver/device-disk.ts";
 import { rememberTabFact, tabFact } from "../shared/tab-facts.ts";
 import { type CutRecord, CutRecords, cutOfGroup } from "./cut-records.ts";
 import { randomHex } from "./hash.ts";

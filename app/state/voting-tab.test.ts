@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { NodeInfo } from "../../src/api.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { fragmentOf, newInvite, parseInvite } from "../shared/invite.ts";
 import { replacement, spareShortage, voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";
 

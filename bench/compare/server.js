@@ -17,7 +17,7 @@ async function addressOf(server, protocol = "ws") {
 
 async function tabring(capacity) {
   const { startServer } = await import(
-    new URL("dist/signaling/store-server.js", new URL("../..", import.meta.url)).href
+    new URL("dist/src/server/store-server.js", new URL("../..", import.meta.url)).href
   );
   return (await startServer({ ...LOCAL, dataFolder: "data", capacity })).invite;
 }

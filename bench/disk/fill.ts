@@ -5,14 +5,21 @@
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type * as DataFolder from "../../signaling/storage/data-folder.ts";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
-import { type Digest, type Leaf, addDigests, leafOf, recordDigest } from "../../src/core/repair/merkle-forest.ts";
-import { keyOfRecord, positionOf, recordAddress } from "../../src/core/ring/address.ts";
-import { defaultParameters } from "../../src/core/protocol/config.ts";
-import { LeafJournal } from "../../src/driver/leaf-journal.ts";
-import type { StorageWrite } from "../../src/driver/ports.ts";
-import { decodeRecord } from "../../src/wire/record.ts";
+import type * as DataFolder from "../../src/server/storage/data-folder.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
+import {
+  type Digest,
+  type Leaf,
+  addDigests,
+  leafOf,
+  recordDigest,
+} from "../../src/core/dynamo/repair/merkle-forest.ts";
+import { keyOfRecord, positionOf, recordAddress } from "../../src/core/dynamo/ring/address.ts";
+import { defaultParameters } from "../../src/core/dynamo/protocol/config.ts";
+import { LeafJournal } from "../../src/host/driver/leaf-journal.ts";
+import type { StorageWrite } from "../../src/host/driver/ports.ts";
+import { decodeRecord } from "../../src/host/wire/record.ts";
+import { pathIn } from "../../tool/record/checkout-paths.mjs";
 
 const COMMIT_BYTES = 8 * 1_048_576;
 const EVERYTHING = { after: "", before: "\uffff", countMax: 10_000, bytesMax: 1e9 };
@@ -22,7 +29,7 @@ export const fileName = (index: number): string => `file-${index}`;
 
 /** Adds the keys and files from number 1 on. The checkout's own package writes them, in its own format. */
 export async function fill(checkout: string, dataFolder: string, keys: number, files: number): Promise<void> {
-  const module = pathToFileURL(join(checkout, "dist/signaling/storage/data-folder.js")).href;
+  const module = pathToFileURL(join(checkout, pathIn(checkout, "dist/src/server/storage/data-folder.js"))).href;
   const { openDataFolder } = (await import(module)) as typeof DataFolder;
   const { storage } = await openDataFolder({ dataFolder, dataBytesMax: Number.MAX_SAFE_INTEGER });
   try {

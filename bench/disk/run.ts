@@ -16,12 +16,12 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { VERIFY_FIRST_MS } from "../../signaling/storage/file-storage.ts";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { VERIFY_FIRST_MS } from "../../src/server/storage/file-storage.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import type { Store } from "../../src/api.ts";
 import { Prng } from "../../src/base/prng.ts";
 import type * as FilesModule from "../../src/files.ts";
-import type * as ClientModule from "../../src/node/index.ts";
+import type * as ClientModule from "../../src/client/node/index.ts";
 import { Scope } from "../scope.ts";
 import { fileName, fill, keyName } from "./fill.ts";
 

@@ -56,7 +56,7 @@ if (given.write && (given.stun || given.sources)) refuse("The manual shows the p
 const cases = CASES.filter(({ name }) => starts.some((start) => name.startsWith(start)));
 if (given.sources && cases.some(({ name }) => /^(visits|homes|first-list)/.test(name)))
   refuse("With --sources a page is split into dozens of files, which distorts visits, homes and first-list.");
-if (!existsSync(join(checkout, "signaling/store-server.ts"))) refuse(`${checkout} is not a checkout of Tabring.`);
+if (!existsSync(join(checkout, "signaling/main.ts"))) refuse(`${checkout} is not a checkout of Tabring.`);
 if (process.platform !== "linux" || process.getuid?.() !== 0)
   refuse("This benchmark creates network namespaces, so it needs Linux and root.");
 const missing = ["unshare", "nsenter", "ip", "sysctl", "python3", "openssl"].filter(

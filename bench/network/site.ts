@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build } from "vite";
+import { pathIn } from "../../tool/record/checkout-paths.mjs";
 
 /** The server's address in each measurement's own network. The range is reserved for benchmarks (RFC 2544). */
 export const HOST = "198.18.0.1";
@@ -51,5 +52,5 @@ export async function buildSite(
   const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem`;
   const subject = ["-subj", `/CN=${HOST}`, "-addext", `subjectAltName=IP:${HOST}`];
   execFileSync("openssl", [...request.split(" "), ...subject], { cwd: folder, stdio: "pipe" });
-  return { folder, server: moduleOf("signaling/store-server") };
+  return { folder, server: moduleOf(pathIn(checkout, "src/server/store-server")) };
 }

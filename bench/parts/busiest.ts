@@ -1,8 +1,8 @@
 /** How the work of the busiest node falls as a simulated ring grows. The counts are the same on every machine. */
 
 import { DynamoNode } from "../../src/core/dynamo-node.ts";
-import { defaultConfig } from "../../src/core/protocol/config.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { defaultConfig } from "../../src/core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { Simulator } from "../../src/sim/world/simulator.ts";
 import { calmNetwork } from "../../src/sim/world/virtual-network.ts";
 import { calmStorage } from "../../src/sim/world/virtual-storage.ts";

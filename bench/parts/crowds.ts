@@ -1,8 +1,8 @@
 /** Rings of many tabs with the real link limit, on virtual time. The counts are the same on every machine. */
 
-import { defaultConfig } from "../../src/core/protocol/config.ts";
-import { json } from "../../src/store/json.ts";
-import { ModelledTabs } from "../../src/testing/modelled-tabs.ts";
+import { defaultConfig } from "../../src/core/dynamo/protocol/config.ts";
+import { json } from "../../src/client/store/json.ts";
+import { ModelledTabs } from "../../src/client/testing/modelled-tabs.ts";
 import type { TabringStore } from "../../src/store.ts";
 import { range } from "../items.ts";
 import type { Job } from "../rounds.ts";

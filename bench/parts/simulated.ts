@@ -1,11 +1,11 @@
 /** Rings of simulated nodes. Counts are the same on every machine; times are those of the nodes' steps in Node. */
 
 import { DynamoNode } from "../../src/core/dynamo-node.ts";
-import { digestOf } from "../../src/core/ring/ring.ts";
+import { digestOf } from "../../src/core/dynamo/ring/ring.ts";
 import { Simulator } from "../../src/sim/world/simulator.ts";
 import { calmNetwork } from "../../src/sim/world/virtual-network.ts";
 import { calmStorage } from "../../src/sim/world/virtual-storage.ts";
-import { encodeMessage } from "../../src/wire/codec.ts";
+import { encodeMessage } from "../../src/host/wire/codec.ts";
 import { range } from "../items.ts";
 import type { Job } from "../rounds.ts";
 import { SimulatedRing } from "../simulated-ring.ts";

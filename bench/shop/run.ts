@@ -10,7 +10,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Page } from "@playwright/test";
 import { chromiumLaunch } from "../../e2e/support/browser.ts";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { openDevice } from "../compare/devices.ts";
 import { medians, sum } from "../figures.ts";
 import { range } from "../items.ts";

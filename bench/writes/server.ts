@@ -2,12 +2,13 @@
 
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type * as Server from "../../signaling/store-server.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import type * as Server from "../../src/server/store-server.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
+import { pathIn } from "../../tool/record/checkout-paths.mjs";
 
 const [checkout, dataFolder] = process.argv.slice(2) as [string, string];
 const { startServer } = (await import(
-  pathToFileURL(join(checkout, "signaling/store-server.ts")).href
+  pathToFileURL(join(checkout, pathIn(checkout, "src/server/store-server.ts"))).href
 )) as typeof Server;
 const { store, invite, address } = await startServer({ port: 0, capacity: 1, dataFolder });
 await store.ready();

@@ -5,7 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import type { PageState, Shown } from "../../app/checker-page/page-state.ts";
-import { answerText } from "../../signaling/http/static-files.ts";
+import { answerText } from "../../src/server/http/static-files.ts";
 import { builtFolder } from "../built-folder.ts";
 import type { Call } from "../command.ts";
 import { type LocalPage, serveLocalPage } from "../local-page.ts";

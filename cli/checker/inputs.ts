@@ -4,7 +4,7 @@ import { existsSync, statSync } from "node:fs";
 import { parse, resolve } from "node:path";
 import { isExerciseId } from "../../app/lab/exercises/titles.ts";
 import { savedText } from "../../app/shared/saved-text.ts";
-import { readUserFile } from "../../signaling/user-files.ts";
+import { readUserFile } from "../../src/server/user-files.ts";
 import { usageFailure } from "../arguments.ts";
 import type { Call } from "../command.ts";
 

@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { FaultRunner, type Injection, type Lane, type NamedFault } from "../../playwright/fault-runner.ts";
 import { unreachable } from "../../src/base/assert.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { Tab } from "../support/tabs.ts";
 import type { LogFile } from "./history.ts";
 import type { Stage } from "./stage.ts";

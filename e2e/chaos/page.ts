@@ -4,8 +4,8 @@
  */
 
 import { type GetOptions, type GetResult, openStore } from "../../src/index.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { JOURNAL_LIMITS } from "../../src/driver/journal.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { JOURNAL_LIMITS } from "../../src/host/driver/journal.ts";
 import type { Bytes, Refusal } from "../support/tabs.ts";
 import { BankPage } from "./bank/bank-page.ts";
 import type { Write } from "./history.ts";

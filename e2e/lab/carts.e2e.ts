@@ -1,7 +1,7 @@
 /** Tests the Carts panel: two shoppers make siblings, and the panel shows their union. */
 
 import { type Page, expect } from "@playwright/test";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { assertAccessible, look, pass, test } from "../support/lab-page.ts";
 
 let page: Page;

@@ -1,9 +1,9 @@
 /** Tests the two pictures that students read: the space-time diagram, and the walk from a key to its owners. */
 
 import { expect } from "@playwright/test";
-import { encodeRun } from "../../src/lab/time/run-link.ts";
-import type { DoneAct } from "../../src/lab/time/timeline.ts";
-import { defaultLabOptions } from "../../src/lab/worlds/options.ts";
+import { encodeRun } from "../../app/lab/model/time/run-link.ts";
+import type { DoneAct } from "../../app/lab/model/time/timeline.ts";
+import { defaultLabOptions } from "../../app/lab/model/worlds/options.ts";
 import { assertAccessible, pass, test } from "../support/lab-page.ts";
 
 const key = "notes/ben";

@@ -20,7 +20,7 @@ import {
 import { taskTitle } from "../../app/lab/homework/tasks.ts";
 import { rightChoices, runFor } from "../../app/lab/homework/testing/answers.ts";
 import type { Move } from "../../app/lab/lessons/lesson.ts";
-import { decodeRun, encodeRun } from "../../src/lab/time/run-link.ts";
+import { decodeRun, encodeRun } from "../../app/lab/model/time/run-link.ts";
 import { assertAccessible, test } from "../support/lab-page.ts";
 
 const KEY = "0123456789abcdef01234567";

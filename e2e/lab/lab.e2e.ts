@@ -5,8 +5,8 @@
 
 import { gzipSync } from "node:zlib";
 import { type Page, expect } from "@playwright/test";
-import type { Key, NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { LabNode, LabWorld } from "../../src/lab/worlds/world.ts";
+import type { Key, NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabNode, LabWorld } from "../../app/lab/model/worlds/world.ts";
 import { chooseNode, look, pass, test } from "../support/lab-page.ts";
 
 declare global {

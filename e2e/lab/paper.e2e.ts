@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { type Page, expect } from "@playwright/test";
-import type { PaperResults } from "../../src/paper/figures/results.ts";
+import type { PaperResults } from "../../src/sim/paper/figures/results.ts";
 import { assertAccessible, assertWidth, numbersOf, test } from "../support/lab-page.ts";
 
 const results = JSON.parse(

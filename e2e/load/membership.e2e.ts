@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "@playwright/test";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
 import { type Tab, waitUntil } from "../support/tabs.ts";
 

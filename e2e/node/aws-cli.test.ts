@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 
 const SCRIPT = fileURLToPath(new URL("../support/first-table.sh", import.meta.url));
 const hasCli = spawnSync("aws", ["--version"]).status === 0;

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { test } from "vitest";
 import { inviteOf } from "../../cli/link-source.ts";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { notes, world } from "../support/server-world.ts";
 
 const SCRIPT = fileURLToPath(new URL("../../deploy/backup.sh", import.meta.url));

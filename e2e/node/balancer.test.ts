@@ -6,9 +6,9 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type TestContext, expect, test } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
-import type { ServerOptions, TabringServer } from "../../signaling/store-server.ts";
-import { lightId } from "../../src/browser/light-ids.ts";
-import { INTERNALS } from "../../src/store/internals.ts";
+import type { ServerOptions, TabringServer } from "../../src/server/store-server.ts";
+import { lightId } from "../../src/host/browser/light-ids.ts";
+import { INTERNALS } from "../../src/client/store/internals.ts";
 import { freePort } from "../support/proxy-programs.ts";
 import { notes, until, world } from "../support/server-world.ts";
 

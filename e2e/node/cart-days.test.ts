@@ -6,7 +6,7 @@ import { expect, test, vi } from "vitest";
 import { sample } from "../../src/base/testing/sample.ts";
 import { CartState } from "../../app/state/cart.svelte.ts";
 import { DeviceDisk } from "../../app/state/device-disk.ts";
-import { MemoryDevice } from "../../src/driver/device-disk.ts";
+import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 
 const DEVICES = ["laptop", "laptop", "phone"];

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { type TestContext, describe, test } from "vitest";
 import { WebSocket } from "ws";
-import { newCertificate } from "../../signaling/http/certificate.ts";
-import type { ServerOptions } from "../../signaling/store-server.ts";
+import { newCertificate } from "../../src/server/http/certificate.ts";
+import type { ServerOptions } from "../../src/server/store-server.ts";
 import { CommandRun } from "../../cli/testing/command-run.ts";
 import type { Store } from "../../src/api.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { linked, notes, until, world } from "../support/server-world.ts";
 
 async function cluster({ onTestFinished }: TestContext, options: ServerOptions = {}) {

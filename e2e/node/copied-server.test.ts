@@ -3,7 +3,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test, vi } from "vitest";
-import { saveSnapshot } from "../../signaling/storage/snapshot.ts";
+import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
 import { holdsAll, linked, notes, world } from "../support/server-world.ts";
 
 test("a copy serves its data, and dials no other server until its mark is removed", async (context) => {

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
-import { COUNTERS, addOne, keyOf } from "../../src/dynamodb/testing/requests.ts";
+import { COUNTERS, addOne, keyOf } from "../../src/client/dynamodb/testing/requests.ts";
 import { dynamodbFaults } from "../../src/testing.ts";
-import { startServer } from "../../signaling/store-server.ts";
-import { startDynamoDbDev } from "../../signaling/dynamodb/dev-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
+import { startDynamoDbDev } from "../../src/server/dynamodb/dev-server.ts";
 
 async function start() {
   const dev = await startDynamoDbDev({ port: 0 });

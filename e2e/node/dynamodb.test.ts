@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, test } from "vitest";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { COUNTERS, countedAdd, keyOf } from "../../src/dynamodb/testing/requests.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { COUNTERS, countedAdd, keyOf } from "../../src/client/dynamodb/testing/requests.ts";
 
 const VARIABLES =
   /^AWS_ENDPOINT_URL_DYNAMODB=(.+)\n.+\nAWS_REGION=(.+)\nAWS_ACCESS_KEY_ID=(.+)\nAWS_SECRET_ACCESS_KEY=(.+)\n/m;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { openStore } from "tabring";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import { startServer } from "../../signaling/store-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
 import { record } from "../../src/crdt.ts";
 import { files } from "../../src/files.ts";
 

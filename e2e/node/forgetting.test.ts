@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import { type ServerOptions, startServer } from "../../signaling/store-server.ts";
+import { type ServerOptions, startServer } from "../../src/server/store-server.ts";
 
 async function folder() {
   const dataFolder = await mkdtemp(join(tmpdir(), "tabring-forgetting-"));

@@ -9,14 +9,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { WebRtcTransport } from "../../src/browser/webrtc-transport.ts";
-import { defaultConfig } from "../../src/core/protocol/config.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { WebRtcTransport } from "../../src/host/browser/webrtc-transport.ts";
+import { defaultConfig } from "../../src/core/dynamo/protocol/config.ts";
 import { QuorumError } from "../../src/base/errors.ts";
-import type { Key, NodeId, OperationId } from "../../src/core/protocol/identifiers.ts";
-import { Driver } from "../../src/driver/driver.ts";
-import { MemoryStorage } from "../../src/driver/memory-storage.ts";
-import type { Clock } from "../../src/driver/ports.ts";
+import type { Key, NodeId, OperationId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { Driver } from "../../src/host/driver/driver.ts";
+import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
+import type { Clock } from "../../src/host/driver/ports.ts";
 
 const clock: Clock = {
   now: () => performance.now(),

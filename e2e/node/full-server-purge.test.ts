@@ -1,9 +1,9 @@
 /** A purge on a server at its data limit. The disk is in memory, so that the server can run in virtual time. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { MemoryStorage } from "../../src/driver/memory-storage.ts";
+import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
-import { BUCKET_STORES, DataLimit, bytesOf, judgeCommits } from "../../signaling/storage/data-limit.ts";
+import { BUCKET_STORES, DataLimit, bytesOf, judgeCommits } from "../../src/server/storage/data-limit.ts";
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `k${i}`);
 

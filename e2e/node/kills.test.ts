@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { openDataFolder } from "../../signaling/storage/data-folder.ts";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { LOG, recordedFiles, withCommits } from "../../signaling/testing/released-folder.ts";
+import { openDataFolder } from "../../src/server/storage/data-folder.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { LOG, recordedFiles, withCommits } from "../../src/server/testing/released-folder.ts";
 import { Prng } from "../../src/base/prng.ts";
-import { type Context, type Store, openStore, parseInvite } from "../../src/node/index.ts";
+import { type Context, type Store, openStore, parseInvite } from "../../src/client/node/index.ts";
 import { FULL } from "../support/full.ts";
 
 const KILLS = FULL ? 25 : 3;

@@ -3,11 +3,11 @@
 import { describe, expect, test, vi } from "vitest";
 import { randomBytes } from "node:crypto";
 import { WebSocket } from "ws";
-import { WebRtcTransport, type WebRtcTransportOptions } from "../../src/browser/webrtc-transport.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { Clock, TransportHandlers } from "../../src/driver/ports.ts";
-import { describeTransportContract } from "../../src/driver/testing/transport-contract.ts";
-import { SeedTransport } from "../../signaling/node/seed-transport.ts";
+import { WebRtcTransport, type WebRtcTransportOptions } from "../../src/host/browser/webrtc-transport.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { Clock, TransportHandlers } from "../../src/host/driver/ports.ts";
+import { describeTransportContract } from "../../src/host/driver/testing/transport-contract.ts";
+import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
 import { type RunningServer, startSignaling } from "../../signaling/server.ts";
 
 const clock: Clock = {

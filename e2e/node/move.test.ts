@@ -8,10 +8,10 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { type TestContext, test } from "vitest";
 import { WebSocket } from "ws";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import type { Invite, Store } from "../../src/api.ts";
-import { MemoryDevice } from "../../src/driver/device-disk.ts";
-import { parseInvite } from "../../src/open/invite.ts";
+import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
+import { parseInvite } from "../../src/client/open/invite.ts";
 import { holdsAll, notes, until, world } from "../support/server-world.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -10,12 +10,12 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type TestContext, describe, test, vi } from "vitest";
 import * as Y from "yjs";
-import { newCertificate } from "../../signaling/http/certificate.ts";
+import { newCertificate } from "../../src/server/http/certificate.ts";
 import { add, counter } from "../../src/crdt.ts";
 import * as inPage from "../../src/index.ts";
-import * as inNode from "../../src/node/index.ts";
+import * as inNode from "../../src/client/node/index.ts";
 import { presence } from "../../src/presence.ts";
-import { archiveOf } from "../../src/store/backup/testing/archives.ts";
+import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import { TabringProvider } from "../../src/yjs.ts";
 import { holdsAll, linked, notes, until, world } from "../support/server-world.ts";
 

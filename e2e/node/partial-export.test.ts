@@ -6,7 +6,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
 import type { Store } from "../../src/api.ts";
 import * as limits from "../../src/base/limits.ts";
-import { archiveOf } from "../../src/store/backup/testing/archives.ts";
+import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import { testCluster } from "../../src/testing.ts";
 import { notes, world } from "../support/server-world.ts";
 

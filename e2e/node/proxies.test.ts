@@ -9,8 +9,8 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { test } from "vitest";
-import { COUNTERS } from "../../src/dynamodb/testing/requests.ts";
-import { inviteLink, parseInvite } from "../../src/open/invite.ts";
+import { COUNTERS } from "../../src/client/dynamodb/testing/requests.ts";
+import { inviteLink, parseInvite } from "../../src/client/open/invite.ts";
 import { findProxy, freePort, nginxConfiguration } from "../support/proxy-programs.ts";
 import { notes, world } from "../support/server-world.ts";
 

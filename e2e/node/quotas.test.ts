@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { openStore } from "tabring";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import { type TabringServer, startServer } from "../../src/server/store-server.ts";
 
 async function newFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "tabring-quota-"));

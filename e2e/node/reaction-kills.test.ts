@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import type { Invite } from "../../src/api.ts";
 import { until, world } from "../support/server-world.ts";
 

@@ -3,13 +3,13 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { FileStorage } from "../../signaling/storage/file-storage.ts";
-import type { TabringServer } from "../../signaling/store-server.ts";
-import { pageClock } from "../../src/browser/page-clock.ts";
+import { FileStorage } from "../../src/server/storage/file-storage.ts";
+import type { TabringServer } from "../../src/server/store-server.ts";
+import { pageClock } from "../../src/host/browser/page-clock.ts";
 import type * as crdt from "../../src/crdt.ts";
-import { MemoryHub } from "../../src/driver/memory-transport.ts";
+import { MemoryHub } from "../../src/host/driver/memory-transport.ts";
 import * as version5 from "../../src/sim/older-builds/version-5.js";
-import type { version3 } from "../../src/testing/recorded-store.ts";
+import type { version3 } from "../../src/client/testing/recorded-store.ts";
 import { numbers, order, shop } from "../support/reaction-shop.ts";
 
 const RELEASE_0_4 = version5 as unknown as typeof version3 & { readonly crdt: typeof crdt };

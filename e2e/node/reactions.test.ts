@@ -3,8 +3,8 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { FileStorage } from "../../signaling/storage/file-storage.ts";
-import { reaction } from "../../signaling/store-server.ts";
+import { FileStorage } from "../../src/server/storage/file-storage.ts";
+import { reaction } from "../../src/server/store-server.ts";
 import { ORDERS, numbers, order, orders, shop } from "../support/reaction-shop.ts";
 import { holdsAll, until } from "../support/server-world.ts";
 

@@ -11,7 +11,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { counter, record } from "../../src/crdt.ts";
 import { files } from "../../src/files.ts";
 import { type Store, openStore } from "../../src/index.ts";
-import { parseValue } from "../../src/testing/recorded-values.ts";
+import { parseValue } from "../../src/client/testing/recorded-values.ts";
 import { PageSocket } from "../support/page-socket.ts";
 import { recordedFolder } from "../support/recorded-folder.ts";
 

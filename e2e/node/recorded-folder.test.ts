@@ -4,15 +4,15 @@ import { readdir } from "node:fs/promises";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { expect, onTestFinished, test } from "vitest";
-import { type KeyChange, reaction } from "../../signaling/reactions/reaction.ts";
+import { type KeyChange, reaction } from "../../src/server/reactions/reaction.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
-import { openStore } from "../../src/node/index.ts";
+import { openStore } from "../../src/client/node/index.ts";
 import {
   expectRecordedBuckets,
   expectRecordedTableKinds,
   expectRecordedTables,
   recordedPartitions,
-} from "../../src/testing/recorded-contents.ts";
+} from "../../src/client/testing/recorded-contents.ts";
 import { recordedFolder } from "../support/recorded-folder.ts";
 
 test.each([3, 4, 5, 6])("a folder of version %i keeps its identity and data across a restart", async (version) => {

@@ -3,12 +3,12 @@
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "vitest";
-import { openDataFolder } from "../../signaling/storage/data-folder.ts";
-import type { TabringServer } from "../../signaling/store-server.ts";
+import { openDataFolder } from "../../src/server/storage/data-folder.ts";
+import type { TabringServer } from "../../src/server/store-server.ts";
 import { Client } from "../../signaling/testing/room-client.ts";
 import type { Store } from "../../src/api.ts";
 import { newSealKey } from "../../src/index.ts";
-import { MemoryKeyring } from "../../src/store/access/keyring.ts";
+import { MemoryKeyring } from "../../src/client/store/access/keyring.ts";
 import { idleSockets } from "../support/idle-sockets.ts";
 import { holdsAll, linked, notes, until, world } from "../support/server-world.ts";
 

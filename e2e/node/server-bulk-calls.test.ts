@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { actors } from "../../src/bindings/page-actors.ts";
+import { actors } from "../../src/client/bindings/page-actors.ts";
 import { record } from "../../src/crdt.ts";
-import { json } from "../../src/store/json.ts";
-import { startServer } from "../../signaling/store-server.ts";
+import { json } from "../../src/client/store/json.ts";
+import { startServer } from "../../src/server/store-server.ts";
 
 async function serverStore() {
   const dataFolder = await mkdtemp(join(tmpdir(), "tabring-bulk-"));

@@ -2,13 +2,13 @@
 
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { connectionLimits } from "../../signaling/connection-limits.ts";
-import { SERVER_OPTIONS } from "../../signaling/server-options.ts";
-import { check } from "../../signaling/store-server.ts";
+import { connectionLimits } from "../../src/server/connection-limits.ts";
+import { SERVER_OPTIONS } from "../../src/server/server-options.ts";
+import { check } from "../../src/server/store-server.ts";
 import type { Role, Store } from "../../src/api.ts";
 import { files } from "../../src/files.ts";
-import { INTERNALS, type StoreInternals } from "../../src/store/internals.ts";
-import { configOf } from "../../src/store/parts.ts";
+import { INTERNALS, type StoreInternals } from "../../src/client/store/internals.ts";
+import { configOf } from "../../src/client/store/parts.ts";
 import { testCluster } from "../../src/testing.ts";
 import { type Site, realSite, testSite } from "../support/server-sites.ts";
 import { notes } from "../support/server-world.ts";

@@ -3,8 +3,8 @@
 import { test } from "vitest";
 import { WebSocket } from "ws";
 import type { Store } from "../../src/api.ts";
-import type { WebRtcTransportOptions } from "../../src/browser/webrtc-transport.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { WebRtcTransportOptions } from "../../src/host/browser/webrtc-transport.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { FULL } from "../support/full.ts";
 import { holdsAll, linked, notes, until, world } from "../support/server-world.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../src/core/forgetting/set-aside.ts";
-import { TableCluster } from "../../src/store/tables/testing/table-cluster.ts";
+import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../src/core/extensions/forgetting/set-aside.ts";
+import { TableCluster } from "../../src/client/store/tables/testing/table-cluster.ts";
 import type { Call } from "../../cli/command.ts";
 import { setAside } from "../../cli/set-aside.ts";
 

@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { notes, world } from "../support/server-world.ts";
 
 test("the command exits with status 1 when its database is deleted", async () => {

@@ -6,14 +6,14 @@
 import { afterEach, expect, test } from "vitest";
 import { commonNow } from "../../app/lab/tabs/shared-clock.ts";
 import { type ReporterHost, TabReporter } from "../../app/lab/tabs/tab-reporter.ts";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
-import type { LabAction } from "../../src/lab/worlds/actions.ts";
-import { defaultLabOptions } from "../../src/lab/worlds/options.ts";
-import { requestsIn, storyOf } from "../../src/lab/views/request-waterfall.ts";
-import { SimulatedWorld } from "../../src/lab/worlds/simulated-world.ts";
-import { SpeechReader, sealCall } from "../../src/lab/tabs/tab-reports.ts";
-import { TabRecording } from "../../src/lab/tabs/tab-recording.ts";
-import type { Flight, LabNode, LabWorld } from "../../src/lab/worlds/world.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabAction } from "../../app/lab/model/worlds/actions.ts";
+import { defaultLabOptions } from "../../app/lab/model/worlds/options.ts";
+import { requestsIn, storyOf } from "../../app/lab/model/views/request-waterfall.ts";
+import { SimulatedWorld } from "../../app/lab/model/worlds/simulated-world.ts";
+import { SpeechReader, sealCall } from "../../app/lab/model/tabs/tab-reports.ts";
+import { TabRecording } from "../../app/lab/model/tabs/tab-recording.ts";
+import type { Flight, LabNode, LabWorld } from "../../app/lab/model/worlds/world.ts";
 import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";
 import type { TabringStore } from "../../src/store.ts";
 

@@ -1,12 +1,12 @@
 /** One server grows to three while its tables are too large for writes to wait for the copy. */
 
 import { expect, test } from "vitest";
-import { redundancyOf } from "../../signaling/node/redundancy.ts";
+import { redundancyOf } from "../../src/server/node/redundancy.ts";
 import { DynamoNode } from "../../src/core/dynamo-node.ts";
-import type { Config } from "../../src/core/protocol/config.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { Config } from "../../src/core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { TableSettings } from "../../src/core/tables/table-request.ts";
-import { TablesWatch } from "../../src/driver/tables-watch.ts";
+import { TablesWatch } from "../../src/host/driver/tables-watch.ts";
 import { rateOf } from "../../src/sim/world/lines.ts";
 import { LOG_ONLY, ServerCluster } from "../../src/sim/servers/server-cluster.ts";
 

@@ -3,8 +3,8 @@
 import { beforeAll, expect, test } from "vitest";
 import { recordStore } from "../../playwright/store-recorder.ts";
 import { TraceFile } from "../../playwright/trace-file.ts";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
-import { openTestTrace } from "../../src/lab/tabs/test-trace.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { openTestTrace } from "../../app/lab/model/tabs/test-trace.ts";
 import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";
 
 const OUTCOME = { title: "a test", error: "\u001B[31mIt failed\u001B[39m" };

@@ -10,7 +10,7 @@ import { readFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 
 /** `project` is the folder in which the package is installed. */
 export async function checkContainerRecipe(project: string): Promise<void> {

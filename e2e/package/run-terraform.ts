@@ -9,7 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "tabring-terraform-"));
 process.once("exit", () => rmSync(cwd, { recursive: true, force: true }));

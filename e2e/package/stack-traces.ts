@@ -18,8 +18,8 @@ interface Trace {
 }
 
 const INVALID_LINK: readonly Frame[] = [
-  ["parseArgument", "src/driver/arguments.ts", "new InvalidArgumentError("],
-  ["parseInvite", "src/open/invite.ts", "parseArgument"],
+  ["parseArgument", "src/host/driver/arguments.ts", "new InvalidArgumentError("],
+  ["parseInvite", "src/client/open/invite.ts", "parseArgument"],
 ];
 
 /** Node restores a minified function's name only if its caller is in the same file, so names are not compared. */
@@ -38,8 +38,8 @@ export const MODULE_TRACES: readonly Trace[] = [
       const { stores } = await testCluster(1);
       await stores[0].verifyArchive(new Blob(["This text is not an archive."]));`,
     frames: [
-      ["ArchiveReader.push", "src/wire/archive.ts", "new NotAnArchiveError()"],
-      ["piecesOf", "src/store/backup/archive-source.ts", "push(bytes)"],
+      ["ArchiveReader.push", "src/host/wire/archive.ts", "new NotAnArchiveError()"],
+      ["piecesOf", "src/client/store/backup/archive-source.ts", "push(bytes)"],
     ],
   },
 ];

@@ -3,7 +3,7 @@
 import { createHash, scryptSync } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "@playwright/test";
-import type * as Server from "../../signaling/store-server.ts";
+import type * as Server from "../../src/server/store-server.ts";
 import { record } from "../../src/crdt.ts";
 import type { Store } from "../../src/api.ts";
 import { outside } from "./folders.ts";

@@ -6,9 +6,9 @@ import { expect, test } from "@playwright/test";
 import { outside } from "./folders.ts";
 import { accountOf, enter, kill, post, readGroup, restart, userOf } from "./starter-server.ts";
 
-/** The fault of `signaling/storage/testing/full-disk.ts` for another process. It lasts while `flag` exists. */
+/** The fault of `src/server/storage/testing/full-disk.ts` for another process. It lasts while `flag` exists. */
 function fullDiskCode(flag: string): string {
-  const storage = pathToFileURL(outside("starter/node_modules/tabring/dist/signaling/storage")).href;
+  const storage = pathToFileURL(outside("starter/node_modules/tabring/dist/src/server/storage")).href;
   return `
     import { existsSync } from "node:fs";
     import { Database } from "${storage}/database.js";

@@ -3,8 +3,8 @@
 import { writeFile } from "node:fs/promises";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "@playwright/test";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
-import { openStore, type Store } from "../../src/node/index.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { openStore, type Store } from "../../src/client/node/index.ts";
 import { outside } from "./folders.ts";
 
 let server: ChildServer | undefined;

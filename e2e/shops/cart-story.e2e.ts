@@ -5,7 +5,7 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { parseInvite } from "../../src/open/invite.ts";
+import { parseInvite } from "../../src/client/open/invite.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";

@@ -8,7 +8,7 @@ import { fragmentOf, parseInvite } from "../../app/shared/invite.ts";
 import { answerTo } from "../../app/lab/assignments/assignment.ts";
 import { assignmentNamed } from "../../app/lab/assignments/index.ts";
 import { pausePage } from "../../playwright/renderer.ts";
-import { REFUSED, REPAIRED } from "../../src/open/testing/invite-variants.ts";
+import { REFUSED, REPAIRED } from "../../src/client/open/testing/invite-variants.ts";
 import { Classroom, PHONE, WALL, give, hasArrived, inspect, join, linkOfCode, weakWifi } from "./classroom.ts";
 import { FULL } from "../support/full.ts";
 

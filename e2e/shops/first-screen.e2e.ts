@@ -4,7 +4,7 @@
  */
 
 import { type Locator, expect, test } from "@playwright/test";
-import { serveKeyReports } from "../../src/bindings/key-reports.ts";
+import { serveKeyReports } from "../../src/client/bindings/key-reports.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import type { Tab, Tabs } from "../support/tabs.ts";
 import { assertAccessible } from "../support/lab-page.ts";

@@ -1,7 +1,7 @@
 /** Tests injecting faults into real tabs from the lab. Each fault must take effect in the tab, and can be cleared. */
 
 import { type Page, expect, test } from "@playwright/test";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { FaultName } from "../../src/api.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";

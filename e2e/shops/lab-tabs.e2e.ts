@@ -4,7 +4,7 @@
  */
 
 import { type Locator, type Page, expect, test } from "@playwright/test";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { PAUSED_LAB, chooseNode, look as lookAt, assertAccessible } from "../support/lab-page.ts";

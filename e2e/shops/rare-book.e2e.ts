@@ -4,7 +4,7 @@
  */
 
 import { type Locator, expect, test } from "@playwright/test";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, idsOf } from "../support/tabs.ts";
 import { FULL } from "../support/full.ts";

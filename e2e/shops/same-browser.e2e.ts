@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "../../playwright/index.ts";
-import { parseInvite } from "../../src/open/invite.ts";
+import { parseInvite } from "../../src/client/open/invite.ts";
 import { SHOP, openDevice } from "../support/devices.ts";
 import { type Tab, type Tabs, idsOf, waitUntil } from "../support/tabs.ts";
 import { serveStaticFiles, type StaticFiles } from "../support/static-files.ts";

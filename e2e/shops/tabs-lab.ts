@@ -5,8 +5,8 @@
 
 import { type Page, expect } from "@playwright/test";
 import type { TestServer } from "../../playwright/index.ts";
-import type { Key } from "../../src/core/protocol/identifiers.ts";
-import type { LabAction } from "../../src/lab/worlds/actions.ts";
+import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabAction } from "../../app/lab/model/worlds/actions.ts";
 import type { Tab, Tabs } from "../support/tabs.ts";
 import { look } from "../support/lab-page.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { FRAME_BYTES_MIN } from "../../src/wire/frame.ts";
-import { SIGNALING_PROTOCOL, TEXT_BYTES_MAX } from "../../src/wire/signaling.ts";
+import { FRAME_BYTES_MIN } from "../../src/host/wire/frame.ts";
+import { SIGNALING_PROTOCOL, TEXT_BYTES_MAX } from "../../src/host/wire/signaling.ts";
 import { STORE, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, refusalOf, waitUntil } from "../support/tabs.ts";
 import { Stranger, type StrangerLink } from "../support/stranger.ts";

@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { expect, test } from "@playwright/test";
-import { startServer } from "../../signaling/store-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
 import type { Store } from "../../src/api.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import * as script from "../support/dynamodb-script.ts";
 
 /** The global that the page below defines. */
@@ -48,7 +48,7 @@ test("one script gives the same results in a page and through the endpoint", asy
       await store.table("stock").put({ isbn: "emma" }, { timeoutMs: 60_000 });
     });
     expect(loaded(/core\/tables\/serving\/serving/)).toHaveLength(1);
-    expect(loaded(/src\/(core\/)?dynamodb[./]|big\.js/)).toEqual([]);
+    expect(loaded(/src\/(core\/|client\/)?dynamodb[./]|big\.js/)).toEqual([]);
 
     const inPage = await page.evaluate(async () => {
       const { store, load } = await opened;

@@ -1,4 +1,4 @@
-/** Runs the judge of `src/testing/edits` on real tabs. `TABRING_EDIT_SECONDS` sets for how long new faults begin. */
+/** Runs the judge of `src/sim/stores/edits` on real tabs. `TABRING_EDIT_SECONDS` sets for how long new faults begin. */
 
 import { expect, test } from "../../playwright/index.ts";
 import type { Setup } from "../support/edits-page/editing-run.ts";

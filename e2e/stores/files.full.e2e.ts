@@ -12,7 +12,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { chromium, expect, test } from "@playwright/test";
 import { build } from "esbuild";
-import { startServer } from "../../signaling/store-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
 import { briefLaunch } from "../support/browser.ts";
 
 const BYTES = Number(process.env["TABRING_FILE_MB"] ?? 50) * 1e6;

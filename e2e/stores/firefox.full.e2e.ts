@@ -1,7 +1,7 @@
 /** Tests the shop in Firefox, alone and with Chromium. The tests are only defined if Firefox is installed. */
 
 import { type Tabring, expect, test } from "../../playwright/index.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { addBook, byId, dataOf, divideAndMergeCart, expectCount, openShops } from "../shops/divided-cart.ts";
 import { STORE, openDevice } from "../support/devices.ts";
 import { launch } from "../support/driven-browser.ts";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { FixtureCluster } from "../../playwright/fixture-cluster.ts";
 import { tabringOptionsOf } from "../../playwright/fixture-options.ts";
 import { type AppSetup, type Device, type StartApp, expect, test } from "../../playwright/index.ts";
-import { startServer } from "../../signaling/store-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
 import config from "../support/login-page/playwright.config.ts";
 import { addNote, expectNotes } from "../support/notes.ts";
 

@@ -6,7 +6,7 @@ import type { Route } from "@playwright/test";
 import { WebSocketServer } from "ws";
 import { tabringOptionsOf } from "../../playwright/fixture-options.ts";
 import { type StartApp, expect, test } from "../../playwright/index.ts";
-import { startServer } from "../../signaling/store-server.ts";
+import { startServer } from "../../src/server/store-server.ts";
 import { openShared } from "../support/devices.ts";
 import { app as startApp } from "../support/login-page/app.ts";
 import config from "../support/login-page/playwright.config.ts";

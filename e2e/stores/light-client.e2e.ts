@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "../../playwright/index.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { STORE, openDevice } from "../support/devices.ts";
 import { idsOf, waitUntil } from "../support/tabs.ts";
 

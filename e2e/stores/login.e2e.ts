@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Browser, type Page, chromium, expect, test } from "@playwright/test";
 import { build } from "esbuild";
-import { type TabringServer, startServer } from "../../signaling/store-server.ts";
+import { type TabringServer, startServer } from "../../src/server/store-server.ts";
 // `eraseUser` looks for tables. On a busy machine, Playwright compiles their code more slowly than that call allows.
-import "../../src/driver/table-start.ts";
+import "../../src/host/driver/table-start.ts";
 import { briefLaunch } from "../support/browser.ts";
 
 const PLAIN_HOST = "notes.test";

@@ -7,8 +7,8 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type Page, expect, test } from "@playwright/test";
 import { build } from "vite";
-import { type ServerOptions, type TabringServer, startServer } from "../../signaling/store-server.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { type ServerOptions, type TabringServer, startServer } from "../../src/server/store-server.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 
 const PATIENT = { timeout: 120_000, intervals: [100] };
 const WRITE_EVERY_MS = 200;

@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type BrowserContext, expect, test } from "@playwright/test";
 import { build } from "esbuild";
-import { type TabringServer, startServer } from "../../signaling/store-server.ts";
-import { PROTOCOL_VERSION } from "../../src/core/protocol/protocol-versions.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { type TabringServer, startServer } from "../../src/server/store-server.ts";
+import { PROTOCOL_VERSION } from "../../src/core/dynamo/protocol/protocol-versions.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { Tab } from "../support/tabs.ts";
 
 const BUILDS = {

@@ -4,8 +4,8 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { OUTCOMES } from "../../src/core/load/slow-peers.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { OUTCOMES } from "../../src/core/dynamo/load/slow-peers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { Stage } from "../chaos/stage.ts";
 import { type Tab, waitUntil } from "../support/tabs.ts";
 

@@ -4,10 +4,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "@playwright/test";
-import { saveSnapshot } from "../../signaling/storage/snapshot.ts";
-import { startServer } from "../../signaling/store-server.ts";
-import { check } from "../../src/bindings/checks/check.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
+import { startServer } from "../../src/server/store-server.ts";
+import { check } from "../../src/client/bindings/checks/check.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { serveStaticFiles } from "../support/static-files.ts";
 
 const KEYS = [..."0123456789"];

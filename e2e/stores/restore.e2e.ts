@@ -5,9 +5,9 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Page, expect, test } from "@playwright/test";
-import { saveSnapshot } from "../../signaling/storage/snapshot.ts";
-import { startServer } from "../../signaling/store-server.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
+import { startServer } from "../../src/server/store-server.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { serveStaticFiles } from "../support/static-files.ts";
 
 const add = (page: Page, key: string, item: string) =>

@@ -2,7 +2,7 @@
 
 import { expect, test } from "../../playwright/index.ts";
 import type { Got } from "../../src/api.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { STORE, openDevice } from "../support/devices.ts";
 import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";
 import { type Tab, Tabs } from "../support/tabs.ts";

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "@playwright/test";
-import { inviteLink, parseInvite } from "../../src/open/invite.ts";
+import { inviteLink, parseInvite } from "../../src/client/open/invite.ts";
 import { STORE, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, idsOf, refusalOf, waitUntil } from "../support/tabs.ts";
 

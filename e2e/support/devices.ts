@@ -7,7 +7,7 @@ import { type Browser, test } from "@playwright/test";
 import type { DeviceOptions, Tabring, TabringOptions } from "../../playwright/fixture-api.ts";
 import { FixtureCluster } from "../../playwright/fixture-cluster.ts";
 // The server would load its code for tables during the first request, which times out if Playwright must compile it.
-import "../../src/driver/table-start.ts";
+import "../../src/host/driver/table-start.ts";
 import { TEST_PAGES } from "./store-page/build.ts";
 import { Tabs } from "./tabs.ts";
 

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type BrowserContext, chromium } from "@playwright/test";
-import { ChildServer } from "../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { briefLaunch } from "./browser.ts";
 import { TEST_PAGES } from "./store-page/build.ts";
 import { Tabs } from "./tabs.ts";

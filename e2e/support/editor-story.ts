@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect as quickly } from "@playwright/test";
 import { build } from "esbuild";
-import { startServer } from "../../signaling/store-server.ts";
-import { inviteLink } from "../../src/open/invite.ts";
+import { startServer } from "../../src/server/store-server.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
 import { type DrivenPage, clickIn } from "./driven-page.ts";
 import type { Tab } from "./tabs.ts";
 

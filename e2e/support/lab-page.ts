@@ -19,8 +19,8 @@ import {
   type WebError,
 } from "@playwright/test";
 import type axeCore from "axe-core";
-import { encodeRun } from "../../src/lab/time/run-link.ts";
-import { defaultLabOptions } from "../../src/lab/worlds/options.ts";
+import { encodeRun } from "../../app/lab/model/time/run-link.ts";
+import { defaultLabOptions } from "../../app/lab/model/worlds/options.ts";
 import { type StaticFiles, serveStaticFiles } from "./static-files.ts";
 
 /**

@@ -2,7 +2,7 @@
 
 import { appendFileSync, readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
-import { reaction, startServer } from "../../signaling/store-server.ts";
+import { reaction, startServer } from "../../src/server/store-server.ts";
 import type { Invite } from "../../src/api.ts";
 
 const [dataFolder, port, log, invite] = process.argv.slice(2);

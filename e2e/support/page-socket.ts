@@ -3,7 +3,7 @@
 import { WebSocket } from "ws";
 
 export class PageSocket extends WebSocket {
-  /** A store that adopts a socket repeats its "open" event (`src/browser/early-sockets.ts`). */
+  /** A store that adopts a socket repeats its "open" event (`src/host/browser/early-sockets.ts`). */
   dispatchEvent({ type }: Event): boolean {
     return this.emit(type);
   }

@@ -5,7 +5,7 @@ import { request as forward } from "node:http";
 import { createServer } from "node:https";
 import { type AddressInfo, connect } from "node:net";
 import type { Duplex } from "node:stream";
-import { newCertificate } from "../../signaling/http/certificate.ts";
+import { newCertificate } from "../../src/server/http/certificate.ts";
 
 export interface ReverseProxy {
   readonly port: number;

@@ -7,7 +7,7 @@ import {
   type ServerOptions,
   type TabringServer,
   reaction,
-} from "../../signaling/store-server.ts";
+} from "../../src/server/store-server.ts";
 import { record } from "../../src/crdt.ts";
 import { holdsAll, until, world } from "./server-world.ts";
 

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished } from "vitest";
-import type { ServerOptions } from "../../signaling/server-options.ts";
-import { startServer } from "../../signaling/store-server.ts";
-import { resumeWallClockAfter } from "../../src/testing/recorded-contents.ts";
+import type { ServerOptions } from "../../src/server/server-options.ts";
+import { startServer } from "../../src/server/store-server.ts";
+import { resumeWallClockAfter } from "../../src/client/testing/recorded-contents.ts";
 
 /** Version 3 has only the strings, version 4 ends before `stream`, and version 5 before the guest `later`. */
 interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string> {

@@ -1,9 +1,9 @@
 /** One interface to real servers and to those of `testCluster`, so that the same tests run against both. */
 
 import { onTestFinished, vi } from "vitest";
-import type { ServerOptions, TabringServer } from "../../signaling/store-server.ts";
+import type { ServerOptions, TabringServer } from "../../src/server/store-server.ts";
 import type { GuestInvite, Store } from "../../src/api.ts";
-import { MemoryDevice } from "../../src/driver/device-disk.ts";
+import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { testCluster } from "../../src/testing.ts";
 import { holdsAll, until, world } from "./server-world.ts";
 

@@ -7,18 +7,18 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { WebSocket } from "ws";
 import type { TabringError } from "../../src/base/errors.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { FRAME_BYTES_MIN } from "../../src/wire/frame.ts";
-import type { ProtocolRange } from "../../src/core/protocol/protocol-versions.ts";
-import { Link } from "../../src/wire/link.ts";
-import { decodeRelayPayload, encodeRelayPayload, wrapNodeMessage } from "../../src/wire/link-payload.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { FRAME_BYTES_MIN } from "../../src/host/wire/frame.ts";
+import type { ProtocolRange } from "../../src/core/dynamo/protocol/protocol-versions.ts";
+import { Link } from "../../src/host/wire/link.ts";
+import { decodeRelayPayload, encodeRelayPayload, wrapNodeMessage } from "../../src/host/wire/link-payload.ts";
 import {
   decodeRelay,
   encodeRelay,
   parseServerMessage,
   type ServerMessage,
   SIGNALING_PROTOCOL,
-} from "../../src/wire/signaling.ts";
+} from "../../src/host/wire/signaling.ts";
 import { waitUntil } from "./tabs.ts";
 
 /** A WebSocket to the server's signaling address. */

@@ -1,7 +1,7 @@
 /** Waits for the voters of the tables, in tests with real tabs. */
 
 import { expect } from "@playwright/test";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { Tab } from "./tabs.ts";
 
 /** Waits until the tabs agree on a leader and each tab reaches all `wanted.votes` votes. Returns the leader. */

@@ -4,10 +4,10 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { guestId } from "../../src/core/access/person.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { ticketMessage } from "../../src/wire/join-ticket.ts";
-import { encodeRelay } from "../../src/wire/signaling.ts";
+import { guestId } from "../../src/core/dynamo/protocol/person.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
+import { encodeRelay } from "../../src/host/wire/signaling.ts";
 import { type ServerLimits, startSignaling } from "../server.ts";
 import { Client } from "../testing/room-client.ts";
 

@@ -16,9 +16,9 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import { LatestMap } from "../../src/base/bounded-map.ts";
-import { isGuestId } from "../../src/core/access/person.ts";
-import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
-import { type JoinTicket, memberToken } from "../../src/wire/join-ticket.ts";
+import { isGuestId } from "../../src/core/dynamo/protocol/person.ts";
+import type { Millis, NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { type JoinTicket, memberToken } from "../../src/host/wire/join-ticket.ts";
 import { type Place, type RoomSend, type Rooms, type SocketId, refusal } from "./room.ts";
 
 export interface RoomLimits {

@@ -1,9 +1,9 @@
 /** A guest's node id names its person, so a room must not show it to strangers. */
 
 import { expect, test } from "vitest";
-import { lightId } from "../../src/browser/light-ids.ts";
-import { guestId } from "../../src/core/access/person.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
+import { lightId } from "../../src/host/browser/light-ids.ts";
+import { guestId } from "../../src/core/dynamo/protocol/person.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { type Place, type RoomSend, Rooms } from "./room.ts";
 
 const [STRANGER, MEMBER, GUEST, OTHER_GUEST, LATE_STRANGER] = [1, 2, 3, 4, 5];

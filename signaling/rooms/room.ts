@@ -11,12 +11,12 @@
  * does not grow with their number.
  */
 
-import type { Millis, NodeId } from "../../src/core/protocol/identifiers.ts";
-import type { JoinTicket } from "../../src/wire/join-ticket.ts";
-import type { ServerMessage, SignalingErrorCode } from "../../src/wire/signaling.ts";
-import { ROOM_MEMBERS_MAX } from "../../src/wire/signaling.ts";
-import { mayBeMember } from "../../src/browser/light-ids.ts";
-import { isGuestId } from "../../src/core/access/person.ts";
+import type { Millis, NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { JoinTicket } from "../../src/host/wire/join-ticket.ts";
+import type { ServerMessage, SignalingErrorCode } from "../../src/host/wire/signaling.ts";
+import { ROOM_MEMBERS_MAX } from "../../src/host/wire/signaling.ts";
+import { mayBeMember } from "../../src/host/browser/light-ids.ts";
+import { isGuestId } from "../../src/core/dynamo/protocol/person.ts";
 
 /** The id that the server assigns to a socket. */
 export type SocketId = number;

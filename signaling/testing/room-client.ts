@@ -2,9 +2,9 @@
 
 import { expect } from "vitest";
 import { WebSocket } from "ws";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { ticketMessage } from "../../src/wire/join-ticket.ts";
-import { decodeRelay, parseServerMessage, type ServerMessage } from "../../src/wire/signaling.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
+import { decodeRelay, parseServerMessage, type ServerMessage } from "../../src/host/wire/signaling.ts";
 import type { RunningServer } from "../server.ts";
 
 type Server = Pick<RunningServer, "signalAddress">;

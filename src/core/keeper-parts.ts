@@ -3,8 +3,8 @@
  * chunk, and only if it gives itself a "keeper:" zone.
  */
 
-export { DiskWipe } from "./forgetting/disk-wipe.ts";
-export { Generations } from "./forgetting/generations.ts";
-export { Marking } from "./forgetting/marking.ts";
-export { ServerPair } from "./membership/server-pair.ts";
-export { DiskLists } from "./follow/disk-lists.ts";
+export { DiskWipe } from "./extensions/forgetting/disk-wipe.ts";
+export { Generations } from "./extensions/forgetting/generations.ts";
+export { Marking } from "./extensions/forgetting/marking.ts";
+export { ServerPair } from "./dynamo/membership/server-pair.ts";
+export { DiskLists } from "./extensions/follow/disk-lists.ts";

@@ -1,9 +1,9 @@
 /**
  * A light client sends each request directly to an owner of the key (client-driven coordination: paper, section 6.4).
  * It is not a member: it has no tokens, records or hints, does not appear in gossip, and writes nothing to disk. It
- * cannot create versions either, because that requires an unbroken memory of the key (`replica/mint.ts`), so a member
- * coordinates each get and put. If the client picks the wrong member, that member forwards the request, and the reply
- * shows the client that its view is outdated.
+ * cannot create versions either, because that requires an unbroken memory of the key (`dynamo/replica/mint.ts`), so a
+ * member coordinates each get and put. If the client picks the wrong member, that member forwards the request, and the
+ * reply shows the client that its view is outdated.
  *
  * The host calls a light client like a member (`node.ts`), but gets no storage effects. The client has a new id each
  * time it is opened.
@@ -22,36 +22,36 @@ import { crc32 } from "../base/crc32.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { dispatch, type Handlers } from "../base/dispatch.ts";
 import { Prng } from "../base/prng.ts";
-import type { ListClient } from "./access/list-client.ts";
-import type { OwnStanding } from "./access/own-standing.ts";
-import { isGuestId } from "./access/person.ts";
-import type { PartitionReader } from "./backup/partition-reader.ts";
-import { StatisticsRecorder } from "./statistics/statistics-recorder.ts";
-import { ClientRequests } from "./requests/client-requests.ts";
-import { type Answer, NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
-import type { Config } from "./protocol/config.ts";
-import type { Effect, NodePhase, Note } from "./protocol/effect.ts";
+import type { ListClient } from "./extensions/access/list-client.ts";
+import type { OwnStanding } from "./extensions/access/own-standing.ts";
+import { isGuestId } from "./dynamo/protocol/person.ts";
+import type { PartitionReader } from "./extensions/backup/partition-reader.ts";
+import { StatisticsRecorder } from "./dynamo/statistics/statistics-recorder.ts";
+import { ClientRequests } from "./dynamo/requests/client-requests.ts";
+import { type Answer, NO_ACCESS, NO_TABLES } from "./dynamo/protocol/answer.ts";
+import type { Config } from "./dynamo/protocol/config.ts";
+import type { Effect, NodePhase, Note } from "./dynamo/protocol/effect.ts";
 import type { NodeEvent } from "./protocol/event.ts";
-import { ChannelRouter } from "./channels/channel-router.ts";
-import { Follower } from "./follow/follower.ts";
-import { FailureDetector } from "./membership/failure-detector.ts";
-import { PeerProgress } from "./load/peer-progress.ts";
-import { PeerSender } from "./membership/peer-sender.ts";
-import { AbsentMembers, withRouted } from "./overlay/absent-members.ts";
-import { Forwarding } from "./requests/forwarding.ts";
-import { Hedging } from "./requests/hedging.ts";
-import type { Epoch, Millis, NodeId, RequestId } from "./protocol/identifiers.ts";
-import { type Member, type View, isGone } from "./membership/membership.ts";
-import type { Message } from "./protocol/message.ts";
+import { ChannelRouter } from "./extensions/channels/channel-router.ts";
+import { Follower } from "./extensions/follow/follower.ts";
+import { FailureDetector } from "./dynamo/membership/failure-detector.ts";
+import { PeerProgress } from "./dynamo/load/peer-progress.ts";
+import { PeerSender } from "./dynamo/membership/peer-sender.ts";
+import { AbsentMembers, withRouted } from "./extensions/overlay/absent-members.ts";
+import { Forwarding } from "./dynamo/requests/forwarding.ts";
+import { Hedging } from "./dynamo/requests/hedging.ts";
+import type { Epoch, Millis, NodeId, RequestId } from "./dynamo/protocol/identifiers.ts";
+import { type Member, type View, isGone } from "./dynamo/membership/membership.ts";
+import type { Message } from "./dynamo/protocol/message.ts";
 import type { NodeOptions } from "./node-parts.ts";
 import type { NodeView } from "./node-view.ts";
-import type { StatisticsSnapshot } from "./statistics/statistics.ts";
-import type { Environment } from "./protocol/environment.ts";
-import type { StatisticsCollector } from "./statistics/cluster-statistics.ts";
-import { type TimerName, TimerTable, parseTimerName } from "./protocol/timers.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, reads, sharedVersion } from "./protocol/protocol-versions.ts";
+import type { StatisticsSnapshot } from "./dynamo/statistics/statistics.ts";
+import type { Environment } from "./dynamo/protocol/environment.ts";
+import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics.ts";
+import { type TimerName, TimerTable, parseTimerName } from "./dynamo/protocol/timers.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION, reads, sharedVersion } from "./dynamo/protocol/protocol-versions.ts";
 import type { SavedTables, Tables } from "./tables/tables.ts";
-import { ViewRefresh } from "./membership/view-refresh.ts";
+import { ViewRefresh } from "./dynamo/membership/view-refresh.ts";
 
 const REQUESTS_FROM = 2 ** 32;
 /** The delay before redialling a member whose build does not support light clients. */

@@ -1,16 +1,16 @@
 /** Tests whole members against a guest whose messages are written by hand, so that no client-side check applies. */
 
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Gate } from "./access/gate.ts";
-import type { GuestPass, GuestStanding } from "./access/guest-protocol.ts";
-import { guestId, operationPrefix } from "./access/person.ts";
-import type { Role } from "./access/role.ts";
-import { UsageSheet } from "./access/usage-sheet.ts";
-import { KnownRecords, RANGES_MAX } from "./follow/known-ranges.ts";
-import { FailureDetector } from "./membership/failure-detector.ts";
-import type { Actor, Key, NodeId, OperationId } from "./protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, KnownRanges, Message } from "./protocol/message.ts";
-import type { Clock } from "./replica/dvvset.ts";
+import { Gate } from "./extensions/access/gate.ts";
+import type { GuestPass, GuestStanding } from "./extensions/access/guest-protocol.ts";
+import { guestId, operationPrefix } from "./dynamo/protocol/person.ts";
+import type { Role } from "./extensions/access/role.ts";
+import { UsageSheet } from "./extensions/access/usage-sheet.ts";
+import { KnownRecords, RANGES_MAX } from "./extensions/follow/known-ranges.ts";
+import { FailureDetector } from "./dynamo/membership/failure-detector.ts";
+import type { Actor, Key, NodeId, OperationId } from "./dynamo/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite, KnownRanges, Message } from "./dynamo/protocol/message.ts";
+import type { Clock } from "./dynamo/replica/dvvset.ts";
 import { type Bench, type EventBody, cluster, text, values } from "./testing/node-bench.ts";
 
 const PERSON = "a".repeat(20);

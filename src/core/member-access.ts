@@ -3,35 +3,35 @@
  * this code only if its cluster has roles or guests. Until then, the node drops every message from a guest.
  */
 
-import type { AccessList } from "./access/access-list.ts";
-import { parseJson } from "./access/access-message.ts";
-import { Gate, type GateParts } from "./access/gate.ts";
-import { GuestFollows } from "./access/guest-follows.ts";
-import type { AccessChange, GuestPass, LinkedGuest } from "./access/guest-protocol.ts";
-import { GuestRequests } from "./access/guest-requests.ts";
-import { GuestSessions } from "./access/guest-sessions.ts";
-import { LinkedUsers } from "./access/linked-users.ts";
-import { ListReplication } from "./access/list-replication.ts";
-import { hasQuota } from "./access/older-list.ts";
-import { personsFrom } from "./access/person-sources.ts";
-import { type Person, personIn } from "./access/person.ts";
-import { QuotaReviews } from "./access/quota-reviews.ts";
-import { Quotas } from "./access/quotas.ts";
-import { UsageLedger } from "./access/usage-ledger.ts";
-import { usageMessageShape } from "./access/usage-message.ts";
-import { UsageSurvey } from "./access/usage-survey.ts";
-import { NO_RECORD, versionOf } from "./access/user-record.ts";
-import type { ValueChecks } from "./access/value-checks.ts";
-import type { FollowRelay } from "./follow/follow-relay.ts";
-import type { Follower } from "./follow/follower.ts";
-import type { FailureDetector } from "./membership/failure-detector.ts";
-import type { PeerSender } from "./membership/peer-sender.ts";
-import type { Environment } from "./protocol/environment.ts";
-import type { Millis, NodeId, Partition, RequestId } from "./protocol/identifiers.ts";
-import type { AccessMessage, Message } from "./protocol/message.ts";
-import type { MerkleForest } from "./repair/merkle-forest.ts";
-import type { ClientRequests } from "./requests/client-requests.ts";
-import type { ProtocolRange } from "./protocol/protocol-versions.ts";
+import type { AccessList } from "./extensions/access/access-list.ts";
+import { parseJson } from "./extensions/access/access-message.ts";
+import { Gate, type GateParts } from "./extensions/access/gate.ts";
+import { GuestFollows } from "./extensions/access/guest-follows.ts";
+import type { AccessChange, GuestPass, LinkedGuest } from "./extensions/access/guest-protocol.ts";
+import { GuestRequests } from "./extensions/access/guest-requests.ts";
+import { GuestSessions } from "./extensions/access/guest-sessions.ts";
+import { LinkedUsers } from "./extensions/access/linked-users.ts";
+import { ListReplication } from "./extensions/access/list-replication.ts";
+import { hasQuota } from "./extensions/access/older-list.ts";
+import { personsFrom } from "./extensions/access/person-sources.ts";
+import { type Person, personIn } from "./dynamo/protocol/person.ts";
+import { QuotaReviews } from "./extensions/access/quota-reviews.ts";
+import { Quotas } from "./extensions/access/quotas.ts";
+import { UsageLedger } from "./extensions/access/usage-ledger.ts";
+import { usageMessageShape } from "./extensions/access/usage-message.ts";
+import { UsageSurvey } from "./extensions/access/usage-survey.ts";
+import { NO_RECORD, versionOf } from "./extensions/access/user-record.ts";
+import type { ValueChecks } from "./extensions/access/value-checks.ts";
+import type { FollowRelay } from "./extensions/follow/follow-relay.ts";
+import type { Follower } from "./extensions/follow/follower.ts";
+import type { FailureDetector } from "./dynamo/membership/failure-detector.ts";
+import type { PeerSender } from "./dynamo/membership/peer-sender.ts";
+import type { Environment } from "./dynamo/protocol/environment.ts";
+import type { Millis, NodeId, Partition, RequestId } from "./dynamo/protocol/identifiers.ts";
+import type { AccessMessage, Message } from "./dynamo/protocol/message.ts";
+import type { MerkleForest } from "./dynamo/repair/merkle-forest.ts";
+import type { ClientRequests } from "./dynamo/requests/client-requests.ts";
+import type { ProtocolRange } from "./dynamo/protocol/protocol-versions.ts";
 
 interface NodeParts {
   readonly detector: FailureDetector;

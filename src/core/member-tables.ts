@@ -1,6 +1,6 @@
 /** The tables of a member, with the code that light clients and guests do not load. */
 
-import type { Environment } from "./protocol/environment.ts";
+import type { Environment } from "./dynamo/protocol/environment.ts";
 import { GuestRequests } from "./tables/guests/guest-requests.ts";
 import { MEMBER_PARTS } from "./tables/member-parts.ts";
 import { TableScrub } from "./tables/table-scrub.ts";

@@ -4,19 +4,19 @@
  */
 
 import { BLANK } from "../base/blank.ts";
-import type { AdmissionStatus } from "./load/admission.ts";
-import type { LoadEntry } from "./load/load.ts";
-import type { DepartureProgress } from "./membership/departure.ts";
-import type { Reachability } from "./membership/failure-detector.ts";
-import type { View } from "./membership/membership.ts";
+import type { AdmissionStatus } from "./dynamo/load/admission.ts";
+import type { LoadEntry } from "./dynamo/load/load.ts";
+import type { DepartureProgress } from "./dynamo/membership/departure.ts";
+import type { Reachability } from "./dynamo/membership/failure-detector.ts";
+import type { View } from "./dynamo/membership/membership.ts";
 import type { NodeParts } from "./node-parts.ts";
-import { withRouted } from "./overlay/absent-members.ts";
-import type { NodePhase } from "./protocol/effect.ts";
-import type { Millis, NodeId, RingDigest } from "./protocol/identifiers.ts";
+import { withRouted } from "./extensions/overlay/absent-members.ts";
+import type { NodePhase } from "./dynamo/protocol/effect.ts";
+import type { Millis, NodeId, RingDigest } from "./dynamo/protocol/identifiers.ts";
 import type { TablesView } from "./tables/table-request.ts";
-import type { Blockers } from "./forgetting/generations.ts";
-import type { ReapingView } from "./tombstones/reaping.ts";
-import type { Transfer } from "./transfer/transfer.ts";
+import type { Blockers } from "./extensions/forgetting/generations.ts";
+import type { ReapingView } from "./extensions/tombstones/reaping.ts";
+import type { Transfer } from "./dynamo/transfer/transfer.ts";
 
 export interface NodeView {
   readonly id: NodeId;

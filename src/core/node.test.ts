@@ -4,15 +4,15 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { partitionOf, positionOf } from "./ring/address.ts";
-import { defaultConfig, defaultParameters } from "./protocol/config.ts";
-import type { Effect } from "./protocol/effect.ts";
-import type { Epoch, Key } from "./protocol/identifiers.ts";
-import type { ClientResult, Message } from "./protocol/message.ts";
+import { partitionOf, positionOf } from "./dynamo/ring/address.ts";
+import { defaultConfig, defaultParameters } from "./dynamo/protocol/config.ts";
+import type { Effect } from "./dynamo/protocol/effect.ts";
+import type { Epoch, Key } from "./dynamo/protocol/identifiers.ts";
+import type { ClientResult, Message } from "./dynamo/protocol/message.ts";
 import { DynamoNode } from "./dynamo-node.ts";
-import { Ring } from "./ring/ring.ts";
+import { Ring } from "./dynamo/ring/ring.ts";
 import { Bench, type EventBody, cluster, id, values } from "./testing/node-bench.ts";
-import { viewOf } from "./testing/stub-environment.ts";
+import { viewOf } from "./dynamo/testing/stub-environment.ts";
 
 function phases(bench: Bench): string[] {
   return [...bench.nodes.values()].map((node) => node.inspect().phase);

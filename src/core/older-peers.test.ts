@@ -1,27 +1,27 @@
 /** If a peer's build cannot read a mechanism's messages, the mechanism falls back immediately and does not retry. */
 
 import { describe, expect, test } from "vitest";
-import { positionOf, recordAddress } from "./ring/address.ts";
-import { AntiEntropy } from "./repair/anti-entropy.ts";
-import { PartitionReader } from "./backup/partition-reader.ts";
-import { type BucketEntry, bucketsDigest, mergeBuckets, sameProperties } from "./membership/buckets.ts";
-import { defaultConfig } from "./protocol/config.ts";
-import type { DvvSet } from "./replica/dvvset.ts";
-import { guestId } from "./access/person.ts";
+import { positionOf, recordAddress } from "./dynamo/ring/address.ts";
+import { AntiEntropy } from "./dynamo/repair/anti-entropy.ts";
+import { PartitionReader } from "./extensions/backup/partition-reader.ts";
+import { type BucketEntry, bucketsDigest, mergeBuckets, sameProperties } from "./dynamo/membership/buckets.ts";
+import { defaultConfig } from "./dynamo/protocol/config.ts";
+import type { DvvSet } from "./dynamo/replica/dvvset.ts";
+import { guestId } from "./dynamo/protocol/person.ts";
 import { Bench } from "./testing/peer-bench.ts";
-import { ExchangePair, PairDisk } from "./testing/exchange-pair.ts";
-import { Forwarding } from "./requests/forwarding.ts";
-import type { Gathered } from "./backup/partition-read.ts";
-import { Gossip } from "./membership/gossip.ts";
-import { Hedging } from "./requests/hedging.ts";
-import type { Actor, Key, NodeId, OperationId, Partition } from "./protocol/identifiers.ts";
+import { ExchangePair, PairDisk } from "./dynamo/testing/exchange-pair.ts";
+import { Forwarding } from "./dynamo/requests/forwarding.ts";
+import type { Gathered } from "./extensions/backup/partition-read.ts";
+import { Gossip } from "./dynamo/membership/gossip.ts";
+import { Hedging } from "./dynamo/requests/hedging.ts";
+import type { Actor, Key, NodeId, OperationId, Partition } from "./dynamo/protocol/identifiers.ts";
 import { LightClient } from "./light-client.ts";
-import type { LocalMembership } from "./membership/local-membership.ts";
-import type { ArchiveRequest } from "./protocol/message.ts";
+import type { LocalMembership } from "./dynamo/membership/local-membership.ts";
+import type { ArchiveRequest } from "./dynamo/protocol/message.ts";
 import { DynamoNode } from "./dynamo-node.ts";
-import { Reaping } from "./tombstones/reaping.ts";
-import { StubEnvironment, nodeNamed, viewOf } from "./testing/stub-environment.ts";
-import { PROTOCOL } from "./protocol/protocol-versions.ts";
+import { Reaping } from "./extensions/tombstones/reaping.ts";
+import { StubEnvironment, nodeNamed, viewOf } from "./dynamo/testing/stub-environment.ts";
+import { PROTOCOL } from "./dynamo/protocol/protocol-versions.ts";
 
 const SHAPE = { nodes: 4, n: 3, r: 2, w: 2 };
 const [A, B, C, D] = [1, 2, 3, 4].map(nodeNamed) as [NodeId, NodeId, NodeId, NodeId];

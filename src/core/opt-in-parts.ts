@@ -3,6 +3,6 @@
  * and only if they set one of these options.
  */
 
-export { HistoryLedger } from "./backup/history-ledger.ts";
-export { HistoryPruner } from "./backup/history-pruner.ts";
-export { AutoRemoval } from "./membership/auto-removal.ts";
+export { HistoryLedger } from "./dynamo/replica/history-ledger.ts";
+export { HistoryPruner } from "./extensions/backup/history-pruner.ts";
+export { AutoRemoval } from "./dynamo/membership/auto-removal.ts";

@@ -3,12 +3,12 @@
 import { describe, expect, test } from "vitest";
 import { DynamoNode } from "./dynamo-node.ts";
 import { LightClient } from "./light-client.ts";
-import { defaultConfig, parametersFrom } from "./protocol/config.ts";
-import type { Key } from "./protocol/identifiers.ts";
-import type { Message } from "./protocol/message.ts";
-import { PROTOCOL } from "./protocol/protocol-versions.ts";
+import { defaultConfig, parametersFrom } from "./dynamo/protocol/config.ts";
+import type { Key } from "./dynamo/protocol/identifiers.ts";
+import type { Message } from "./dynamo/protocol/message.ts";
+import { PROTOCOL } from "./dynamo/protocol/protocol-versions.ts";
 import { Bench } from "./testing/peer-bench.ts";
-import { nodeNamed } from "./testing/stub-environment.ts";
+import { nodeNamed } from "./dynamo/testing/stub-environment.ts";
 
 const PEER = nodeNamed(77);
 const options = { id: nodeNamed(1), config: defaultConfig, meta: undefined, seed: [1, 2, 3, 4] as const, seeds: [] };

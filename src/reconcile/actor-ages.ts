@@ -32,7 +32,9 @@ export const CLOSED = 2 ** 40;
 /** A value with no more entries than this is left as it is. */
 const ENTRIES_KEPT = 16;
 
-/** A record's converted fields (`bindings/records/record-upgrade.ts`) have their source's actor after the carets. */
+/**
+ * A record's converted fields (`client/bindings/records/record-upgrade.ts`) have their source's actor after the carets.
+ */
 const DATED = /^(\^*)([\da-z]+)\.(.+)/;
 const NOTICE = /^~(\d+)$/;
 

@@ -5,8 +5,8 @@
  *
  * No tombstones are needed, because `seen` records how many tags of each writer this version has ever known. A tag that
  * only one side has is new if the other side has not seen it, and was removed if the other side has. The store's own
- * records follow the same rule (`core/replica/dvvset.ts`; Bieniusa et al., "An optimized conflict-free replicated set",
- * 2012).
+ * records follow the same rule (`core/dynamo/replica/dvvset.ts`; Bieniusa et al., "An optimized conflict-free
+ * replicated set", 2012).
  *
  * Limits: one entry in `seen` for each writer that has ever added a copy; `cart.ts` bounds the encoded size. Values are
  * immutable and canonical: maps and ranges are sorted, and ranges neither overlap nor touch.

@@ -1,4 +1,6 @@
-/** The situations that a run of the workload "application" must reach. The workload is in `src/testing/application`. */
+/**
+ * The situations that a run of the workload "application" must reach. The workload is in `src/sim/stores/application`.
+ */
 
 /** Those of the seeds in which the cluster forgets. */
 export const forgettingPoints = [

@@ -5,10 +5,10 @@
  */
 
 import { Prng } from "../base/prng.ts";
-import type { Note } from "../core/protocol/effect.ts";
-import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
-import { partitionOf, positionOf, recordAddress } from "../core/ring/address.ts";
-import { ringOf } from "../core/ring/ring.ts";
+import type { Note } from "../core/dynamo/protocol/effect.ts";
+import type { Key, Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import { partitionOf, positionOf, recordAddress } from "../core/dynamo/ring/address.ts";
+import { ringOf } from "../core/dynamo/ring/ring.ts";
 import type { Step } from "./checkers/end-to-end.ts";
 import { Callers } from "./clients/bucket-callers.ts";
 import { BucketChanges } from "./clients/bucket-changes.ts";

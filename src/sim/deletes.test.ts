@@ -5,11 +5,11 @@
 
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
-import { positionOf, recordAddress } from "../core/ring/address.ts";
-import type { Config } from "../core/protocol/config.ts";
-import type { Clock, DvvSet } from "../core/replica/dvvset.ts";
-import type { Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
-import type { ClientResult } from "../core/protocol/message.ts";
+import { positionOf, recordAddress } from "../core/dynamo/ring/address.ts";
+import type { Config } from "../core/dynamo/protocol/config.ts";
+import type { Clock, DvvSet } from "../core/dynamo/replica/dvvset.ts";
+import type { Key, NodeId, OperationId } from "../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../core/dynamo/protocol/message.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";
 import type { Simulator } from "./world/simulator.ts";
 

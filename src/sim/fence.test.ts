@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { floorOf, horizonOf } from "../core/forgetting/horizon.ts";
-import { stampOf } from "../core/forgetting/stamp.ts";
-import type { Actor } from "../core/protocol/identifiers.ts";
+import { floorOf, horizonOf } from "../core/dynamo/horizon/horizon.ts";
+import { stampOf } from "../core/extensions/forgetting/stamp.ts";
+import type { Actor } from "../core/dynamo/protocol/identifiers.ts";
 import { idOf } from "./scenarios/scenario-words.ts";
 import { ForgettingCluster } from "./testing/forgetting-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** Tests who keeps a copy of large tables, and which size limit applies, on complete nodes. */
 
 import { expect, test } from "vitest";
-import { defaultConfig } from "../core/protocol/config.ts";
+import { defaultConfig } from "../core/dynamo/protocol/config.ts";
 import type { ItemWrite, TableRequest, TableResult } from "../core/tables/table-request.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** The phases of a seed are generators, so that the lab can pause a run at any event. */
 
-import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Millis } from "../core/dynamo/protocol/identifiers.ts";
 import { type CostModel, type CostModels, ORDER_OF_MAGNITUDE } from "./checkers/cost-models.ts";
 import { type Invariant, InvariantViolation } from "./checkers/invariant.ts";
 import type { Simulator } from "./world/simulator.ts";

@@ -1,10 +1,10 @@
 /** Puts that are lent a dot whose predecessors only the owner has, and that the owner then refuses. */
 
 import { describe, expect, test } from "vitest";
-import type { Config } from "../core/protocol/config.ts";
-import type { Effect } from "../core/protocol/effect.ts";
-import type { Actor, Key } from "../core/protocol/identifiers.ts";
-import { ringOf } from "../core/ring/ring.ts";
+import type { Config } from "../core/dynamo/protocol/config.ts";
+import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Actor, Key } from "../core/dynamo/protocol/identifiers.ts";
+import { ringOf } from "../core/dynamo/ring/ring.ts";
 import { idOf } from "./scenarios/scenario-words.ts";
 import { ForgettingCluster } from "./testing/forgetting-cluster.ts";
 

@@ -7,9 +7,9 @@ import { type SeedOrder, type SeedReport, runOrder } from "./seed-order.ts";
  * load them by name, and only when they are asked for.
  */
 const WHOLE_STORES: Readonly<Record<string, string>> = {
-  restores: "../../signaling/table-history/testing/restore-seed.ts",
-  application: "../testing/application/application-seed.ts",
-  edits: "../testing/application/application-seed.ts",
+  restores: "../server/table-history/testing/restore-seed.ts",
+  application: "./stores/application/application-seed.ts",
+  edits: "./stores/application/application-seed.ts",
 };
 
 const moduleOf = ({ workloads = [] }: SeedOrder["options"]): string | undefined =>

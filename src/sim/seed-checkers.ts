@@ -4,9 +4,9 @@
  */
 
 import { Prng } from "../base/prng.ts";
-import { isGuestId } from "../core/access/person.ts";
-import type { Note, RecordStore, StoredRecord } from "../core/protocol/effect.ts";
-import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import { isGuestId } from "../core/dynamo/protocol/person.ts";
+import type { Note, RecordStore, StoredRecord } from "../core/dynamo/protocol/effect.ts";
+import type { Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { AnswerChecker } from "./checkers/answer-checker.ts";
 import { BackupChecker } from "./checkers/backup-checker.ts";
 import { CatchUpChecker } from "./checkers/catch-up-checker.ts";

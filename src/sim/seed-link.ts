@@ -3,7 +3,7 @@
  * `#/lab/seed/337?without=crashes&drop=1,2&callers=3&at=12000`. The report of a failed seed contains such a link.
  */
 
-import type { Millis } from "../core/protocol/identifiers.ts";
+import type { Millis } from "../core/dynamo/protocol/identifiers.ts";
 import type { SeedOptions } from "./swarm.ts";
 
 /** The options that change the run. */

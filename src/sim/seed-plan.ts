@@ -8,8 +8,8 @@
  */
 
 import { Prng } from "../base/prng.ts";
-import { defaultConfig } from "../core/protocol/config.ts";
-import type { Millis } from "../core/protocol/identifiers.ts";
+import { defaultConfig } from "../core/dynamo/protocol/config.ts";
+import type { Millis } from "../core/dynamo/protocol/identifiers.ts";
 import { type LightPlan, NO_LIGHTS, sampleLights } from "./clients/light-clients.ts";
 import { type RequestMix, sampleRequestMix } from "./clients/bucket-callers.ts";
 import { type ClusterPlan, sampleCluster } from "./faults/cluster-plan.ts";

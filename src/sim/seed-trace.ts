@@ -4,9 +4,9 @@
  * failure.
  */
 
-import type { Effect } from "../core/protocol/effect.ts";
+import type { Effect } from "../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
-import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { type Names, Transcript, formatEffect, formatEvent, formatTime, isNotable, namesOf } from "./transcript.ts";
 import type { Simulator } from "./world/simulator.ts";
 

@@ -7,17 +7,17 @@
  */
 
 import type { Prng } from "../base/prng.ts";
-import { isGuestId } from "../core/access/person.ts";
-import { LEASE_MS } from "../core/follow/followed.ts";
-import { bucketNameOf } from "../core/membership/buckets.ts";
-import { stays } from "../core/membership/membership.ts";
-import { defaultConfig } from "../core/protocol/config.ts";
-import type { Key, Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { ClientResult } from "../core/protocol/message.ts";
-import { equal } from "../core/replica/dvvset.ts";
-import { positionOf, recordAddress } from "../core/ring/address.ts";
-import type { Ring } from "../core/ring/ring.ts";
-import { ringOf } from "../core/ring/ring.ts";
+import { isGuestId } from "../core/dynamo/protocol/person.ts";
+import { LEASE_MS } from "../core/extensions/follow/followed.ts";
+import { bucketNameOf } from "../core/dynamo/membership/buckets.ts";
+import { stays } from "../core/dynamo/membership/membership.ts";
+import { defaultConfig } from "../core/dynamo/protocol/config.ts";
+import type { Key, Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../core/dynamo/protocol/message.ts";
+import { equal } from "../core/dynamo/replica/dvvset.ts";
+import { positionOf, recordAddress } from "../core/dynamo/ring/address.ts";
+import type { Ring } from "../core/dynamo/ring/ring.ts";
+import { ringOf } from "../core/dynamo/ring/ring.ts";
 import { InvariantViolation } from "./checkers/invariant.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";
 import type { BucketChanges } from "./clients/bucket-changes.ts";

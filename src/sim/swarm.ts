@@ -12,12 +12,12 @@
 
 import { Prng } from "../base/prng.ts";
 import { DynamoClient, DynamoNode } from "../core/dynamo-node.ts";
-import { type ClusterParameters, defaultConfig } from "../core/protocol/config.ts";
-import type { Effect } from "../core/protocol/effect.ts";
+import { type ClusterParameters, defaultConfig } from "../core/dynamo/protocol/config.ts";
+import type { Effect } from "../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
-import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
-import { decodeMessage, encodeMessage } from "../wire/codec.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../wire/record.ts";
+import type { Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import { decodeMessage, encodeMessage } from "../host/wire/codec.ts";
+import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../host/wire/record.ts";
 import { BucketWorkload } from "./bucket-workload.ts";
 import { CostModels, type CostReports } from "./checkers/cost-models.ts";
 import { stepOf } from "./checkers/end-to-end.ts";

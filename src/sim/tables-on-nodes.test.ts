@@ -3,7 +3,7 @@
  */
 
 import { expect, test } from "vitest";
-import type { NodeId } from "../core/protocol/identifiers.ts";
+import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import type { Item, TableRequest, TableResult } from "../core/tables/table-request.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";
 

@@ -5,12 +5,12 @@
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { DynamoNode } from "../core/dynamo-node.ts";
-import { memberOf } from "../core/membership/membership.ts";
-import { defaultConfig, defaultParameters } from "../core/protocol/config.ts";
-import type { Key, NodeId, OperationId } from "../core/protocol/identifiers.ts";
-import type { ClientResult } from "../core/protocol/message.ts";
-import type { Clock } from "../core/replica/dvvset.ts";
-import { encodeMessage } from "../wire/codec.ts";
+import { memberOf } from "../core/dynamo/membership/membership.ts";
+import { defaultConfig, defaultParameters } from "../core/dynamo/protocol/config.ts";
+import type { Key, NodeId, OperationId } from "../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../core/dynamo/protocol/message.ts";
+import type { Clock } from "../core/dynamo/replica/dvvset.ts";
+import { encodeMessage } from "../host/wire/codec.ts";
 import { Simulator } from "./world/simulator.ts";
 import { calmNetwork } from "./world/virtual-network.ts";
 import { calmStorage } from "./world/virtual-storage.ts";

@@ -6,15 +6,15 @@
 
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { crc32 } from "../base/crc32.ts";
-import type { BucketProperties } from "../core/membership/buckets.ts";
-import type { Clock, DvvSet, Sibling } from "../core/replica/dvvset.ts";
-import { COVERED_ADDRESS } from "../core/backup/history-ledger.ts";
-import type { Answer } from "../core/protocol/answer.ts";
-import type { Effect, Note, RecordStore } from "../core/protocol/effect.ts";
+import type { BucketProperties } from "../core/dynamo/membership/buckets.ts";
+import type { Clock, DvvSet, Sibling } from "../core/dynamo/replica/dvvset.ts";
+import { COVERED_ADDRESS } from "../core/dynamo/replica/history-ledger.ts";
+import type { Answer } from "../core/dynamo/protocol/answer.ts";
+import type { Effect, Note, RecordStore } from "../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
-import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../core/ring/address.ts";
-import type { Actor, Millis, NodeId } from "../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, Message, RequestReport } from "../core/protocol/message.ts";
+import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../core/dynamo/ring/address.ts";
+import type { Actor, Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite, Message, RequestReport } from "../core/dynamo/protocol/message.ts";
 
 export interface Names {
   node(node: NodeId): string;

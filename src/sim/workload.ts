@@ -5,8 +5,8 @@
  */
 
 import type { Prng } from "../base/prng.ts";
-import type { RecordStore, StoredRecord } from "../core/protocol/effect.ts";
-import type { Millis, NodeId } from "../core/protocol/identifiers.ts";
+import type { RecordStore, StoredRecord } from "../core/dynamo/protocol/effect.ts";
+import type { Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import type { CostModels } from "./checkers/cost-models.ts";
 import type { Step } from "./checkers/end-to-end.ts";
 import type { Sometimes } from "./checkers/sometimes.ts";

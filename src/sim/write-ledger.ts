@@ -3,7 +3,7 @@
  * injector consults the ledger's budget before it destroys anything.
  */
 
-import type { Key } from "../core/protocol/identifiers.ts";
+import type { Key } from "../core/dynamo/protocol/identifiers.ts";
 import { ConvergenceChecker } from "./checkers/convergence-checker.ts";
 import { DurabilityChecker } from "./checkers/durability-checker.ts";
 import type { Step } from "./checkers/end-to-end.ts";

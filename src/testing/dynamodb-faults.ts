@@ -1,15 +1,17 @@
-/** `dynamodbFaults`: sends the requests of `dynamodb/faults/control-requests.ts` to a store or to an endpoint. */
+/**
+ * `dynamodbFaults`: sends the requests of `client/dynamodb/faults/control-requests.ts` to a store or to an endpoint.
+ */
 
 import type { Store } from "../api.ts";
 import { NotReadyError } from "../base/errors.ts";
-import { InvalidArgumentError, kind, parseArgument } from "../driver/arguments.ts";
-import { onDemand } from "../driver/on-demand.ts";
-import { INJECTOR, type WithInjector } from "../dynamodb/faults/attached-injector.ts";
-import { type DynamoDbFault, type InjectedFault, parseFault } from "../dynamodb/faults/fault-options.ts";
-import { fastForward } from "../store/fast-forward.ts";
-import { INTERNALS } from "../store/internals.ts";
+import { InvalidArgumentError, kind, parseArgument } from "../host/driver/arguments.ts";
+import { onDemand } from "../host/driver/on-demand.ts";
+import { INJECTOR, type WithInjector } from "../client/dynamodb/faults/attached-injector.ts";
+import { type DynamoDbFault, type InjectedFault, parseFault } from "../client/dynamodb/faults/fault-options.ts";
+import { fastForward } from "../client/store/fast-forward.ts";
+import { INTERNALS } from "../client/store/internals.ts";
 
-const injectorCode = onDemand("DynamoDB's faults", () => import("../dynamodb/faults/injector.ts"));
+const injectorCode = onDemand("DynamoDB's faults", () => import("../client/dynamodb/faults/injector.ts"));
 
 const TARGET = kind(
   'a store, or the URL of an endpoint such as "http://localhost:8000"',

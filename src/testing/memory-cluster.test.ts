@@ -1,10 +1,10 @@
 /** Pins what each release has published as `tabring/src/memory-cluster`, and the names of `tabring/testing`. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { MemoryStorage } from "../driver/memory-storage.ts";
+import { MemoryStorage } from "../host/driver/memory-storage.ts";
 import * as published from "../memory-cluster.ts";
 import * as testing from "../testing.ts";
-import { version3 } from "./recorded-store.ts";
+import { version3 } from "../client/testing/recorded-store.ts";
 
 const { MemoryCluster, nodeId } = published;
 

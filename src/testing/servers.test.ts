@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { TableRestoreError, UnsentWritesError } from "../base/errors.ts";
-import { check } from "../bindings/checks/check.ts";
-import { InvalidArgumentError } from "../driver/arguments.ts";
+import { check } from "../client/bindings/checks/check.ts";
+import { InvalidArgumentError } from "../host/driver/arguments.ts";
 import { files } from "../files.ts";
 import { testCluster } from "../testing.ts";
 

@@ -4,8 +4,8 @@
  * it ticks like a real clock.
  */
 
-import { LeapingClock } from "../driver/leaping-clock.ts";
-import { callAside } from "../driver/request-errors.ts";
+import { LeapingClock } from "../host/driver/leaping-clock.ts";
+import { callAside } from "../host/driver/request-errors.ts";
 
 const TICK_MS = 10;
 /** Stop fast-forwarding after this long: such a call is waiting for the test to do something, such as `heal`. */

@@ -2,13 +2,13 @@
 
 import type { Login, Store } from "../api.ts";
 import { toHex } from "../base/bytes.ts";
-import type { ClusterParameters } from "../core/protocol/config.ts";
-import type { NodeId } from "../core/protocol/identifiers.ts";
-import { type LineSpeed, MemoryLine } from "../driver/memory-line.ts";
-import { MemoryDisk, MemoryStorage } from "../driver/memory-storage.ts";
-import type { MemoryTransport } from "../driver/memory-transport.ts";
-import { FAST_FORWARD } from "../store/fast-forward.ts";
-import type { StoreParts, StoreTransport } from "../store/parts.ts";
+import type { ClusterParameters } from "../core/dynamo/protocol/config.ts";
+import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import { type LineSpeed, MemoryLine } from "../host/driver/memory-line.ts";
+import { MemoryDisk, MemoryStorage } from "../host/driver/memory-storage.ts";
+import type { MemoryTransport } from "../host/driver/memory-transport.ts";
+import { FAST_FORWARD } from "../client/store/fast-forward.ts";
+import type { StoreParts, StoreTransport } from "../client/store/parts.ts";
 import type { TabringStore } from "../store.ts";
 import { MemoryNodes, randomBytes } from "./memory-nodes.ts";
 import { TestClock } from "./test-clock.ts";

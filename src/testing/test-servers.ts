@@ -1,13 +1,13 @@
 /** The servers of `testCluster`: their stand-ins for a real server's surroundings, and what they refuse to model. */
 
-import { FORGET_AFTER_MS_MIN } from "../core/forgetting/settings.ts";
-import type { NodeId } from "../core/protocol/identifiers.ts";
-import { InvalidArgumentError, isPlain, kind } from "../driver/arguments.ts";
-import { defaultTableBytes } from "../driver/table-memory.ts";
-import type { ArchivePort } from "../driver/tables-watch.ts";
-import { serverParts } from "../open/server-parts.ts";
-import type { StoreParts } from "../store/parts.ts";
-import type { JobResult } from "../store/point-in-time/archive-calls.ts";
+import { FORGET_AFTER_MS_MIN } from "../core/dynamo/horizon/settings.ts";
+import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
+import { InvalidArgumentError, isPlain, kind } from "../host/driver/arguments.ts";
+import { defaultTableBytes } from "../host/driver/table-memory.ts";
+import type { ArchivePort } from "../host/driver/tables-watch.ts";
+import { serverParts } from "../client/open/server-parts.ts";
+import type { StoreParts } from "../client/store/parts.ts";
+import type { JobResult } from "../client/store/point-in-time/archive-calls.ts";
 
 /** A real server's default `dataBytesMax`. */
 export const SERVER_DISK_BYTES = 10 * 1_024 ** 3;

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { NotReadyError, QuorumError } from "../base/errors.ts";
 import { TestClock } from "./test-clock.ts";
-import { InvalidArgumentError } from "../driver/arguments.ts";
-import { onDemand } from "../driver/on-demand.ts";
-import { InvalidClusterOptionsError } from "../store/open-options.ts";
+import { InvalidArgumentError } from "../host/driver/arguments.ts";
+import { onDemand } from "../host/driver/on-demand.ts";
+import { InvalidClusterOptionsError } from "../client/store/open-options.ts";
 import { testCluster } from "../testing.ts";
 
 async function open(...given: Parameters<typeof testCluster>) {

@@ -59,7 +59,9 @@ test("the manual's code blocks for pages run in the oldest supported browsers", 
 });
 
 test("the examples in the API reference run in the oldest supported browsers", async () => {
-  const paths = filesIn("src").filter((path) => /(?<!\.test)\.ts$/.test(path) && !path.startsWith("src/node"));
+  const paths = filesIn("src").filter(
+    (path) => /(?<!\.test)\.ts$/.test(path) && !/^src\/(client\/node|server)\//.test(path),
+  );
   const sources = paths.flatMap((path) =>
     codeBlocks(path, read(path).replace(/^ *\* ?/gm, ""))
       .filter(({ language }) => language === "ts")

@@ -25,7 +25,7 @@ function badNames(files: Files): string[] {
     const words = path.split(/[/.-]/).map((word) => word.toLowerCase());
     const vague = words.find((word) => VAGUE_NAMES.has(word));
     if (vague !== undefined) return [`${path}: "${vague}" does not say what the file contains`];
-    return /^(src|signaling|cli|playwright)\/.*\.ts$/.test(path) && /[^a-z0-9./-]/.test(path)
+    return /^(src|signaling|cli|playwright|app\/lab\/model)\/.*\.ts$/.test(path) && /[^a-z0-9./-]/.test(path)
       ? [`${path}: not kebab-case`]
       : [];
   });
@@ -71,7 +71,7 @@ const tree = readTree();
 test("the checks see source files, tools, benchmarks and configuration", () => {
   for (const path of [
     "package-lock.json",
-    "src/core/protocol/message.ts",
+    "src/core/dynamo/protocol/message.ts",
     "src/api.ts",
     ".ci/run",
     "tool/checks/files.test.ts",
@@ -89,12 +89,14 @@ test("no file has a vague name, and source files are named in kebab-case", () =>
     "src/core/MyRing.ts",
   ])
     expect(badNames(files({ [path]: "" })), path).toHaveLength(1);
-  expect(badNames(files({ "src/core/handoff/hinted-handoff.test.ts": "", "app/CartPanel.svelte": "" }))).toEqual([]);
+  expect(badNames(files({ "src/core/dynamo/handoff/hinted-handoff.test.ts": "", "app/CartPanel.svelte": "" }))).toEqual(
+    [],
+  );
   expect(badNames(tree)).toEqual([]);
 });
 
 test("src/ itself holds only entry points", () => {
-  expect(looseFiles(files({ "src/a.ts": "", "src/index.ts": "", "src/store/a.ts": "" }))).toEqual(["src/a.ts"]);
+  expect(looseFiles(files({ "src/a.ts": "", "src/index.ts": "", "src/client/store/a.ts": "" }))).toEqual(["src/a.ts"]);
   expect(looseFiles(tree)).toEqual([]);
 });
 

@@ -3,6 +3,6 @@
  * that process to Node's.
  */
 
-import { hostCrypto } from "../../src/wire/host-crypto.ts";
+import { hostCrypto } from "../../src/host/wire/host-crypto.ts";
 
 hostCrypto.curve = hostCrypto.cipher = undefined;

@@ -14,13 +14,14 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["src/base/", 0],
   ["src/core/", 1],
   ["src/reconcile/", 1],
-  ["src/wire/", 2],
-  ["src/driver/", 3],
+  ["src/host/wire/", 2],
+  ["src/host/driver/", 3],
   ["src/sim/", 3],
-  ["src/paper/", 3],
-  ["src/browser/", 4],
-  ["src/lab/", 4],
+  ["src/host/browser/", 4],
+  ["app/lab/model/", 4],
   ["src/", 5],
+  ["src/sim/stores/", 5],
+  ["src/server/", 6],
   ["app/", 6],
   ["signaling/", 6],
   ["cli/", 6],
@@ -30,7 +31,14 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
 ];
 
 /** The order within layer 5. Apart from tests, a file imports nothing from a later folder, not even types. */
-const CLIENT_ORDER = ["src/values/", "src/offline/", "src/store/", "src/files/", "src/bindings/", "src/open/"];
+const CLIENT_ORDER = [
+  "src/client/values/",
+  "src/client/offline/",
+  "src/client/store/",
+  "src/client/files/",
+  "src/client/bindings/",
+  "src/client/open/",
+];
 
 const TABLES = "src/core/tables/";
 
@@ -75,17 +83,22 @@ interface ForbiddenImports {
 
 /** Files in `from` must not import anything in `to`, even where the layers would allow it. */
 const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
-  { from: "src/sim/", to: ["src/driver/", "src/paper/"] },
-  { from: "src/paper/", to: ["src/driver/"] },
-  { from: "src/driver/", to: ["src/sim/", "src/paper/"] },
+  { from: "src/sim/", to: ["src/host/driver/"], except: /^src\/sim\/stores\// },
+  { from: "src/sim/", to: ["src/sim/paper/"], except: /^src\/sim\/paper\// },
+  { from: "src/host/driver/", to: ["src/sim/"] },
   { from: "src/core/", to: ["src/reconcile/"] },
   { from: "src/reconcile/", to: ["src/core/"] },
-  { from: "src/browser/", to: ["src/sim/", "src/paper/", "src/lab/"] },
-  { from: "src/lab/", to: ["src/driver/", "src/browser/"] },
-  { from: "app/", to: ["signaling/", "cli/", "playwright/", "e2e/", "src/node/"] },
-  { from: "src/open/", to: ["src/node/"] },
+  { from: "src/host/browser/", to: ["src/sim/", "app/lab/model/"] },
+  { from: "app/lab/model/", to: ["src/host/driver/", "src/host/browser/"] },
+  {
+    from: "app/",
+    to: ["signaling/", "src/server/", "src/sim/stores/", "cli/", "playwright/", "e2e/", "src/client/node/"],
+  },
+  { from: "src/client/open/", to: ["src/client/node/"] },
   { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
   { from: "signaling/", to: ["cli/"], except: /^signaling\/main\.ts$|\.test\.ts$/ },
+  { from: "src/server/", to: ["app/", "playwright/", "e2e/"] },
+  { from: "src/server/", to: ["cli/"], except: /\.test\.ts$/ },
   { from: "cli/", to: ["playwright/", "e2e/"] },
   // Only the exercises' commands use the lab, and they are loaded on demand.
   { from: "cli/", to: ["app/"], except: /^cli\/checker\/(?!commands\.ts)/ },
@@ -107,37 +120,40 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     from: "src/core/tables/raft/",
     modules: [
       "src/base/",
-      "src/core/protocol/",
+      "src/core/dynamo/protocol/",
       "src/core/tables/raft/",
       "src/core/tables/rows/",
       "src/core/tables/group-message.ts",
     ],
     types: ["src/core/tables/group-host.ts"],
   },
+  {
+    from: "app/lab/model/",
+    modules: ["src/base/", "src/core/", "src/reconcile/", "src/host/wire/", "src/sim/"],
+    types: [],
+  },
   // This page assembles its own stores from in-memory parts. The first matching rule applies.
   {
     from: "app/pair/",
-    modules: ["src/store.ts", "src/driver/", "src/core/", "src/base/", "src/wire/codec.ts", "src/reconcile/"],
-    types: ["src/store/parts.ts"],
+    modules: ["src/store.ts", "src/host/driver/", "src/core/", "src/base/", "src/host/wire/codec.ts", "src/reconcile/"],
+    types: ["src/client/store/parts.ts"],
   },
   {
     from: "app/",
     modules: [
       "src/index.ts",
-      "src/bindings/access-relay.ts",
-      "src/bindings/key-reports.ts",
-      "src/driver/device-disk.ts",
+      "src/client/bindings/access-relay.ts",
+      "src/client/bindings/key-reports.ts",
+      "src/host/driver/device-disk.ts",
       "src/store.ts",
       "src/api.ts",
-      "src/open/invite-text.ts",
-      "src/open/testing/invite-variants.ts",
+      "src/client/open/invite-text.ts",
+      "src/client/open/testing/invite-variants.ts",
       "src/base/testing/sample.ts",
       "src/testing.ts",
       "src/reconcile/",
       "src/sim/",
-      "src/paper/",
-      "src/lab/",
-      "src/core/protocol/identifiers.ts",
+      "src/core/dynamo/protocol/identifiers.ts",
       "src/base/assert.ts",
       "src/base/base64.ts",
       "src/base/bounded-map.ts",
@@ -146,58 +162,61 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/base/limits.ts",
       "src/base/prng.ts",
     ],
-    types: ["src/core/", "src/driver/cut-keeper.ts"],
+    types: ["src/core/", "src/host/driver/cut-keeper.ts"],
   },
   // The history of tables works on a store's internals, and its tests run whole clusters.
   {
-    from: "signaling/table-history/",
+    from: "src/server/table-history/",
     modules: [
       "src/base/",
       "src/core/",
-      "src/driver/",
-      "src/store/",
+      "src/host/driver/",
+      "src/client/store/",
       "src/api.ts",
       "src/dynamodb.ts",
-      "src/dynamodb/",
+      "src/client/dynamodb/",
       "src/memory-cluster.ts",
       "src/testing/",
+      "src/client/testing/",
+      "src/server/",
       "src/sim/",
     ],
     types: [],
   },
-  ...["signaling/", "cli/", "playwright/"].map((from) => ({
+  ...["signaling/", "src/server/", "cli/", "playwright/"].map((from) => ({
     from,
     modules: [
-      "src/wire/",
-      "src/driver/",
+      "src/server/",
+      "src/host/wire/",
+      "src/host/driver/",
       "src/core/",
       "src/base/",
       "src/api.ts",
       "src/store.ts",
-      "src/open/invite.ts",
-      "src/node/",
+      "src/client/open/invite.ts",
+      "src/client/node/",
       // The rooms tell light clients from members by their ids.
-      "src/browser/light-ids.ts",
-      "src/dynamodb/",
-      "src/values/expiry.ts",
-      "src/open/server-parts.ts",
-      "src/store/internals.ts",
-      "src/bindings/checks/",
-      "src/store/call-options.ts",
-      "src/values/reaction-receipts.ts",
-      "src/store/backup/archive.ts",
-      "src/store/buckets/value-cipher.ts",
-      "src/values/version-order.ts",
-      "src/bindings/access-relay.ts",
-      "src/bindings/key-reports.ts",
+      "src/host/browser/light-ids.ts",
+      "src/client/dynamodb/",
+      "src/client/values/expiry.ts",
+      "src/client/open/server-parts.ts",
+      "src/client/store/internals.ts",
+      "src/client/bindings/checks/",
+      "src/client/store/call-options.ts",
+      "src/client/values/reaction-receipts.ts",
+      "src/client/store/backup/archive.ts",
+      "src/client/store/buckets/value-cipher.ts",
+      "src/client/values/version-order.ts",
+      "src/client/bindings/access-relay.ts",
+      "src/client/bindings/key-reports.ts",
     ],
-    types: ["src/store/parts.ts"],
+    types: ["src/client/store/parts.ts"],
   })),
 ];
 
 /** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
 const TESTING_FOLDER = /(^|\/)testing\//;
-const TEST_CODE = /^(e2e|bench|tool)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
+const TEST_CODE = /^(e2e|bench|tool|src\/sim\/stores)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
 /** The exception: two entry points publish the in-memory cluster of `src/testing/` for the tests of applications. */
 const isPublishedTesting = (from: string, to: string): boolean =>
   ["src/testing.ts", "src/memory-cluster.ts"].includes(from) && to.startsWith("src/testing/");
@@ -211,7 +230,7 @@ const isPublishedTesting = (from: string, to: string): boolean =>
  */
 type Tier = "value" | "mechanism" | "node";
 const CORE_NODE = /^src\/core\/[^/]+\.ts$/;
-const CORE_ENVIRONMENT = "src/core/protocol/environment.ts";
+const CORE_ENVIRONMENT = "src/core/dynamo/protocol/environment.ts";
 
 /** Applies `check` to every import. `check` returns the violation, or undefined if the import is allowed. */
 const eachImport = (
@@ -351,15 +370,15 @@ test("a syntax error fails the check instead of hiding the file's imports", () =
 
 test("no file imports from a higher layer", () => {
   expect(upwardImports(files({ "src/base/a.ts": `import type { X } from "../core/x.ts";` }))).toHaveLength(1);
-  expect(upwardImports(files({ "src/browser/a.ts": `import "../store.ts";` }))).toHaveLength(1);
-  expect(upwardImports(files({ "src/store.ts": `import "./browser/a.ts";` }))).toEqual([]);
+  expect(upwardImports(files({ "src/host/browser/a.ts": `import "../../store.ts";` }))).toHaveLength(1);
+  expect(upwardImports(files({ "src/store.ts": `import "./host/browser/a.ts";` }))).toEqual([]);
   expect(upwardImports(tree)).toEqual([]);
 });
 
 test("no file has a forbidden import", () => {
-  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../driver/b.ts";` }))).toHaveLength(1);
-  expect(forbiddenImports(files({ "src/driver/b.ts": `import type { A } from "../sim/a.ts";` }))).toHaveLength(1);
-  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../wire/b.ts";` }))).toEqual([]);
+  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../host/driver/b.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "src/host/driver/b.ts": `import "../../sim/a.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "src/sim/a.ts": `import "../host/wire/b.ts";` }))).toEqual([]);
   expect(forbiddenImports(files({ "src/reconcile/a.ts": `import "../core/ring.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "signaling/server.ts": `import "../cli/settings.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "signaling/main.ts": `import "../cli/settings.ts";` }))).toEqual([]);
@@ -367,13 +386,13 @@ test("no file has a forbidden import", () => {
 });
 
 test("the demo and the server use only their allowed imports", () => {
-  expect(unlistedImports(files({ "app/a.ts": `import "../src/driver/driver.ts";` }))).toHaveLength(1);
+  expect(unlistedImports(files({ "app/a.ts": `import "../src/host/driver/driver.ts";` }))).toHaveLength(1);
   expect(unlistedImports(files({ "app/a.ts": `import { x } from "../src/core/x.ts";` }))).toHaveLength(1);
   expect(
     unlistedImports(files({ "app/A.svelte": `<script lang="ts">import type { X } from "../src/core/x.ts";</script>` })),
   ).toEqual([]);
   for (const path of ["signaling/a.ts", "cli/a.ts", "playwright/a.ts"])
-    expect(unlistedImports(files({ [path]: `import "../src/browser/b.ts";` })), path).toHaveLength(1);
+    expect(unlistedImports(files({ [path]: `import "../src/host/browser/b.ts";` })), path).toHaveLength(1);
   expect(unlistedImports(tree)).toEqual([]);
 });
 
@@ -390,8 +409,8 @@ test("the folders of the tables import code only from the folders before them", 
 
 test("the folders of the client import only from the folders before them", () => {
   const violations = (path: string, text: string): string[] => importsAgainstClientOrder(files({ [path]: text }));
-  expect(violations("src/offline/a.ts", `import type { B } from "../store/b.ts";`)).toHaveLength(1);
-  expect(violations("src/store/a.ts", `import "../offline/b.ts";`)).toEqual([]);
+  expect(violations("src/client/offline/a.ts", `import type { B } from "../store/b.ts";`)).toHaveLength(1);
+  expect(violations("src/client/store/a.ts", `import "../offline/b.ts";`)).toEqual([]);
   expect(importsAgainstClientOrder(tree)).toEqual([]);
 });
 
@@ -407,7 +426,7 @@ test("Raft imports nothing that knows of items or requests", () => {
 // Paper: D48, E21.
 test("in the core, values import only values, and mechanisms import only the types of other mechanisms", () => {
   const [gossip, replica] = ["gossip", "replica"].map((name) => `src/core/x/${name}.ts`) as [string, string];
-  const mechanism = `import type { Environment } from "../protocol/environment.ts";`;
+  const mechanism = `import type { Environment } from "../dynamo/protocol/environment.ts";`;
   const violations = (texts: Record<string, string>): string[] =>
     importsAcrossTiers(files({ [gossip]: mechanism, [replica]: mechanism, ...texts }));
   expect(violations({})).toEqual([]);
@@ -417,7 +436,7 @@ test("in the core, values import only values, and mechanisms import only the typ
   expect(violations({ [gossip]: `${mechanism} import "./ring.ts";` })).toEqual([]);
   expect(violations({ "src/core/x/value.ts": `import type { G } from "./gossip.ts";` })).toHaveLength(1);
   expect(violations({ "src/core/node.ts": `import "./x/gossip.ts"; import "./x/ring.ts";` })).toEqual([]);
-  expect(violations({ "src/core/testing/exchange-pair.ts": `import "../x/replica.ts";` })).toEqual([]);
+  expect(violations({ "src/core/dynamo/testing/exchange-pair.ts": `import "../x/replica.ts";` })).toEqual([]);
   expect(importsAcrossTiers(tree)).toEqual([]);
 });
 
@@ -425,12 +444,12 @@ test("only tests, benchmarks and tools import from testing/ folders", () => {
   const violations = (path: string, specifier: string): string[] =>
     importsOfTestCode(files({ [path]: `import "${specifier}";` }));
   expect(violations("src/core/node.ts", "./testing/exchange-pair.ts")).toHaveLength(1);
-  expect(violations("src/wire/a.ts", "../core/testing/exchange-pair.ts")).toHaveLength(1);
+  expect(violations("src/host/wire/a.ts", "../../core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/index.ts", "./testing/test-clock.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./testing/test-clock.ts")).toEqual([]);
   expect(violations("src/memory-cluster.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
-  expect(violations("src/wire/a.test.ts", "../core/testing/exchange-pair.ts")).toEqual([]);
+  expect(violations("src/host/wire/a.test.ts", "../../core/testing/exchange-pair.ts")).toEqual([]);
   expect(violations("bench/a.ts", "../src/testing/test-clock.ts")).toEqual([]);
   expect(importsOfTestCode(tree)).toEqual([]);
 });

@@ -34,7 +34,7 @@ test("core/README.md lists every message, event, effect, answer and timer", () =
   expect(unlisted(messageKinds(message), "`ping` and `replica-put-reply`")).toEqual(["replica-put"]);
   expect(unlisted(messageKinds(message), "`ping` and `replica-put`")).toEqual([]);
 
-  const textOf = (name: string): string => readCore(`protocol/${name}.ts`);
+  const textOf = (name: string): string => readCore(`${name === "event" ? "" : "dynamo/"}protocol/${name}.ts`);
   const namesIn = (name: string, pattern: RegExp): string[] =>
     [...textOf(name).matchAll(pattern)].map(([, found = ""]) => found);
   const names = {

@@ -9,9 +9,9 @@ import { expect, test } from "vitest";
 import { type Files, files, isTest, readTree } from "./source-tree.ts";
 import { everyNode, parse } from "./syntax-tree.ts";
 
-const PURE = /^src\/(base|core|reconcile|wire|sim|paper|lab)\/.*\.ts$/;
+const PURE = /^(src\/(base|core|reconcile|host\/wire|sim(?!\/stores\/))|app\/lab\/model)\/.*\.ts$/;
 /** Command-line programs start processes and wait for them. */
-const COMMAND = /^src\/(sim|paper)\/([a-z-]+\/)?run(-[a-z]+)*\.ts$/;
+const COMMAND = /^src\/sim\/([a-z-]+\/)*run(-[a-z]+)*\.ts$/;
 
 /** Includes top-level `await` and `Promise` as a type, which the linter's rules do not cover. */
 const isAsynchronous = (node: ts.Node): boolean =>
@@ -39,6 +39,6 @@ test("the layers below the driver and the simulator use no promises, async or aw
   for (const line of ["async function f() {}", "let p: Promise<void>;", "await x;", "for await (const x of y);"])
     expect(asynchronousCode(files({ "src/core/a.ts": `export {}; ${line}` })), line).toHaveLength(1);
   expect(asynchronousCode(files({ "src/core/a.ts": "const z = 'Promise'; // await" }))).toEqual([]);
-  expect(asynchronousCode(files({ "src/driver/a.ts": "await x;", "src/core/a.test.ts": "await x;" }))).toEqual([]);
+  expect(asynchronousCode(files({ "src/host/driver/a.ts": "await x;", "src/core/a.test.ts": "await x;" }))).toEqual([]);
   expect(asynchronousCode(readTree())).toEqual([]);
 });

@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { textOf } from "./page-snippets.ts";
-import { signalingErrorCodes } from "../../src/wire/signaling.ts";
+import { signalingErrorCodes } from "../../src/host/wire/signaling.ts";
 
 const files = ["src", "signaling", "cli", "playwright"].flatMap((folder) =>
   readdirSync(new URL(`../../${folder}`, import.meta.url), { recursive: true, encoding: "utf8" })
@@ -13,7 +13,7 @@ const files = ["src", "signaling", "cli", "playwright"].flatMap((folder) =>
 const isTest = (path: string): boolean => /(\.test|-contract)\.ts$/.test(path);
 
 const source = files
-  .filter((path) => !isTest(path) && !/^src\/(lab|sim)\//.test(path))
+  .filter((path) => !isTest(path) && !path.startsWith("src/sim/"))
   .map(textOf)
   .join("\n");
 const namesIn = (pattern: RegExp): string[] => [...source.matchAll(pattern)].map(([, name = ""]) => name);

@@ -5,11 +5,11 @@
 
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { limitsOf } from "../../src/core/access/role.ts";
-import { linkBudget } from "../../src/core/overlay/neighbours.ts";
-import { defaultConfig as config, defaultParameters } from "../../src/core/protocol/config.ts";
+import { limitsOf } from "../../src/core/extensions/access/role.ts";
+import { linkBudget } from "../../src/core/extensions/overlay/neighbours.ts";
+import { defaultConfig as config, defaultParameters } from "../../src/core/dynamo/protocol/config.ts";
 import { CHANNEL_BYTES_MAX, SIBLING_BYTES_MAX } from "../../src/base/limits.ts";
-import { BUCKETS_MAX } from "../../src/core/membership/buckets.ts";
+import { BUCKETS_MAX } from "../../src/core/dynamo/membership/buckets.ts";
 import { textOf } from "./page-snippets.ts";
 
 /** The values of constants or properties in a file, each of which must be a simple arithmetic expression. */
@@ -23,7 +23,7 @@ function from(file: string, ...names: string[]): number[] {
 }
 
 const role = limitsOf({});
-const identifiers = (...names: string[]) => from("core/protocol/identifiers", ...names);
+const identifiers = (...names: string[]) => from("core/dynamo/protocol/identifiers", ...names);
 const tables = (...names: string[]) => from("core/tables/table-request", ...names);
 const dynamodb = (file: string, ...names: string[]) => from(`core/dynamodb/${file}`, ...names);
 const [work = 0, itemWork = 0] = dynamodb("reading/page", "WORK_MAX", "ITEM_WORK");
@@ -39,51 +39,66 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   ],
   "a message between nodes": from("base/limits", "LARGE_MESSAGE_BYTES_MAX"),
   "entries in a key's clock": identifiers("CLOCK_ENTRIES_MAX"),
-  "buckets with settings": [BUCKETS_MAX, from("core/forgetting/settings", "BUCKETS_BESIDE_HORIZON_MAX")],
-  "a list's `limit`": from("store/call-options", "LIST_MAX"),
+  "buckets with settings": [BUCKETS_MAX, from("core/dynamo/horizon/settings", "BUCKETS_BESIDE_HORIZON_MAX")],
+  "a list's `limit`": from("client/store/call-options", "LIST_MAX"),
   "live values and lists of a store": [config.followedMax],
-  "rejected writes that a [collection](queries.md) keeps": from("bindings/tanstack/refused-rows", "REJECTED_MAX"),
+  "rejected writes that a [collection](queries.md) keeps": from(
+    "client/bindings/tanstack/refused-rows",
+    "REJECTED_MAX",
+  ),
   "requests in flight at a node": [config.requestsMax],
 
-  cache: from("offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
-  "acknowledged writes kept for a restore": from("offline/receipt-trimming", "RECEIPTS_MS", "RECEIPTS_BYTES_MAX"),
+  cache: from("client/offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
+  "acknowledged writes kept for a restore": from(
+    "client/offline/receipt-trimming",
+    "RECEIPTS_MS",
+    "RECEIPTS_BYTES_MAX",
+  ),
   "their earlier steps, in buckets that a check judges or reads": [
-    from("offline/receipt-trimming", "RECEIPTS_MS", "STEPS_BYTES_MAX"),
-    from("offline/receipt-steps", "STEPS_MAX"),
+    from("client/offline/receipt-trimming", "RECEIPTS_MS", "STEPS_BYTES_MAX"),
+    from("client/offline/receipt-steps", "STEPS_MAX"),
   ],
-  "retries of writes that are refused after a restore": from("offline/restore-retries", "RETRIED_MS", "BYTES_PER_MS"),
-  outbox: from("offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
-  "unsent steps of one key": from("offline/outbox", "STEPS_MAX"),
-  "files on the device": from("offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
-  file: from("files/formats", "FILE_BYTES_MAX"),
-  "file name": from("files/file-calls", "NAME_BYTES_MAX"),
+  "retries of writes that are refused after a restore": from(
+    "client/offline/restore-retries",
+    "RETRIED_MS",
+    "BYTES_PER_MS",
+  ),
+  outbox: from("client/offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
+  "unsent steps of one key": from("client/offline/outbox", "STEPS_MAX"),
+  "files on the device": from("client/offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
+  file: from("client/files/formats", "FILE_BYTES_MAX"),
+  "file name": from("client/files/file-calls", "NAME_BYTES_MAX"),
 
   message: [CHANNEL_BYTES_MAX],
-  "messages on one channel": from("store/channels", "PER_SECOND", "BURST"),
-  "messages from one node": from("core/channels/channel-router", "PER_SECOND", "BURST"),
-  "presence state": from("bindings/presence/room", "STATE_BYTES_MAX"),
-  "others in a presence room": from("bindings/presence/peers", "OTHERS_MAX"),
-  "parts of a stored Yjs document": from("bindings/yjs/stored-document", "PARTS_MAX", "PART_BYTES"),
+  "messages on one channel": from("client/store/channels", "PER_SECOND", "BURST"),
+  "messages from one node": from("core/extensions/channels/channel-router", "PER_SECOND", "BURST"),
+  "presence state": from("client/bindings/presence/room", "STATE_BYTES_MAX"),
+  "others in a presence room": from("client/bindings/presence/peers", "OTHERS_MAX"),
+  "parts of a stored Yjs document": from("client/bindings/yjs/stored-document", "PARTS_MAX", "PART_BYTES"),
 
   "`valueBytes`": [role.valueBytes],
   "`requestsPerSecond`": [role.requestsPerSecond],
   "`bytesPerSecond`": [role.bytesPerSecond],
-  "bytes that a guest reads": from("core/access/guest-rates", "READ_BYTES_PER_REQUEST"),
+  "bytes that a guest reads": from("core/extensions/access/guest-rates", "READ_BYTES_PER_REQUEST"),
   "`follows`": [role.follows],
   "`links`": [role.links],
-  "all persons of one grant": from("core/access/guest-rates", "GRANT_FACTOR"),
-  "issues of a refused write": from("core/access/check-issues", "ISSUES_MAX"),
-  roles: from("core/access/access-list", "ROLES_MAX"),
-  "patterns in one list of a role": from("core/access/role", "PATTERNS_MAX"),
-  "scopes of a grant": from("wire/grant", "SCOPES_MAX", "SCOPE_BYTES_MAX"),
-  "stored scopes of a user": from("core/access/user-record", "USER_SCOPES_MAX"),
-  revocations: from("core/access/access-list", "REVOCATIONS_MAX"),
+  "all persons of one grant": from("core/extensions/access/guest-rates", "GRANT_FACTOR"),
+  "issues of a refused write": from("core/extensions/access/check-issues", "ISSUES_MAX"),
+  roles: from("core/extensions/access/access-list", "ROLES_MAX"),
+  "patterns in one list of a role": from("core/extensions/access/role", "PATTERNS_MAX"),
+  "scopes of a grant": from("host/wire/grant", "SCOPES_MAX", "SCOPE_BYTES_MAX"),
+  "stored scopes of a user": from("core/extensions/access/user-record", "USER_SCOPES_MAX"),
+  revocations: from("core/extensions/access/access-list", "REVOCATIONS_MAX"),
   "a guest's table requests in flight": from(
     "core/tables/guests/guest-requests",
     "IN_FLIGHT_PER_PERSON_MAX",
     "IN_FLIGHT_MAX",
   ),
-  "guests' entries in a key's clock": from("core/access/claims", "PERSON_CLOCK_ENTRIES_MAX", "GUEST_CLOCK_ENTRIES_MAX"),
+  "guests' entries in a key's clock": from(
+    "core/extensions/access/claims",
+    "PERSON_CLOCK_ENTRIES_MAX",
+    "GUEST_CLOCK_ENTRIES_MAX",
+  ),
 
   "all ordinary tables together, and each partition": [
     from("core/tables/raft/public-terms", "GROUP_BYTES_MAX"),
@@ -134,24 +149,24 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   members: identifiers("MEMBERS_MAX"),
   "members in a full mesh": [linkBudget(config.linksMax) + 1],
   "links of a tab": [config.linksMax, config.lightPeersMax],
-  "tabs of one browser without a server": from("wire/room-messages", "ROOM_MEMBERS_MAX"),
+  "tabs of one browser without a server": from("host/wire/room-messages", "ROOM_MEMBERS_MAX"),
   "partitions of the ring": [defaultParameters.partitions, identifiers("PARTITIONS_MAX")],
   "hints that a node keeps for others": [config.hintsMax],
   "remembered dormant members": [config.dormantMax],
   "remembered departures": identifiers("DEPARTED_MAX"),
 
-  "tabs and guests of the server's cluster": from("signaling/connection-limits", "DEFAULT_MAX", "DEFAULT_MIN"),
+  "tabs and guests of the server's cluster": from("server/connection-limits", "DEFAULT_MAX", "DEFAULT_MIN"),
   "tabs of another cluster": from("signaling/rooms/admission", "foreignRoomMax"),
   "strangers that are listed to a room's tabs": from("signaling/rooms/admission", "listedStrangersMax"),
   clusters: from("signaling/rooms/admission", "roomsMax"),
-  "lists and live values of all guests": from("signaling/connection-limits", "FOLLOWS_PER_GUEST"),
+  "lists and live values of all guests": from("server/connection-limits", "FOLLOWS_PER_GUEST"),
   "memory for guests' lists": [],
-  "bucket data": from("signaling/storage/data-limit", "DATA_BYTES_MAX"),
+  "bucket data": from("server/storage/data-limit", "DATA_BYTES_MAX"),
   "relayed traffic of one tab": from("signaling/server", "relayedBytesPerSecond"),
 
   "history of buckets at one node": [config.historyBytesMax],
   "exports of tables at one time": from("core/tables/serving/export-snapshots", "SNAPSHOTS_MAX"),
-  "DynamoDB backups on one server": from("signaling/table-history/backup-operations", "BACKUPS_MAX"),
+  "DynamoDB backups on one server": from("server/table-history/backup-operations", "BACKUPS_MAX"),
 };
 
 const UNITS: Readonly<Record<string, number>> = {

@@ -4,9 +4,9 @@ import { snippets } from "virtual:page-snippets";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 // Vite serves these lazy parts as hundreds of modules, which on a busy machine outlasts the first call's time limit.
 import "../../src/core/dynamodb/engine.ts";
-import "../../src/driver/client-tables.ts";
-import "../../src/driver/table-start.ts";
-import "../../src/store/tables/table-calls.ts";
+import "../../src/host/driver/client-tables.ts";
+import "../../src/host/driver/table-start.ts";
+import "../../src/client/store/tables/table-calls.ts";
 
 const CLOSED_MS = 60_000;
 const closed = new Set<unknown>();

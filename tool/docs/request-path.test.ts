@@ -4,7 +4,7 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 import { textOf } from "./page-snippets.ts";
 
-/** A table row such as | 2 | `src/driver/driver.ts` | `Driver.put` | … */
+/** A table row such as | 2 | `src/host/driver/driver.ts` | `Driver.put` | … */
 const STEP = /^\| \d+ \| `(src\/[^`]+)` \| `([^`]+)` \|/gm;
 
 /** Returns `Class.method` for every member of every class in the file, including private members. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readUint, startDecoding } from "../../src/wire/primitives.ts";
+import { readUint, startDecoding } from "../../src/host/wire/primitives.ts";
 import { DYNAMODB_TARGETS } from "./dynamodb-targets.ts";
 import { type Target, fuzz, unlessRejected } from "./fuzzer.ts";
 import { LINK_TARGETS } from "./link-targets.ts";

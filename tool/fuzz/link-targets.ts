@@ -5,15 +5,28 @@ import { concatBytes } from "@noble/hashes/utils.js";
 import fc from "fast-check";
 import { bytesEqual } from "../../src/base/bytes.ts";
 import type { Prng } from "../../src/base/prng.ts";
-import type { NodeId } from "../../src/core/protocol/identifiers.ts";
-import { decodeMessage, encodeMessage } from "../../src/wire/codec.ts";
-import { GUEST_MESSAGE_BYTES_MAX } from "../../src/wire/frame.ts";
-import { issueGrant, passOf, readGrant } from "../../src/wire/grant.ts";
-import { decodeLinkPayload, decodeRelayPayload, encodeRelayPayload, encodeRoute } from "../../src/wire/link-payload.ts";
-import { readLinkTraffic } from "../../src/wire/link-traffic.ts";
-import { decodeRelay, encodeRelay } from "../../src/wire/signaling.ts";
-import { GUEST, MEMBER, exchange, filled, guestEnd, issuer, memberEnd } from "../../src/wire/testing/guest-ends.ts";
-import { message } from "../../src/wire/testing/message-arbitraries.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import { decodeMessage, encodeMessage } from "../../src/host/wire/codec.ts";
+import { GUEST_MESSAGE_BYTES_MAX } from "../../src/host/wire/frame.ts";
+import { issueGrant, passOf, readGrant } from "../../src/host/wire/grant.ts";
+import {
+  decodeLinkPayload,
+  decodeRelayPayload,
+  encodeRelayPayload,
+  encodeRoute,
+} from "../../src/host/wire/link-payload.ts";
+import { readLinkTraffic } from "../../src/host/wire/link-traffic.ts";
+import { decodeRelay, encodeRelay } from "../../src/host/wire/signaling.ts";
+import {
+  GUEST,
+  MEMBER,
+  exchange,
+  filled,
+  guestEnd,
+  issuer,
+  memberEnd,
+} from "../../src/host/wire/testing/guest-ends.ts";
+import { message } from "../../src/host/wire/testing/message-arbitraries.ts";
 import { type Target, unlessRejected } from "./fuzzer.ts";
 import { mutateBytes, mutateFields, mutateJson, mutateText, randomBytes } from "./mutations.ts";
 

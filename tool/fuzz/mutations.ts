@@ -2,8 +2,8 @@
 
 import { concatBytes } from "@noble/hashes/utils.js";
 import type { Prng } from "../../src/base/prng.ts";
-import { uintBytes, writeUint } from "../../src/wire/frame.ts";
-import { observeReads } from "../../src/wire/primitives.ts";
+import { uintBytes, writeUint } from "../../src/host/wire/frame.ts";
+import { observeReads } from "../../src/host/wire/primitives.ts";
 
 const BOUNDARIES = [0, 1, 2, 16, 17, 127, 128, 255, 4_097, 65_536, 65_537, 2 ** 20 + 1, 2 ** 24, 2 ** 32, 2 ** 53 - 1];
 const NAMES = ["__proto__", "constructor", "prototype", "toString", "length", "type", "kind", "__proto__.polluted"];

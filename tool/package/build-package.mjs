@@ -59,14 +59,15 @@ function keepDeclarations(modules) {
 }
 
 /** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
-function writeCommonJs(entries) {
+function writeCommonJs(entries, publishedFiles) {
   for (const { require: target } of [...Object.values(manifest.exports), manifest.exports["."].node]) {
     if (target === undefined) continue;
     const from = `"./${posix.basename(target, ".cjs")}.js"`;
-    const entry = target.slice("./dist/".length, -".cjs".length);
+    const file = target.slice("./dist/".length, -".cjs".length);
+    const entry = publishedFiles[file] ?? file;
     // The `imports` of package.json resolve this name to the ES module, or else to its copy in `commonjs/`.
     const required = entries.includes(entry) ? `require("#required/${entry}")` : `require(${from})`;
-    const hasDefault = /^export default /m.test(read(target.replace(/cjs$/, "d.ts")));
+    const hasDefault = /^export default /m.test(read(`dist/${entry}.d.ts`));
     // The default export is spelled out for tools that analyse the file without running it.
     const withDefault = `exports.__esModule = true;\nexports.default = ${required}.default;\n`;
     write(
@@ -77,6 +78,15 @@ function writeCommonJs(entries) {
       target.replace(/cjs$/, "d.cts"),
       `export * from ${from};\n${hasDefault ? `export { default } from ${from};\n` : ""}`,
     );
+  }
+}
+
+function writePublishedFiles(all) {
+  for (const [file, module] of Object.entries(all)) {
+    const from = `"${posix.relative(posix.dirname(file), module)}.js"`;
+    const hasDefault = /^export default /m.test(read(`dist/${module}.d.ts`));
+    const text = `export * from ${from};\n${hasDefault ? `export { default } from ${from};\n` : ""}`;
+    for (const extension of ["js", "d.ts"]) write(`dist/${file}.${extension}`, text);
   }
 }
 
@@ -129,7 +139,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { bundleCommand } = await import("./command-bundle.ts");
   const { filesOf, traced } = await import("./source-maps.ts");
   const { buildCommonJs } = await import("./commonjs.ts");
-  const { DEEP, ENTRIES, REQUIRED } = await import("./entries.ts");
+  const { DEEP, ENTRIES, PUBLISHED_FILES, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   const { buildTraceViewer } = await import("./trace-viewer.ts");
   const { buildChecker } = await import("./checker.ts");
@@ -137,17 +147,18 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   await unregister();
   const modules = await compile(HAS_MAPS);
   const files = filesOf(modules);
-  // The client for Node is exempt, because it never runs in a browser.
-  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!node\/)/.test(path))));
+  // The server and the client for Node are exempt, because they never run in a browser.
+  assertSupported(new Map([...files].filter(([path]) => /^src\/(?!client\/node\/|server\/)/.test(path))));
   for (const [path, text] of files) write(`dist/${path}`, text);
   const command = await bundleCommand(HAS_MAPS);
   for (const [path, text] of filesOf(command.modules)) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
-  write("dist/src/node/index.d.ts", 'export * from "../index.js";\n');
+  write("dist/src/client/node/index.d.ts", 'export * from "../../index.js";\n');
   keepDeclarations(reachable(ENTRIES, readDeclaration));
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
-  writeCommonJs(REQUIRED);
+  writePublishedFiles(PUBLISHED_FILES);
+  writeCommonJs(REQUIRED, PUBLISHED_FILES);
   const commonJs = await buildCommonJs(REQUIRED);
   for (const [path, text] of commonJs.files) write(`dist/commonjs/${path}`, text);
   writeDeepImports(DEEP);

@@ -149,16 +149,16 @@ test("each role loads only its own code, within its limit, and no archives or ta
   const ofOperators = /(^|\/)(purge|usage-(calls|ledger|survey))\.[jt]s$|\/set-aside\.lazy\.js$/;
   expect([...sourcesOf(ofRoles), ...modulesOf(ofRoles)].filter((id) => ofOperators.test(id))).toEqual([]);
   const later =
-    /\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/(sim|lab|paper)\//;
+    /\/(archive|rewind|partition-reader|light-client|reaping|presence|yjs)\.(?!load)|src\/sim\/|lab\/model\//;
   const ofTables = /\/(tables\/(?!table-request|store-tables)|table-(start|row))[^.]*\.(?!load)/;
   expect(modulesOf(member).filter((id) => later.test(id) || ofTables.test(id))).toEqual([]);
   expect(sourcesOf(member).filter((id) => /history-pruner|auto-removal/.test(id))).toEqual([]);
   const ofGuests =
-    /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|core\/access\/(?!person)[^.]*)\.(?!load)/;
+    /@noble\/curves|\/(grant|noise|guest-proof|member-access|value-cipher|extensions\/access\/[^.]*)\.(?!load)/;
   expect(modulesOf([...member, ...light]).filter((id) => ofGuests.test(id))).toEqual([]);
   // Features with their own entry points must not even be lazy chunks of this page.
-  const ofOtherEntries =
-    /\/dist\/(signaling|cli|playwright|src\/(files|dynamodb|inspector|svelte|react|crdt|node|bindings|reconcile))[./]/;
+  const features = "server|files|dynamodb|inspector|svelte|react|crdt|node|bindings|reconcile";
+  const ofOtherEntries = new RegExp(`/dist/(signaling|cli|playwright|src/(client/)?(${features}))[./]`);
   const all = chunks.flatMap(({ moduleIds }) => moduleIds);
   expect(all.filter((id) => id.includes("/dist/src/")).length).toBeGreaterThan(0);
   const ofDynamoDb = /dynamodb\/(?!engine\.load)|big\.js/;

@@ -20,7 +20,7 @@ const SLIM = "simple-peer-slim.js";
 export async function compile(hasMaps: boolean): Promise<Map<string, Mapped>> {
   const entries = ENTRIES.map((entry) => entry.replace(/ts$/, "js"));
   const sources = await transpile(entries, hasMaps);
-  const modules = new Map<string, Mapped>([[`src/browser/${SLIM}`, generated(await slimSimplePeer())]]);
+  const modules = new Map<string, Mapped>([[`src/host/browser/${SLIM}`, generated(await slimSimplePeer())]]);
   const lazyEntries = new Set<string>();
   for (const source of sources.values()) {
     const edits = new MagicString(source.text);

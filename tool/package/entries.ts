@@ -28,18 +28,29 @@ const RECONCILERS = [
 export const DEEP: Readonly<Record<string, readonly string[]>> = {
   index: ["index"],
   api: ["api"],
-  store: ["store", "store/parts", "index"],
+  store: ["store", "client/store/parts", "index"],
   bucket: ["index"],
-  operator: ["store/membership/operator"],
+  operator: ["client/store/membership/operator"],
   "memory-cluster": ["memory-cluster"],
   "base/assert": ["base/assert"],
   "core/errors": ["base/errors"],
-  "core/effect": ["core/protocol/effect"],
-  "core/message": ["core/protocol/message"],
-  "core/config": ["core/protocol/config"],
-  "core/identifiers": ["core/protocol/identifiers"],
-  "core/dvvset": ["core/replica/dvvset"],
+  "core/effect": ["core/dynamo/protocol/effect"],
+  "core/message": ["core/dynamo/protocol/message"],
+  "core/config": ["core/dynamo/protocol/config"],
+  "core/identifiers": ["core/dynamo/protocol/identifiers"],
+  "core/dvvset": ["core/dynamo/replica/dvvset"],
   ...Object.fromEntries(RECONCILERS.map((each) => [each, [each]])),
+};
+
+/**
+ * Files of `dist` that `exports` in package.json has named since their first release, and the modules that they
+ * re-export. A bundler's alias or a script may name such a file directly, so it stays when its source moves.
+ */
+export const PUBLISHED_FILES: Readonly<Record<string, string>> = {
+  "src/node/index": "src/client/node/index",
+  "signaling/store-server": "src/server/store-server",
+  "signaling/dynamodb/dev-server": "src/server/dynamodb/dev-server",
+  "signaling/vite": "src/server/vite",
 };
 
 /** The entry points that have a CommonJS copy, without their extension. */

@@ -14,12 +14,15 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
   "tabring/unstorage": "src/unstorage.ts",
   "tabring/grant": "src/grant.ts",
   "tabring/testing": "src/testing.ts",
-  "tabring/server": "signaling/store-server.ts",
-  "tabring/dynamodb-dev": "signaling/dynamodb/dev-server.ts",
-  "tabring/vite": "signaling/vite.ts",
+  "tabring/server": "src/server/store-server.ts",
+  "tabring/dynamodb-dev": "src/server/dynamodb/dev-server.ts",
+  "tabring/vite": "src/server/vite.ts",
   "tabring/playwright": "playwright/index.ts",
   "tabring/exercises": "app/lab/exercises/format.ts",
 };
 
 /** The entry points as Node resolves them. The main one has the same exports, but another `openStore`. */
-export const NODE_ENTRY_POINTS: Readonly<Record<string, string>> = { ...ENTRY_POINTS, tabring: "src/node/index.ts" };
+export const NODE_ENTRY_POINTS: Readonly<Record<string, string>> = {
+  ...ENTRY_POINTS,
+  tabring: "src/client/node/index.ts",
+};

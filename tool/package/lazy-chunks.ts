@@ -21,50 +21,54 @@ import { type Source, type Sources, importOf, nameOf, parse } from "./syntax.ts"
 /** A page uses little or none of these modules at startup. They are stateless, so each lazy chunk gets its own copy. */
 const COPIED = new Set([
   "src/base/rolling-window.js",
-  "src/core/backup/history-ledger.js",
-  "src/core/backup/partition-reader.js",
-  "src/core/follow/known-ranges.js",
-  "src/core/load/load-plan.js",
-  "src/core/load/load.js",
-  "src/core/membership/membership-plan.js",
-  "src/core/overlay/absent-members.js",
-  "src/core/overlay/liveness.js",
-  "src/core/overlay/neighbours.js",
-  "src/core/overlay/router.js",
-  "src/core/repair/merkle-forest.js",
-  "src/core/replica/key-cache.js",
-  "src/core/replica/leaf-sums.js",
-  "src/core/ring/token-claims.js",
-  "src/core/ring/token-spacing.js",
-  "src/core/statistics/statistics.js",
-  "src/core/tombstones/reaping.js",
-  "src/offline/link-disk.js",
-  "src/open/guest-database.js",
-  "src/wire/signaling-news.js",
+  "src/core/dynamo/replica/history-ledger.js",
+  "src/core/extensions/backup/partition-reader.js",
+  "src/core/extensions/follow/known-ranges.js",
+  "src/core/dynamo/load/load-plan.js",
+  "src/core/dynamo/load/load.js",
+  "src/core/dynamo/membership/membership-plan.js",
+  "src/core/extensions/overlay/absent-members.js",
+  "src/core/extensions/overlay/liveness.js",
+  "src/core/extensions/overlay/neighbours.js",
+  "src/core/extensions/overlay/router.js",
+  "src/core/dynamo/repair/merkle-forest.js",
+  "src/core/dynamo/replica/key-cache.js",
+  "src/core/dynamo/replica/leaf-sums.js",
+  "src/core/dynamo/ring/token-claims.js",
+  "src/core/dynamo/ring/token-spacing.js",
+  "src/core/dynamo/statistics/statistics.js",
+  "src/core/extensions/tombstones/reaping.js",
+  "src/client/offline/link-disk.js",
+  "src/client/open/guest-database.js",
+  "src/host/wire/signaling-news.js",
 ]);
 
 /** The chunks that every guest loads. */
-const OF_GUESTS = new Set(["src/open/open-guest.js", "src/core/light-client.js", "src/browser/webrtc-transport.js"]);
+const OF_GUESTS = new Set([
+  "src/client/open/open-guest.js",
+  "src/core/light-client.js",
+  "src/host/browser/webrtc-transport.js",
+]);
 /** Much of these stateless modules serves only members. The other chunks get a copy, so that guests do not load it. */
 const COPIED_FOR_MEMBERS = new Set([
-  "src/browser/slots.js",
-  "src/core/forgetting/markers.js",
-  "src/core/forgetting/settings.js",
-  "src/core/membership/acquaintance.js",
-  "src/core/membership/server-starts.js",
-  "src/core/membership/sole-server.js",
-  "src/core/replica/write-ages.js",
+  "src/host/browser/slots.js",
+  "src/core/dynamo/horizon/markers.js",
+  "src/core/dynamo/horizon/settings.js",
+  "src/core/dynamo/membership/acquaintance.js",
+  "src/core/dynamo/membership/server-starts.js",
+  "src/core/dynamo/membership/sole-server.js",
+  "src/core/dynamo/replica/write-ages.js",
   "src/core/tables/table-request.js",
-  "src/wire/fence-fields.js",
-  "src/wire/membership-messages.js",
-  "src/wire/overlay-messages.js",
-  "src/wire/record.js",
-  "src/wire/repair-messages.js",
-  "src/wire/request-messages.js",
+  "src/host/wire/fence-fields.js",
+  "src/host/wire/membership-messages.js",
+  "src/host/wire/overlay-messages.js",
+  "src/host/wire/record.js",
+  "src/host/wire/repair-messages.js",
+  "src/host/wire/request-messages.js",
 ]);
 
 /** Classes that one chunk throws and another recognizes, so there must be a single copy. */
-const SHARED = new Set(["src/driver/no-room.js"]);
+const SHARED = new Set(["src/host/driver/no-room.js"]);
 
 const withSuffix = (path: string, suffix: "load" | "lazy"): string => path.replace(/js$/, `${suffix}.js`);
 const specifier = (from: string, to: string): string =>

@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { pathIn } from "./checkout-paths.mjs";
 
 const [commit, file] = process.argv.slice(2);
 if (commit === undefined || file === undefined) {
@@ -27,28 +28,28 @@ const git = (...words) => execFileSync("git", ["-C", root, ...words], { encoding
 const full = git("rev-parse", commit);
 
 const SAME_AT_ALL_COMMITS = `
-export { decodeMessage, encodeMessage } from "./src/wire/codec.ts";
-export { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./src/wire/record.ts";
-export { Handshake } from "./src/wire/handshake.ts";
+export { decodeMessage, encodeMessage } from "./src/host/wire/codec.ts";
+export { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./src/host/wire/record.ts";
+export { Handshake } from "./src/host/wire/handshake.ts";
 `;
 /** Up to commit 9f91115, the core had no subfolders. */
 const ONE_FOLDER = `
 export { DynamoNode } from "./src/core/node.ts";
 export { defaultConfig } from "./src/core/config.ts";
-export { LINK_PROTOCOL } from "./src/wire/handshake.ts";
+export { LINK_PROTOCOL } from "./src/host/wire/handshake.ts";
 `;
 const FOLDERS = `
 export { DynamoClient, DynamoNode } from "./src/core/dynamo-node.ts";
-export { defaultConfig } from "./src/core/protocol/config.ts";
-export { PROTOCOL as LINK_PROTOCOL } from "./src/core/protocol/protocol-versions.ts";
-export { MemoryTransport } from "./src/driver/memory-transport.ts";
+export { defaultConfig } from "./src/core/dynamo/protocol/config.ts";
+export { PROTOCOL as LINK_PROTOCOL } from "./src/core/dynamo/protocol/protocol-versions.ts";
+export { MemoryTransport } from "./src/host/driver/memory-transport.ts";
 export { TabringStore } from "./src/store.ts";
 export { openStore, parseInvite } from "./src/index.ts";
 `;
 /** From protocol version 4 on, a store can be a guest and can serve the DynamoDB API. */
 const GUESTS = `
-export { Credentials } from "./src/store/access/credentials.ts";
-export { Guest } from "./src/store/access/guest.ts";
+export { Credentials } from "./src/client/store/access/credentials.ts";
+export { Guest } from "./src/client/store/access/guest.ts";
 export { engine } from "./src/core/dynamodb/engine.ts";
 export { dynamodbConfig } from "./src/dynamodb.ts";
 `;
@@ -57,7 +58,7 @@ const DATA_KINDS = `
 export * as crdt from "./src/crdt.ts";
 export { files } from "./src/files.ts";
 export { TabringProvider } from "./src/yjs.ts";
-export { actors } from "./src/bindings/page-actors.ts";
+export { actors } from "./src/client/bindings/page-actors.ts";
 `;
 
 const head = `/**
@@ -69,9 +70,10 @@ const head = `/**
 try {
   git("worktree", "add", "--detach", folder, full);
   const entry = existsSync(join(folder, "src/core/config.ts")) ? ONE_FOLDER : FOLDERS;
-  const guests = existsSync(join(folder, "src/store/access/guest.ts")) ? GUESTS : "";
-  const kinds = existsSync(join(folder, "src/testing/application")) ? DATA_KINDS : "";
-  writeFileSync(join(folder, "recorded.ts"), SAME_AT_ALL_COMMITS + entry + guests + kinds);
+  const guests = existsSync(join(folder, pathIn(folder, "src/client/store/access/guest.ts"))) ? GUESTS : "";
+  const kinds = existsSync(join(folder, pathIn(folder, "src/sim/stores/application"))) ? DATA_KINDS : "";
+  const source = (SAME_AT_ALL_COMMITS + entry + guests + kinds).replace(/src\/[^"]+/g, (path) => pathIn(folder, path));
+  writeFileSync(join(folder, "recorded.ts"), source);
   const { outputFiles } = await build({
     absWorkingDir: folder,
     entryPoints: ["recorded.ts"],

@@ -2,7 +2,7 @@
  * `node --import tsx tool/record/record-data.mjs TREE FILE`: records the data of an older build. TREE is a checkout of
  * that build with its packages installed. The build writes siblings, a tombstone and hints in a cluster of four nodes,
  * and tables of every kind. FILE receives the contents of the disks, and an archive.
- * `src/store/recorded-data.test.ts` opens the result.
+ * `src/client/store/recorded-data.test.ts` opens the result.
  */
 
 import { randomBytes } from "node:crypto";
@@ -10,18 +10,19 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { writeTableKinds, writeTables } from "./recorded-contents.mjs";
+import { pathIn } from "./checkout-paths.mjs";
 
 const [tree, file] = process.argv.slice(2);
 if (tree === undefined || file === undefined) {
   console.error("usage: node --import tsx tool/record/record-data.mjs TREE FILE");
   process.exit(2);
 }
-const older = (path) => import(pathToFileURL(resolve(tree, "src", path)).href);
+const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, `src/${path}`))).href);
 const { TabringStore } = await older("store.ts");
-const { MemoryHub, MemoryTransport } = await older("driver/memory-transport.ts");
-const { MemoryDisk, MemoryStorage, STORE_NAMES } = await older("driver/memory-storage.ts");
-const { LeapingClock } = await older("driver/leaping-clock.ts");
-const { defaultParameters } = await older("core/protocol/config.ts");
+const { MemoryHub, MemoryTransport } = await older("host/driver/memory-transport.ts");
+const { MemoryDisk, MemoryStorage, STORE_NAMES } = await older("host/driver/memory-storage.ts");
+const { LeapingClock } = await older("host/driver/leaping-clock.ts");
+const { defaultParameters } = await older("core/dynamo/protocol/config.ts");
 const { nodeId } = await older("memory-cluster.ts");
 const { dynamodbConfig } = await older("dynamodb.ts");
 

@@ -4,7 +4,7 @@
  * with a separate payload. A light client of the same browser then fills the cache, and writes to the outbox while the
  * member is closed. FILE receives every object store of both databases except `identity`, whose key cannot be exported.
  * A line has the store, the key as JSON, and either the value's bytes in base64 or, in a fourth column, its JSON.
- * `src/store/recorded-database.test.ts` opens the result.
+ * `src/client/store/recorded-database.test.ts` opens the result.
  */
 
 import "fake-indexeddb/auto";
@@ -14,24 +14,25 @@ import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { openDB } from "idb";
-import { formatValue } from "../../src/testing/recorded-values.ts";
+import { formatValue } from "../../src/client/testing/recorded-values.ts";
 import { writeBuckets, writeTableKinds, writeTables } from "./recorded-contents.mjs";
+import { pathIn } from "./checkout-paths.mjs";
 
 const [tree, file] = process.argv.slice(2);
 if (tree === undefined || file === undefined) {
   console.error("usage: node --import tsx tool/record/record-database.mjs TREE FILE");
   process.exit(2);
 }
-const older = (path) => import(pathToFileURL(resolve(tree, "src", path)).href);
+const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, `src/${path}`))).href);
 const { TabringStore } = await older("store.ts");
-const { MemoryHub, MemoryTransport } = await older("driver/memory-transport.ts");
-const { JOURNAL_LIMITS, Journal } = await older("driver/journal.ts");
-const { IndexedDbStorage } = await older("browser/indexeddb-storage.ts");
-const { pageClock: clock } = await older("browser/page-clock.ts");
-const { defaultParameters } = await older("core/protocol/config.ts");
-const { DeviceDatabase } = await older("browser/device-database.ts");
-const { lightId } = await older("browser/light-ids.ts");
-const { NO_DISK } = await older("open/light-parts.ts");
+const { MemoryHub, MemoryTransport } = await older("host/driver/memory-transport.ts");
+const { JOURNAL_LIMITS, Journal } = await older("host/driver/journal.ts");
+const { IndexedDbStorage } = await older("host/browser/indexeddb-storage.ts");
+const { pageClock: clock } = await older("host/browser/page-clock.ts");
+const { defaultParameters } = await older("core/dynamo/protocol/config.ts");
+const { DeviceDatabase } = await older("host/browser/device-database.ts");
+const { lightId } = await older("host/browser/light-ids.ts");
+const { NO_DISK } = await older("client/open/light-parts.ts");
 const { dynamodbConfig } = await older("dynamodb.ts");
 
 const [node, databaseName] = ["1".padStart(32, "0"), "recorded"];

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { prepareReceipts, writeBrowser, writeReceipts } from "./recorded-browser.mjs";
+import { pathIn } from "./checkout-paths.mjs";
 import {
   recordedReactions,
   writeAccess,
@@ -34,11 +35,11 @@ if (tree === undefined || folder === undefined || existsSync(folder)) {
   console.error("usage: node --import tsx tool/record/record-server.mjs TREE FOLDER, where FOLDER does not exist yet");
   process.exit(2);
 }
-const older = (path) => import(pathToFileURL(resolve(tree, path)).href);
-const { startServer } = await older("signaling/store-server.ts");
+const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, path))).href);
+const { startServer } = await older("src/server/store-server.ts");
 const { dynamodbConfig } = await older("src/dynamodb.ts");
-const { openStore } = await older("src/node/index.ts");
-const { reactions, writeChanges } = recordedReactions((await older("signaling/reactions/reaction.ts")).reaction);
+const { openStore } = await older("src/client/node/index.ts");
+const { reactions, writeChanges } = recordedReactions((await older("src/server/reactions/reaction.ts")).reaction);
 const dataFolder = join(mkdtempSync(join(tmpdir(), "record-")), ".tabring");
 
 async function start(options) {

@@ -9,7 +9,7 @@ import "fake-indexeddb/auto";
 import { IDBFactory } from "fake-indexeddb";
 import { openDB } from "idb";
 import { PageSocket } from "../../e2e/support/page-socket.ts";
-import { formatValue } from "../../src/testing/recorded-values.ts";
+import { formatValue } from "../../src/client/testing/recorded-values.ts";
 
 let dropsReplies = false;
 class LossySocket extends PageSocket {

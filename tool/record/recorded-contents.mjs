@@ -1,6 +1,6 @@
 /**
- * The data that the recording tools write through an older build's public API. `src/testing/recorded-contents.ts`
- * verifies it.
+ * The data that the recording tools write through an older build's public API.
+ * `src/client/testing/recorded-contents.ts` verifies it.
  */
 
 import { setTimeout as pause } from "node:timers/promises";

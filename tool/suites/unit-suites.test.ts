@@ -21,7 +21,7 @@ test("the checks of the source are quick, and the tests in a browser are not", (
 });
 
 test("a new test of whole stores runs in CI, but does not join `npm test`", () => {
-  expect(suiteOf("src/store/buckets/new.test.ts")).toBe("rest");
+  expect(suiteOf("src/client/store/buckets/new.test.ts")).toBe("rest");
 });
 
 test("a long file runs only when no command is given", () => {

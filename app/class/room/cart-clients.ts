@@ -6,7 +6,7 @@
  * dozens of siblings, and hide the two that the network partition causes.
  */
 
-import type { PutContext } from "../../../src/lab/worlds/actions.ts";
+import type { PutContext } from "../../lab/model/worlds/actions.ts";
 import type { Answer, CartCluster } from "./cart-cluster.ts";
 import { type Action, type Book, type OwnNode, type Side, type Version, booksIn } from "./room-messages.ts";
 

@@ -6,14 +6,14 @@
  * after 2,000 actions, which a class can reach.
  */
 
-import type { Key, Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { DvvSet } from "../../../src/core/replica/dvvset.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import { mergedCopies, walkDistance } from "../../../src/lab/views/key-copies.ts";
-import type { PutContext } from "../../../src/lab/worlds/actions.ts";
-import { defaultLabOptions } from "../../../src/lab/worlds/options.ts";
-import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
-import type { TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { Key, Millis, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../../src/core/dynamo/replica/dvvset.ts";
+import { textOf } from "../../lab/model/trace/tracer.ts";
+import { mergedCopies, walkDistance } from "../../lab/model/views/key-copies.ts";
+import type { PutContext } from "../../lab/model/worlds/actions.ts";
+import { defaultLabOptions } from "../../lab/model/worlds/options.ts";
+import { SimulatedWorld } from "../../lab/model/worlds/simulated-world.ts";
+import type { TraceEvent, TraceRecord } from "../../lab/model/worlds/world.ts";
 import type { Version } from "./room-messages.ts";
 
 const CART_KEY = "carts/class" as Key;

@@ -6,7 +6,7 @@
  * The teacher can cut again at any time. A student who leaves keeps a node, which goes on running.
  */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { CartClients, type Client } from "./cart-clients.ts";
 import { CartCluster, type Hop } from "./cart-cluster.ts";
 import { type Action, NODES_MAX, type OwnNode, type Phase, SIDES, type Side, type Version } from "./room-messages.ts";

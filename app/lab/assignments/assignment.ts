@@ -5,11 +5,11 @@
  * question have been played.
  */
 
-import { Calls } from "../../../src/lab/tables/calls.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
-import { type DoneAct, Timeline } from "../../../src/lab/time/timeline.ts";
+import { Calls } from "../model/tables/calls.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
+import { type DoneAct, Timeline } from "../model/time/timeline.ts";
 import { md5Hex } from "../../state/hash.ts";
 import type { Drawing } from "../bench/node-tags.ts";
 import type { Move } from "../lessons/lesson.ts";

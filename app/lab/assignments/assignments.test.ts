@@ -5,8 +5,8 @@
 
 import { describe, expect, test } from "vitest";
 import { sampleOf } from "../../../src/base/testing/sample.ts";
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { validateAction } from "../../../src/lab/worlds/actions.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { validateAction } from "../model/worlds/actions.ts";
 import { labPlaceIn } from "../place.ts";
 import { answerTo, answerWords, Draws, isRight, played } from "./assignment.ts";
 import { assignmentNamed, assignments, retiredAssignments } from "./index.ts";

@@ -1,8 +1,8 @@
 /** Marks solutions and cheats of the "Break it" tasks, as runs that have travelled through a link. */
 
 import { describe, expect, test } from "vitest";
-import { type RunLink, decodeRun, encodeRun } from "../../../src/lab/time/run-link.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
+import { type RunLink, decodeRun, encodeRun } from "../model/time/run-link.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";
 import { type Move, get, put, wait } from "../lessons/lesson.ts";
 import { callBoth } from "../tables/moves.ts";

@@ -4,8 +4,8 @@
  * Stored answers refer to an id and a seed, so the order of the draws and the ids of the choices must never change.
  */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
 import { type Move, answers, holdersOf, lastFound, wait, get, put, node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -1,8 +1,8 @@
 /** Extracts the reads and writes of one key from a world's trace. Positions are trace record numbers. */
 
-import type { Dot } from "../../../src/core/replica/dvvset.ts";
-import { hasSeen } from "../../../src/lab/views/key-copies.ts";
-import type { LabWorld, TraceEvent } from "../../../src/lab/worlds/world.ts";
+import type { Dot } from "../../../src/core/dynamo/replica/dvvset.ts";
+import { hasSeen } from "../model/views/key-copies.ts";
+import type { LabWorld, TraceEvent } from "../model/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 
 export interface Request {

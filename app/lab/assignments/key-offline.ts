@@ -1,7 +1,7 @@
 /** The "Break it" task in which the student finds a key's owners on the ring, and crashes exactly those. */
 
-import type { DoneAct } from "../../../src/lab/time/timeline.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { DoneAct } from "../model/time/timeline.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count } from "../../shared/words.ts";
 import { type Move, get, holdersOf, put, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

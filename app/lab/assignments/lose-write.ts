@@ -5,10 +5,10 @@
  * off exactly W nodes, so that a write with no further copies exists and the minimum can be reached.
  */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import type { DoneAct } from "../../../src/lab/time/timeline.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { DoneAct } from "../model/time/timeline.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count } from "../../shared/words.ts";
 import { put, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

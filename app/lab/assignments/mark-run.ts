@@ -6,11 +6,11 @@
  * time. Actions after the run's position have not happened and are ignored.
  */
 
-import { Calls } from "../../../src/lab/tables/calls.ts";
-import { type RunLink, encodeRun } from "../../../src/lab/time/run-link.ts";
-import { type DoneAct, type Run, Timeline } from "../../../src/lab/time/timeline.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import { LabError, type LabWorld } from "../../../src/lab/worlds/world.ts";
+import { Calls } from "../model/tables/calls.ts";
+import { type RunLink, encodeRun } from "../model/time/run-link.ts";
+import { type DoneAct, type Run, Timeline } from "../model/time/timeline.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import { LabError, type LabWorld } from "../model/worlds/world.ts";
 import type { Posed, Progress } from "./assignment.ts";
 
 const ACTS_MAX = 150;

@@ -5,7 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../src/base/testing/sample.ts";
-import { firstOwners } from "../../../src/lab/views/first-owners.ts";
+import { firstOwners } from "../model/views/first-owners.ts";
 import { tokenOf } from "../../state/hash.ts";
 import { tagsOf } from "../bench/node-tags.ts";
 import { arcsOf } from "../bench/ring-geometry.ts";

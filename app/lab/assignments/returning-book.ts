@@ -1,6 +1,6 @@
 /** The "Break it" task in which the paper's merge, the union, brings back a book that a shopper has removed. */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";

@@ -1,8 +1,8 @@
 /** Builds an assignment whose cluster and key are drawn from a seed. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { nodesNamed, optionsWith } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -1,7 +1,7 @@
 /** The "Break it" task in which a read misses an acknowledged write although R + W > N. */
 
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { get, put, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -1,9 +1,9 @@
 /** The "Break it" task on CAP: most nodes are connected and a bucket works, but the table has no majority of voters. */
 
-import type { DoneAct } from "../../../src/lab/time/timeline.ts";
-import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
-import { isWriteCall } from "../../../src/lab/worlds/actions.ts";
-import { type LabWorld, isUp } from "../../../src/lab/worlds/world.ts";
+import type { DoneAct } from "../model/time/timeline.ts";
+import { callsIn } from "../model/views/call-verdicts.ts";
+import { isWriteCall } from "../model/worlds/actions.ts";
+import { type LabWorld, isUp } from "../model/worlds/world.ts";
 import { groupsOf } from "../bench/node-groups.ts";
 import { type Move, wait } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -3,7 +3,7 @@
  * so the siblings can only come from reads that miss earlier writes.
  */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count } from "../../shared/words.ts";
 import { type Move, get, optionsWith, put, wait } from "../lessons/lesson.ts";
 import type { Progress } from "./assignment.ts";

@@ -3,10 +3,10 @@
   its subject or its cluster, and at most the one panel that its task needs. "Explore" adds the rest, on the same world.
 -->
 <script lang="ts">
-  import { firstOwners } from "../../../src/lab/views/first-owners.ts";
+  import { firstOwners } from "../model/views/first-owners.ts";
   import { type Snippet, onMount, tick } from "svelte";
-  import { Calls } from "../../../src/lab/tables/calls.ts";
-  import { LabError } from "../../../src/lab/worlds/world.ts";
+  import { Calls } from "../model/tables/calls.ts";
+  import { LabError } from "../model/worlds/world.ts";
   import { unitOf } from "../course/units.ts";
   import Frame from "./Frame.svelte";
   import type { Drawing } from "./node-tags.ts";
@@ -27,7 +27,7 @@
   import type { TabsVisit } from "../tabs/tabs-visit.ts";
   import type { TraceVisit } from "../traces/trace-visit.ts";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
-  import type { RunLink } from "../../../src/lab/time/run-link.ts";
+  import type { RunLink } from "../model/time/run-link.ts";
   import Loaded from "../../components/Loaded.svelte";
   import Table from "../../components/Table.svelte";
 

@@ -1,6 +1,6 @@
 <!-- The bench with the run of a link. It is loaded on demand, because only links need the codec. -->
 <script lang="ts">
-  import { decodeRun } from "../../../src/lab/time/run-link.ts";
+  import { decodeRun } from "../model/time/run-link.ts";
   import Bench from "./Bench.svelte";
 
   let { text }: { text: string } = $props();

@@ -1,7 +1,7 @@
 <!-- A context menu with the common actions for the selected node. -->
 <script lang="ts">
-  import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-  import { isUp } from "../../../src/lab/worlds/world.ts";
+  import type { LabAction } from "../model/worlds/actions.ts";
+  import { isUp } from "../model/worlds/world.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { ADD_A_BOOK, isCartKey, isShopKey } from "../tabs/shop-keys.ts";

@@ -1,6 +1,6 @@
 <!-- The lab's cluster with controls: nodes can be pressed or reached by arrow keys, and messages picked. -->
 <script lang="ts">
-  import type { LabNode } from "../../../src/lab/worlds/world.ts";
+  import type { LabNode } from "../model/worlds/world.ts";
   import type { FigureNode } from "../../cluster/cluster-picture.ts";
   import type { LabSession } from "../session.svelte.ts";
   import { actsOfCutOff, actsOfMove } from "./node-groups.ts";

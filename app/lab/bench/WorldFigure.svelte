@@ -1,8 +1,8 @@
 <!-- Draws the world of a lab session with `ClusterFigure`. It has no controls. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
-  import { firstOwners } from "../../../src/lab/views/first-owners.ts";
-  import type { Flight, LabNode } from "../../../src/lab/worlds/world.ts";
+  import { firstOwners } from "../model/views/first-owners.ts";
+  import type { Flight, LabNode } from "../model/worlds/world.ts";
   import type { FigureMessage, FigureNode } from "../../cluster/cluster-picture.ts";
   import ClusterFigure from "../../cluster/ClusterFigure.svelte";
   import { NODE_COLOURS } from "../../components/node-marks.ts";

@@ -2,7 +2,7 @@
  * Groups the messages of the protocol into families that a beginner can tell apart, each with its own shape and word.
  */
 
-import type { Flight } from "../../../src/lab/worlds/world.ts";
+import type { Flight } from "../model/worlds/world.ts";
 
 export type Family = "request" | "write" | "read" | "hint" | "repair" | "tree" | "copy" | "table" | "gossip" | "ping";
 

@@ -1,6 +1,6 @@
 /** Describes the latest event in plain language: an action, a fault, or a request for the selected key. */
 
-import { LOAD_LABEL, type LabWorld, type TraceRecord } from "../../../src/lab/worlds/world.ts";
+import { LOAD_LABEL, type LabWorld, type TraceRecord } from "../model/worlds/world.ts";
 import { count, listed } from "../../shared/words.ts";
 import { nodeLabel, withNodeLabels } from "../node-label.ts";
 import { answerWords, callWords } from "../tables/call-words.ts";

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../src/base/testing/sample.ts";
 import { optionsWith, nodesNamed } from "../lessons/lesson.ts";
-import { SimulatedWorld } from "../../../src/lab/worlds/simulated-world.ts";
+import { SimulatedWorld } from "../model/worlds/simulated-world.ts";
 import { actsOfCutOff, actsOfMove, groupsOf } from "./node-groups.ts";
 
 const names = (groups: readonly (readonly { readonly name: string }[])[]) =>

@@ -4,8 +4,8 @@
  * A one-way partition does not split a group: two nodes belong together if at least one can reach the other.
  */
 
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabNode } from "../../../src/lab/worlds/world.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import type { LabNode } from "../model/worlds/world.ts";
 
 type Node = Pick<LabNode, "id" | "name">;
 type Cut = { readonly from: string; readonly to: string };

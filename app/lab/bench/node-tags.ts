@@ -1,8 +1,8 @@
 /** The labels shown at a node: its copy of the selected key, its hints, its voter role and its faults. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { textOf } from "../model/trace/tracer.ts";
+import type { LabNode, LabWorld } from "../model/worlds/world.ts";
 import type { Tag } from "../../cluster/cluster-picture.ts";
 import { nodeLabel } from "../node-label.ts";
 

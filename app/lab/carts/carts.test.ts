@@ -2,10 +2,10 @@
 
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { OperationId } from "../../../src/core/protocol/identifiers.ts";
-import { VALUE_LENGTH_MAX } from "../../../src/lab/worlds/actions.ts";
-import { defaultLabOptions } from "../../../src/lab/worlds/options.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
+import type { OperationId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { VALUE_LENGTH_MAX } from "../model/worlds/actions.ts";
+import { defaultLabOptions } from "../model/worlds/options.ts";
+import { Timeline } from "../model/time/timeline.ts";
 import { CartWriter, EMPTY_CART, setCopies } from "../../../src/reconcile/cart.ts";
 import type { Move } from "../lessons/lesson.ts";
 import { cartOf, cartsIn, edited, shown, textOf } from "./cart-edits.ts";

@@ -5,9 +5,9 @@
  * replaces exactly these values.
  */
 
-import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/protocol/identifiers.ts";
-import type { PutContext } from "../../../src/lab/worlds/actions.ts";
-import { type LabNode, type TraceRecord, type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
+import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { PutContext } from "../model/worlds/actions.ts";
+import { type LabNode, type TraceRecord, type LabWorld, isServing } from "../model/worlds/world.ts";
 
 export interface InHand {
   /** Empty if the shopper found nothing or deleted the cart. */

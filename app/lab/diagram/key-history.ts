@@ -3,9 +3,9 @@
  * named V1, V2 and so on, in the order in which they first appear in the trace.
  */
 
-import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/protocol/identifiers.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import type { LabWorld, Standing, TraceEvent, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { Millis, NodeId, OperationId, RequestId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { textOf } from "../model/trace/tracer.ts";
+import type { LabWorld, Standing, TraceEvent, TraceRecord } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { type Family, familyOf } from "../bench/message-families.ts";
 import { worldWords } from "../bench/narration.ts";

@@ -7,7 +7,7 @@
  * Limits: the latest STEPS_MAX steps are drawn.
  */
 
-import type { Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import type { Message, Request, Step, Version } from "./key-history.ts";
 
 export const FONT_SIZE = 13;

@@ -1,9 +1,9 @@
 /** Tests the history of a key and its layout, on runs of real nodes. */
 
 import { expect, test } from "vitest";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import { defaultLabOptions } from "../../../src/lab/worlds/options.ts";
+import { Timeline } from "../model/time/timeline.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import { defaultLabOptions } from "../model/worlds/options.ts";
 import { nodeLabel } from "../node-label.ts";
 import { historyOf, stepWords } from "./key-history.ts";
 import { STEPS_MAX, lanesOf, layOut } from "./space-time-layout.ts";

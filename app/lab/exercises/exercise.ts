@@ -1,7 +1,7 @@
 /** An exercise asks the student for a few functions, and has a checker that searches for a counterexample to them. */
 
 import type { Prng } from "../../../src/base/prng.ts";
-import type { Run } from "../../../src/lab/time/timeline.ts";
+import type { Run } from "../model/time/timeline.ts";
 import type { Costs, NodeHistory } from "./nodes/history.ts";
 import type { Plan } from "./nodes/plan.ts";
 import type { FaultKind, Problem } from "./nodes/problem.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
+import { Timeline } from "../model/time/timeline.ts";
 import { check } from "./check.ts";
 import { EXERCISES } from "./index.ts";
 import { BUDGETS, budgetOf } from "./quorum.ts";

@@ -2,7 +2,7 @@
 
 import * as v from "valibot";
 import type { Prng } from "../../../src/base/prng.ts";
-import type { TokenSwap } from "../../../src/core/load/load-plan.ts";
+import type { TokenSwap } from "../../../src/core/dynamo/load/load-plan.ts";
 import { listed } from "../../shared/words.ts";
 import { tokenOf } from "../../state/hash.ts";
 import { nodeLabel } from "../node-label.ts";

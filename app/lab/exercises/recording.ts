@@ -1,9 +1,9 @@
 /** Plays a history on simulated nodes, one request at a time, and keeps what is needed to replay it in the lab. */
 
-import type { Key, Millis, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
-import type { LabAction, PutContext } from "../../../src/lab/worlds/actions.ts";
-import { type LabOptions, defaultLabOptions } from "../../../src/lab/worlds/options.ts";
+import type { Key, Millis, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { Timeline } from "../model/time/timeline.ts";
+import type { LabAction, PutContext } from "../model/worlds/actions.ts";
+import { type LabOptions, defaultLabOptions } from "../model/worlds/options.ts";
 import { listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Counterexample } from "./exercise.ts";

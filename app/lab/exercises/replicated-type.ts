@@ -1,6 +1,6 @@
 /** Judges a replicated data type: searches histories in the model, and plays the shrunk failure on real nodes. */
 
-import { VALUE_LENGTH_MAX } from "../../../src/lab/worlds/actions.ts";
+import { VALUE_LENGTH_MAX } from "../model/worlds/actions.ts";
 import { listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Finding, Judging } from "./exercise.ts";

@@ -1,6 +1,6 @@
 <!-- A student's run in the lab, with the task's key selected. -->
 <script lang="ts">
-  import { decodeRun } from "../../../src/lab/time/run-link.ts";
+  import { decodeRun } from "../model/time/run-link.ts";
   import Bench from "../bench/Bench.svelte";
 
   let { fields }: { fields: URLSearchParams } = $props();

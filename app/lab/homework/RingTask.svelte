@@ -1,7 +1,7 @@
 <!-- An assignment or a "Break it" task in a homework: the lab with the student's own cluster, or their saved run. -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import { decodeRun } from "../../../src/lab/time/run-link.ts";
+  import { decodeRun } from "../model/time/run-link.ts";
   import { assignmentNamed } from "../assignments/index.ts";
   import Bench from "../bench/Bench.svelte";
   import type { Student } from "./hand-in.ts";

@@ -4,8 +4,8 @@
 -->
 <script lang="ts">
   import { onMount, untrack } from "svelte";
-  import { encodeRun } from "../../../src/lab/time/run-link.ts";
-  import { LabError } from "../../../src/lab/worlds/world.ts";
+  import { encodeRun } from "../model/time/run-link.ts";
+  import { LabError } from "../model/worlds/world.ts";
   import type { Posed } from "../assignments/assignment.ts";
   import { judgeRun } from "../assignments/mark-run.ts";
   import TaskInput from "../assignments/TaskInput.svelte";

@@ -1,7 +1,7 @@
 /** Tests the formats of links and hand-ins, the seeds, the marks for assignments, and the rows of results. */
 
 import { describe, expect, test } from "vitest";
-import { decodeRun, encodeRun } from "../../../src/lab/time/run-link.ts";
+import { decodeRun, encodeRun } from "../model/time/run-link.ts";
 import { labPlaceIn } from "../place.ts";
 import { reachOf } from "./address-reach.ts";
 import { pack } from "./envelope.ts";

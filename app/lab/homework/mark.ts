@@ -1,7 +1,7 @@
 /** The mark for one answer, and how an answer to an assignment or a "Break it" task gets it: by simulation. */
 
-import { decodeRun } from "../../../src/lab/time/run-link.ts";
-import { LabError } from "../../../src/lab/worlds/world.ts";
+import { decodeRun } from "../model/time/run-link.ts";
+import { LabError } from "../model/worlds/world.ts";
 import { answerTo, answerWords, isRight } from "../assignments/assignment.ts";
 import { assignmentNamed } from "../assignments/index.ts";
 import { markRun } from "../assignments/mark-run.ts";

@@ -1,7 +1,7 @@
 /** Lessons of the appendix about running a cluster: gray failures, lost and slow disks, and nodes that leave. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { disksOf } from "../subjects/disks.ts";
 import { waitsFor, writesIn } from "../subjects/waits.ts";
 import {
@@ -83,7 +83,7 @@ const gray: Lesson = {
   simplified:
     "D answers no requests at all here. In practice such a node answers some of them late, and the same rule helps.",
   section: "4.6 Handling failures, which does not cover this case",
-  file: "src/core/requests/get-coordinator.ts",
+  file: "src/core/dynamo/requests/get-coordinator.ts",
 };
 
 const amnesia: Lesson = {
@@ -128,7 +128,7 @@ const amnesia: Lesson = {
   discuss: "What could go wrong if a node were restored from last week’s backup under its old identity?",
   simplified: "C stays in the list of members until an operator removes it.",
   section: "4.9 Adding and removing storage nodes, which does not cover this case",
-  file: "src/browser/identity.ts",
+  file: "src/host/browser/identity.ts",
 };
 
 /** Whether the callers of the last twenty puts noticed the slow disk. */
@@ -194,7 +194,7 @@ const durability: Lesson = {
   discuss: "For which data would you accept slower writes in return for W = 3?",
   simplified: "Twenty writes are too few for a measurement. The command npm run paper:durability makes thousands.",
   section: "6.1 Balancing performance and durability",
-  file: "src/core/requests/put-coordinator.ts",
+  file: "src/core/dynamo/requests/put-coordinator.ts",
 };
 
 const leaving: Lesson = {
@@ -240,7 +240,7 @@ const leaving: Lesson = {
   discuss: "Why is removing a crashed node riskier than letting a running node leave?",
   simplified: "The handover takes seconds here. With a lot of data, it takes as long as the copying.",
   section: "4.9 Adding and removing storage nodes",
-  file: "src/core/membership/departure.ts",
+  file: "src/core/dynamo/membership/departure.ts",
 };
 
 export const lessons = [gray, amnesia, durability, leaving];

@@ -1,8 +1,8 @@
 /** Checks the numbers in the texts about repair against the drawings and the panels, at each stop of the lesson. */
 
 import { expect, test } from "vitest";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
-import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
+import { Timeline } from "../model/time/timeline.ts";
+import { newsSpread } from "../model/views/gossip-spread.ts";
 import { spanWords } from "../lab-words.ts";
 import { Playback } from "../playback.ts";
 import type { SpreadSubject } from "../subjects/spread.ts";

@@ -1,9 +1,9 @@
 /** Lessons about failure and repair: hinted handoff, read repair, anti-entropy with Merkle trees, and gossip. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
-import { treeDescent } from "../../../src/lab/views/tree-descent.ts";
-import type { Flight, LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { newsSpread } from "../model/views/gossip-spread.ts";
+import { treeDescent } from "../model/views/tree-descent.ts";
+import type { Flight, LabWorld } from "../model/worlds/world.ts";
 import { count } from "../../shared/words.ts";
 import { spanWords } from "../lab-words.ts";
 import { disksOf } from "../subjects/disks.ts";
@@ -104,7 +104,7 @@ const hints: Lesson = {
     "The hint waits for seconds here. In practice it may wait for hours and the fallback may restart, so hints are " +
     "stored on disk.",
   section: "4.6 Handling failures: hinted handoff",
-  file: "src/core/handoff/hinted-handoff.ts",
+  file: "src/core/dynamo/handoff/hinted-handoff.ts",
 };
 
 const repair: Lesson = {
@@ -209,7 +209,7 @@ const repair: Lesson = {
     "The paper’s read repair is for stale copies only. The client reads right after D restarts, because D would " +
     "otherwise catch up by itself within seconds.",
   section: "5 Implementation",
-  file: "src/core/requests/get-coordinator.ts",
+  file: "src/core/dynamo/requests/get-coordinator.ts",
 };
 
 const KEYS = 500;
@@ -316,7 +316,7 @@ const merkleTrees: Lesson = {
     "The ring has one partition here; nodes keep a tree for each. Tabring’s trees always have 512 leaves, and a " +
     "parent is the sum of its children. Usually, a hint or a log of recent writes repairs a copy first.",
   section: "4.7 Handling permanent failures: replica synchronization",
-  file: "src/core/repair/tree-exchange.ts",
+  file: "src/core/dynamo/repair/tree-exchange.ts",
 };
 
 const knownTo = (nodes: number) => (world: LabWorld) => (newsSpread(world.trace)?.heard.length ?? 0) >= nodes;
@@ -378,7 +378,7 @@ const gossip: Lesson = {
     "In the paper, a node gossips with one other node each second. Tabring does that too, but it also passes fresh " +
     "news on to three nodes at once. A round here is one step from node to node.",
   section: "4.8.1 Ring membership",
-  file: "src/core/membership/gossip.ts",
+  file: "src/core/dynamo/membership/gossip.ts",
 };
 
 export const lessons = [hints, repair, merkleTrees, gossip];

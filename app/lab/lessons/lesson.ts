@@ -6,10 +6,10 @@
  * choice that was right.
  */
 
-import type { Key, Millis } from "../../../src/core/protocol/identifiers.ts";
-import type { LabAction, PutContext } from "../../../src/lab/worlds/actions.ts";
-import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/options.ts";
-import type { Flight, LabNode, LabWorld, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { Key, Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabAction, PutContext } from "../model/worlds/actions.ts";
+import { defaultLabOptions, type LabOptions } from "../model/worlds/options.ts";
+import type { Flight, LabNode, LabWorld, TraceRecord } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import type { Drawing } from "../bench/node-tags.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -2,8 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { Calls } from "../../../src/lab/tables/calls.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
+import { Calls } from "../model/tables/calls.ts";
+import { Timeline } from "../model/time/timeline.ts";
 import { lessonNamed, lessons } from "./index.ts";
 import { type Lesson, type Move, lastFound, setupOf } from "./lesson.ts";
 

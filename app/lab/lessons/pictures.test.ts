@@ -4,9 +4,9 @@
  */
 
 import { describe, expect, test } from "vitest";
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { Calls } from "../../../src/lab/tables/calls.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { Calls } from "../model/tables/calls.ts";
+import { Timeline } from "../model/time/timeline.ts";
 import { groupsOf } from "../bench/node-groups.ts";
 import { tagsOf } from "../bench/node-tags.ts";
 import { nodeLabel } from "../node-label.ts";

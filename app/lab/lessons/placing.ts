@@ -1,6 +1,6 @@
 /** Lessons about where data is kept: consistent hashing, virtual nodes and zones. */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import {
   type HashRing,
   hashRings,
@@ -172,7 +172,7 @@ const partitioning: Lesson = {
     "Each key has only one copy here, so that the colours show all of the data. The shares are those of six nodes " +
     "and one seed. The command npm run paper:balance repeats the paper’s figure 8 with many nodes.",
   section: "4.2 Partitioning algorithm, and 6.2 Ensuring uniform load distribution",
-  file: "src/core/ring/placement.ts",
+  file: "src/core/dynamo/ring/placement.ts",
 };
 
 export const placements: Lesson = {
@@ -245,7 +245,7 @@ const zones: Lesson = {
   simplified:
     "A zone is only a label in a node’s settings. Nothing checks that the nodes really are in different places.",
   section: "4.6 Handling failures: hinted handoff, last paragraph",
-  file: "src/core/ring/ring.ts",
+  file: "src/core/dynamo/ring/ring.ts",
 };
 
 export const lessons = [partitioning, zones];

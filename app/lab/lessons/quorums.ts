@@ -1,6 +1,6 @@
 /** Lessons about quorums: a failed write and a stale read. */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { quorumSets } from "../subjects/quorum-sets.ts";
 import {
   type Lesson,
@@ -118,7 +118,7 @@ const quorums: Lesson = {
     "have succeeded. The next lesson shows what that costs. Overlap alone is not linearizability: while a write " +
     "is under way, one read can return it and a later read miss it.",
   section: "4.5 Execution of get and put operations",
-  file: "src/core/requests/put-coordinator.ts",
+  file: "src/core/dynamo/requests/put-coordinator.ts",
 };
 
 function lastRead(world: LabWorld, latest = "new"): Observation<"fresh" | "stale" | "error"> {
@@ -193,7 +193,7 @@ const staleRead: Lesson = {
     "The partition lasts as long as the lesson. Once it heals, E delivers its hint to C, and reads return “new” " +
     "again.",
   section: "4.5 Execution of get and put operations, and 4.6 Handling failures",
-  file: "src/core/requests/get-coordinator.ts",
+  file: "src/core/dynamo/requests/get-coordinator.ts",
 };
 
 export const lessons = [quorums, staleRead];

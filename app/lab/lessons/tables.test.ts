@@ -1,15 +1,15 @@
 /** Checks the side claims of the table lessons against their nodes. `lessons.test.ts` checks their answers. */
 
 import { expect, test } from "vitest";
-import { Calls } from "../../../src/lab/tables/calls.ts";
-import { Timeline } from "../../../src/lab/time/timeline.ts";
-import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
-import { versionsIn } from "../../../src/lab/views/version-graph.ts";
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
+import { Calls } from "../model/tables/calls.ts";
+import { Timeline } from "../model/time/timeline.ts";
+import { callsIn } from "../model/views/call-verdicts.ts";
+import { versionsIn } from "../model/views/version-graph.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { Playback } from "../playback.ts";
 import { cutOf } from "../tables/moves.ts";
 import { lessonNamed } from "./index.ts";
-import { leaseLeftMs, leasesOf } from "../../../src/lab/views/lease.ts";
+import { leaseLeftMs, leasesOf } from "../model/views/lease.ts";
 import type { Move } from "./lesson.ts";
 
 function begin(id: string) {

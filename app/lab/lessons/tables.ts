@@ -1,9 +1,9 @@
 /** Lessons about tables: the CAP theorem, and what Raft’s leader and majority give and cost. */
 
-import { type JudgedCall, callsIn } from "../../../src/lab/views/call-verdicts.ts";
-import { leaseLeftMs } from "../../../src/lab/views/lease.ts";
-import type { CallAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabNode, LabWorld } from "../../../src/lab/worlds/world.ts";
+import { type JudgedCall, callsIn } from "../model/views/call-verdicts.ts";
+import { leaseLeftMs } from "../model/views/lease.ts";
+import type { CallAction } from "../model/worlds/actions.ts";
+import type { LabNode, LabWorld } from "../model/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 import { logsOf } from "../subjects/logs.ts";
 import { sidesOf } from "../subjects/sides.ts";

@@ -1,8 +1,8 @@
 /** Lessons about the throughput of a partitioned table: a hot partition, a hot key, and what helps with each. */
 
-import { type Rates, tableHeat } from "../../../src/lab/views/table-heat.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import { type Rates, tableHeat } from "../model/views/table-heat.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { count } from "../../shared/words.ts";
 import { heat, rateWords } from "../subjects/heat.ts";
 import { type Lesson, type Move, type Stop, optionsWith, round, wait } from "./lesson.ts";

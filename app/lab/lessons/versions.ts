@@ -1,6 +1,6 @@
 /** Lessons about versions: vector clocks, dots, merging carts, wrong clocks. */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { NO_QUANTITIES, type Quantities } from "../../../src/reconcile/quantities.ts";
 import { listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
@@ -116,7 +116,7 @@ const clocks: Lesson = {
     "came later, as “dotted version vectors”, and are used by Riak, a database modelled on Dynamo. " +
     "Here, one write “happened before” another only if the second writer had seen it, or a version based on it.",
   section: "4.4 Data versioning, figure 3, where the versions are called D1 to D5",
-  file: "src/core/replica/dvvset.ts",
+  file: "src/core/dynamo/replica/dvvset.ts",
 };
 
 export const dots: Lesson = {
@@ -323,7 +323,7 @@ const lastWrite: Lesson = {
     "For nearly simultaneous writes, an error of a few milliseconds is enough. If a clock is more than ten seconds " +
     "off, the nodes notice, and the write that arrives later wins, with a warning.",
   section: "6 Experiences: timestamp based reconciliation",
-  file: "src/core/replica/mint.ts",
+  file: "src/core/dynamo/replica/mint.ts",
 };
 
 export const lessons = [clocks, cart, lastWrite];

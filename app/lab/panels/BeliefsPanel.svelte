@@ -1,6 +1,6 @@
 <!-- What each node believes about the others, side by side. Gossip is complete when the columns agree. -->
 <script lang="ts">
-  import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
+  import { newsSpread } from "../model/views/gossip-spread.ts";
   import { count } from "../../shared/words.ts";
   import { momentWords, spanWords } from "../lab-words.ts";
   import { nodeLabel } from "../node-label.ts";

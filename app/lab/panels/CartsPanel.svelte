@@ -7,8 +7,8 @@
 -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import type { Key } from "../../../src/core/protocol/identifiers.ts";
-  import { versionsIn } from "../../../src/lab/views/version-graph.ts";
+  import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+  import { versionsIn } from "../model/views/version-graph.ts";
   import { CartWriter } from "../../../src/reconcile/cart.ts";
   import type { Quantities } from "../../../src/reconcile/quantities.ts";
   import { randomHex } from "../../state/hash.ts";
@@ -21,7 +21,7 @@
   import CartBooks from "../carts/CartBooks.svelte";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import { isServing } from "../../../src/lab/worlds/world.ts";
+  import { isServing } from "../model/worlds/world.ts";
   import Choice from "./Choice.svelte";
 
   let { session }: { session: LabSession } = $props();

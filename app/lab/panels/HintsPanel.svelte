@@ -3,7 +3,7 @@
   tried to deliver it.
 -->
 <script lang="ts">
-  import { hintsOwed } from "../../../src/lab/views/hints-owed.ts";
+  import { hintsOwed } from "../model/views/hints-owed.ts";
   import { count } from "../../shared/words.ts";
   import { spanWords } from "../lab-words.ts";
   import { nodeLabel } from "../node-label.ts";

@@ -1,9 +1,9 @@
 <!-- Reads and writes a key at the selected node, and shows the key's preference list and what each disk holds. -->
 <script lang="ts">
-  import type { Key } from "../../../src/core/protocol/identifiers.ts";
-  import { textOf } from "../../../src/lab/trace/tracer.ts";
-  import type { PutContext } from "../../../src/lab/worlds/actions.ts";
-  import type { LabNode } from "../../../src/lab/worlds/world.ts";
+  import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+  import { textOf } from "../model/trace/tracer.ts";
+  import type { PutContext } from "../model/worlds/actions.ts";
+  import type { LabNode } from "../model/worlds/world.ts";
   import { count } from "../../shared/words.ts";
   import NodeName from "../../components/NodeName.svelte";
   import { nodeLabel } from "../node-label.ts";

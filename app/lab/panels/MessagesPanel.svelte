@@ -1,8 +1,8 @@
 <!-- The message log, and the actions available for the selected message. -->
 <script lang="ts">
-  import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../../../src/lab/worlds/actions.ts";
-  import { isUp } from "../../../src/lab/worlds/world.ts";
-  import { sizeOf } from "../../../src/lab/views/message-size.ts";
+  import { CATCHABLE_KINDS, type Catch, type CatchableKind, CATCHES } from "../model/worlds/actions.ts";
+  import { isUp } from "../model/worlds/world.ts";
+  import { sizeOf } from "../model/views/message-size.ts";
   import { count } from "../../shared/words.ts";
   import { FATE_WORDS, ROLE_WORDS, momentWords } from "../lab-words.ts";
   import WireLog from "./WireLog.svelte";

@@ -1,11 +1,11 @@
 <!-- The chosen node: its state, and everything that can be done to it. -->
 <script lang="ts">
-  import type { LabAction } from "../../../src/lab/worlds/actions.ts";
+  import type { LabAction } from "../model/worlds/actions.ts";
   import { listed } from "../../shared/words.ts";
   import { STATE_WORDS, spanWords } from "../lab-words.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
-  import { isServing, isUp } from "../../../src/lab/worlds/world.ts";
+  import { isServing, isUp } from "../model/worlds/world.ts";
 
   let { session }: { session: LabSession } = $props();
 

@@ -3,9 +3,9 @@
   or refused because the ring has changed.
 -->
 <script lang="ts">
-  import type { Plan, PlannedChange } from "../../../src/core/membership/membership-plan.ts";
-  import { type MovePlan, movePlanAt } from "../../../src/lab/views/move-plan.ts";
-  import type { LabNode } from "../../../src/lab/worlds/world.ts";
+  import type { Plan, PlannedChange } from "../../../src/core/dynamo/membership/membership-plan.ts";
+  import { type MovePlan, movePlanAt } from "../model/views/move-plan.ts";
+  import type { LabNode } from "../model/worlds/world.ts";
   import { count } from "../../shared/words.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";

@@ -3,8 +3,8 @@
   happened afterwards.
 -->
 <script lang="ts">
-  import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-  import { requestsIn, storyOf, type RequestLeg } from "../../../src/lab/views/request-waterfall.ts";
+  import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+  import { requestsIn, storyOf, type RequestLeg } from "../model/views/request-waterfall.ts";
   import { ROLE_WORDS, spanWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
 

@@ -3,11 +3,11 @@
   returns stale data or refuses. Everything is derived from the trace and the nodes, so it follows time travel.
 -->
 <script lang="ts">
-  import type { Key } from "../../../src/core/protocol/identifiers.ts";
-  import { type JudgedCall, type Verdict, callsIn } from "../../../src/lab/views/call-verdicts.ts";
-  import { versionsIn } from "../../../src/lab/views/version-graph.ts";
-  import { type CallAction, STORES, isWriteCall } from "../../../src/lab/worlds/actions.ts";
-  import { type LabNode, isUp } from "../../../src/lab/worlds/world.ts";
+  import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+  import { type JudgedCall, type Verdict, callsIn } from "../model/views/call-verdicts.ts";
+  import { versionsIn } from "../model/views/version-graph.ts";
+  import { type CallAction, STORES, isWriteCall } from "../model/worlds/actions.ts";
+  import { type LabNode, isUp } from "../model/worlds/world.ts";
   import { count, listed } from "../../shared/words.ts";
   import { groupsOf } from "../bench/node-groups.ts";
   import { spanWords } from "../lab-words.ts";

@@ -1,7 +1,7 @@
 <!-- Everything that happened, the latest first, and files for other trace viewers. -->
 <script lang="ts">
-  import { toChromeTrace, toShiViz } from "../../../src/lab/trace/trace-exports.ts";
-  import type { TraceRecord } from "../../../src/lab/worlds/world.ts";
+  import { toChromeTrace, toShiViz } from "../model/trace/trace-exports.ts";
+  import type { TraceRecord } from "../model/worlds/world.ts";
   import { momentWords } from "../lab-words.ts";
   import NodeName from "../../components/NodeName.svelte";
   import { nodeLabel, withNodeLabels } from "../node-label.ts";

@@ -3,8 +3,8 @@
   side now (figure 3 of the paper).
 -->
 <script lang="ts">
-  import type { Actor, Key } from "../../../src/core/protocol/identifiers.ts";
-  import { type Version, versionsIn } from "../../../src/lab/views/version-graph.ts";
+  import type { Actor, Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+  import { type Version, versionsIn } from "../model/views/version-graph.ts";
   import { count } from "../../shared/words.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";

@@ -2,7 +2,7 @@
   A filterable log of in-flight and recently ended messages. Selecting a message here selects it in the whole lab.
 -->
 <script lang="ts">
-  import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
+  import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
   import { count } from "../../shared/words.ts";
   import { FATE_WORDS, momentWords } from "../lab-words.ts";
   import { FAMILIES, type Family } from "../bench/message-families.ts";

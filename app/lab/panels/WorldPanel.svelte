@@ -5,7 +5,7 @@
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Choice from "./Choice.svelte";
-  import { encodeRun } from "../../../src/lab/time/run-link.ts";
+  import { encodeRun } from "../model/time/run-link.ts";
 
   let { session }: { session: LabSession } = $props();
 

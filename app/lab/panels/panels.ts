@@ -4,7 +4,7 @@
  */
 
 import type { Component } from "svelte";
-import type { LabNode } from "../../../src/lab/worlds/world.ts";
+import type { LabNode } from "../model/worlds/world.ts";
 import type { LabSession } from "../session.svelte.ts";
 
 interface PanelModule {

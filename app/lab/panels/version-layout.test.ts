@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Actor, OperationId } from "../../../src/core/protocol/identifiers.ts";
-import type { Version } from "../../../src/lab/views/version-graph.ts";
+import type { Actor, OperationId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { Version } from "../model/views/version-graph.ts";
 import { actorNames, layOut } from "./version-layout.ts";
 
 const versions = (...names: string[]): Version[] =>

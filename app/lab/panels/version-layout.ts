@@ -1,7 +1,7 @@
 /** Lays out the version graph of a key. Time runs downwards, and concurrent versions are side by side. */
 
-import type { Actor, OperationId } from "../../../src/core/protocol/identifiers.ts";
-import type { VersionGraph } from "../../../src/lab/views/version-graph.ts";
+import type { Actor, OperationId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { VersionGraph } from "../model/views/version-graph.ts";
 
 export interface PlacedVersion {
   readonly operation: OperationId;

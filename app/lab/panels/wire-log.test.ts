@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Key, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { Fate, Flight } from "../../../src/lab/worlds/world.ts";
+import type { Key, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { Fate, Flight } from "../model/worlds/world.ts";
 import { FAMILIES, type Family } from "../bench/message-families.ts";
 import { OPEN_FILTER, WIRE_FATES, type WireFilter, setIn, wireLog } from "./wire-log.ts";
 

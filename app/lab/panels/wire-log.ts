@@ -6,8 +6,8 @@
  * A message without a key matches no filter for keys.
  */
 
-import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { Fate, Flight } from "../../../src/lab/worlds/world.ts";
+import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { Fate, Flight } from "../model/worlds/world.ts";
 import { type Family, familyOf } from "../bench/message-families.ts";
 
 /** "under way" means in flight: every message that has not ended, including held messages. */

@@ -3,7 +3,7 @@
   causes them.
 -->
 <script lang="ts">
-  import type { LatencyFigures, PartOfDay } from "../../../src/paper/figures/latencies.ts";
+  import type { LatencyFigures, PartOfDay } from "../../../src/sim/paper/figures/latencies.ts";
   import LineChart from "./LineChart.svelte";
   import Table from "../../components/Table.svelte";
 

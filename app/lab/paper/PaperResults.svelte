@@ -5,7 +5,7 @@
   from its text and tables. Results that the paper only plots are described in the paper's own words.
 -->
 <script lang="ts">
-  import type { PaperResults } from "../../../src/paper/figures/results.ts";
+  import type { PaperResults } from "../../../src/sim/paper/figures/results.ts";
   import LineChart from "./LineChart.svelte";
   import PaperLatencies from "./PaperLatencies.svelte";
   import PaperVersions from "./PaperVersions.svelte";

@@ -1,6 +1,6 @@
 <!-- Section 6.3 of the paper: how many versions of a cart reads see, and what causes them. -->
 <script lang="ts">
-  import type { Cause, VersionCounts, VersionFigures } from "../../../src/paper/figures/versions-read.ts";
+  import type { Cause, VersionCounts, VersionFigures } from "../../../src/sim/paper/figures/versions-read.ts";
   import Table from "../../components/Table.svelte";
   import ShareBar from "./ShareBar.svelte";
 

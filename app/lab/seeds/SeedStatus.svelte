@@ -3,7 +3,7 @@
 -->
 <script lang="ts">
   import { onDestroy } from "svelte";
-  import type { Millis } from "../../../src/core/protocol/identifiers.ts";
+  import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
   import { momentWords } from "../lab-words.ts";
   import type { LabSession } from "../session.svelte.ts";
   import type { SeedVisit } from "./seed-visit.ts";

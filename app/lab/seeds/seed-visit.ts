@@ -1,8 +1,8 @@
 /** A seed of the simulator, as the lab shows it. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import { defaultLabOptions, type LabOptions } from "../../../src/lab/worlds/options.ts";
-import { SeedTime } from "../../../src/lab/time/seed-time.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { defaultLabOptions, type LabOptions } from "../model/worlds/options.ts";
+import { SeedTime } from "../model/time/seed-time.ts";
 import type { SeedPlace } from "../../../src/sim/seed-link.ts";
 
 /** Start at this time, so that the first view shows a cluster that is already running. */

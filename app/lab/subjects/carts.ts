@@ -1,6 +1,6 @@
 /** The subject of CRDTs: the carts of two devices book by book, and their merge beside what the shopper wanted. */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import type { Quantities } from "../../../src/reconcile/quantities.ts";
 import { BOTH_HAVE, LAPTOP_HAS, PHONE_HAS } from "../carts/cart-story.ts";
 import { BOOKS, observedOf, plainCart } from "../carts/cart-text.ts";

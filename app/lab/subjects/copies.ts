@@ -1,8 +1,8 @@
 /** What the subjects about copies share: a node with its copy of the key, and the nodes that a request has counted. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import type { LabNode, LabWorld, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { textOf } from "../model/trace/tracer.ts";
+import type { LabNode, LabWorld, TraceRecord } from "../model/worlds/world.ts";
 import { nodeLabel } from "../node-label.ts";
 
 export interface Holder {

@@ -1,10 +1,10 @@
 /** The copies of one key: what each node has on its disk, and the client request that reads or writes them. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import type { DvvSet } from "../../../src/core/replica/dvvset.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import { mergedCopies } from "../../../src/lab/views/key-copies.ts";
-import { type Flight, type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../../src/core/dynamo/replica/dvvset.ts";
+import { textOf } from "../model/trace/tracer.ts";
+import { mergedCopies } from "../model/views/key-copies.ts";
+import { type Flight, type LabWorld, isServing } from "../model/worlds/world.ts";
 import { node, quoted } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
 import { latestRequest, nameOf } from "./latest-request.ts";

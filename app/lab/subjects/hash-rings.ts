@@ -1,12 +1,12 @@
 /** The subject of consistent hashing: rings with their owners and keys, side by side. A node is its index. */
 
 import { Prng } from "../../../src/base/prng.ts";
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import { standingView } from "../../../src/lab/worlds/preformed-view.ts";
-import { hashOf, listsIn } from "../../../src/lab/worlds/rings.ts";
-import { nodeIdOf } from "../../../src/lab/worlds/simulated-world.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
+import { standingView } from "../../../src/sim/world/preformed-view.ts";
+import { hashOf, listsIn } from "../model/worlds/rings.ts";
+import { nodeIdOf } from "../model/worlds/simulated-world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import type { Subject } from "./subject.ts";
 
 export interface HashRing {

@@ -1,6 +1,6 @@
 /** The writes to a partitioned table: by partition, against the share that each may use, and over time. */
 
-import { type TableHeat, tableHeat } from "../../../src/lab/views/table-heat.ts";
+import { type TableHeat, tableHeat } from "../model/views/table-heat.ts";
 import { count } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
 import { nameOf } from "./latest-request.ts";

@@ -1,6 +1,6 @@
 /** Finds the client request that a drawing shows. */
 
-import type { LabWorld, TraceRecord } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld, TraceRecord } from "../model/worlds/world.ts";
 import { answers } from "../lessons/lesson.ts";
 
 export function nameOf({ nodes }: LabWorld, id: TraceRecord["node"]): string {

@@ -1,8 +1,8 @@
 /** The Raft logs of a table's voters, each as the voter itself sees it, and their leases in time. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
-import { type Lease, leaseWords, leasesOf } from "../../../src/lab/views/lease.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { callsIn } from "../model/views/call-verdicts.ts";
+import { type Lease, leaseWords, leasesOf } from "../model/views/lease.ts";
 import { node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Subject, SubjectOf } from "./subject.ts";

@@ -1,6 +1,6 @@
 /** The subject of quorums: the nodes that confirmed the latest write, and those that replied to the read after it. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { listed } from "../../shared/words.ts";
 import { groupsOf } from "../bench/node-groups.ts";
 import { type Holder, type Quorum, holderOf, holderWords, lastAsked, quorumOf } from "./copies.ts";

@@ -1,11 +1,11 @@
 /** The two sides of a network partition, each with a buyer, and what a bucket and a table know there of a ticket. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { textOf } from "../../../src/lab/trace/tracer.ts";
-import { callsIn } from "../../../src/lab/views/call-verdicts.ts";
-import { mergedCopies } from "../../../src/lab/views/key-copies.ts";
-import type { CallAction } from "../../../src/lab/worlds/actions.ts";
-import type { CallAnswer } from "../../../src/lab/worlds/world.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { textOf } from "../model/trace/tracer.ts";
+import { callsIn } from "../model/views/call-verdicts.ts";
+import { mergedCopies } from "../model/views/key-copies.ts";
+import type { CallAction } from "../model/worlds/actions.ts";
+import type { CallAnswer } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

@@ -1,6 +1,6 @@
 /** The latest news, round by round: who told whom, and who has not heard it yet. */
 
-import { newsSpread } from "../../../src/lab/views/gossip-spread.ts";
+import { newsSpread } from "../model/views/gossip-spread.ts";
 import { listed } from "../../shared/words.ts";
 import { nodeLabel } from "../node-label.ts";
 import { nameOf } from "./latest-request.ts";

@@ -3,7 +3,7 @@
  * shown on a laptop, a phone or a projector alike. `Subject.svelte` draws it.
  */
 
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 
 /** Each drawing extends this with its own data. */
 export interface Subject {

@@ -1,7 +1,7 @@
 /** Two nodes' Merkle trees, opened along the path to one key, and what their latest comparison has sent. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { type TreeDescent, treeDescent } from "../../../src/lab/views/tree-descent.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { type TreeDescent, treeDescent } from "../model/views/tree-descent.ts";
 import { count } from "../../shared/words.ts";
 import { node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";

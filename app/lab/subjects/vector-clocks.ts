@@ -1,7 +1,7 @@
 /** The subject of causality: the versions of a key with their vector clocks, as in the paper's figure 3. */
 
-import type { Key } from "../../../src/core/protocol/identifiers.ts";
-import { versionsIn } from "../../../src/lab/views/version-graph.ts";
+import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import { versionsIn } from "../model/views/version-graph.ts";
 import { nodeLabel } from "../node-label.ts";
 import type { Subject, SubjectOf } from "./subject.ts";
 

@@ -1,7 +1,7 @@
 /** How long the latest request waited for each node, and how long the writes before it took. */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import type { LabWorld } from "../../../src/lab/worlds/world.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabWorld } from "../model/worlds/world.ts";
 import { node } from "../lessons/lesson.ts";
 import { nodeLabel } from "../node-label.ts";
 import { latestRequest } from "./latest-request.ts";

@@ -1,7 +1,7 @@
 <!-- The table voters, according to the newest log. Each node shows its own role, lease and log. -->
 <script lang="ts">
   import type { TablesView } from "../../../src/core/tables/table-request.ts";
-  import type { LabNode } from "../../../src/lab/worlds/world.ts";
+  import type { LabNode } from "../model/worlds/world.ts";
   import { NODE_COLOURS } from "../../components/node-marks.ts";
   import NodeName from "../../components/NodeName.svelte";
   import { count } from "../../shared/words.ts";

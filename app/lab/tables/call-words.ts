@@ -1,8 +1,8 @@
 /** Describes a call, and the response from the bucket or table, in plain language. */
 
 import type { Seat, TableReport } from "../../../src/core/tables/table-request.ts";
-import { type CallAction, isWriteCall } from "../../../src/lab/worlds/actions.ts";
-import type { CallAnswer } from "../../../src/lab/worlds/world.ts";
+import { type CallAction, isWriteCall } from "../model/worlds/actions.ts";
+import type { CallAnswer } from "../model/worlds/world.ts";
 import { listed } from "../../shared/words.ts";
 import { shortValue } from "../bench/node-tags.ts";
 

@@ -1,7 +1,7 @@
 /** The moves of "side by side": the same call to a bucket and a table, and a partition that shows how they differ. */
 
-import { type CallAction, type LabAction, STORES } from "../../../src/lab/worlds/actions.ts";
-import { type LabWorld, isServing } from "../../../src/lab/worlds/world.ts";
+import { type CallAction, type LabAction, STORES } from "../model/worlds/actions.ts";
+import { type LabWorld, isServing } from "../model/worlds/world.ts";
 
 /** One call for each store. */
 export function callBoth(node: string, how: CallAction["how"], key: string, value = ""): readonly CallAction[] {

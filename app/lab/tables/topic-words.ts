@@ -1,6 +1,6 @@
 /** What each message of the tables does, in a few words. */
 
-import type { TableTopic } from "../../../src/core/protocol/message.ts";
+import type { TableTopic } from "../../../src/core/dynamo/protocol/message.ts";
 
 export const TOPIC_WORDS: Readonly<Record<TableTopic, string>> = {
   vote: "asks for a vote",

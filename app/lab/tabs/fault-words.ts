@@ -1,8 +1,8 @@
 /** Describes the faults injected into tabs, and builds the actions that clear them all so that none is forgotten. */
 
-import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { LabAction } from "../../../src/lab/worlds/actions.ts";
-import type { CaughtMessage, TabFaults } from "../../../src/lab/tabs/tab-reports.ts";
+import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabAction } from "../model/worlds/actions.ts";
+import type { CaughtMessage, TabFaults } from "../model/tabs/tab-reports.ts";
 import { listed } from "../../shared/words.ts";
 import { spanWords } from "../lab-words.ts";
 

@@ -1,6 +1,6 @@
 /**
  * The channel on which the labs and the tabs of one cluster in this browser talk.
- * `src/lab/tabs/tab-reports.ts` defines the messages.
+ * `app/lab/model/tabs/tab-reports.ts` defines the messages.
  */
 
 export function openLabChannel(cluster: string): BroadcastChannel {

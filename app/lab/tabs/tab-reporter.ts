@@ -8,9 +8,9 @@
 
 import type { Store } from "../../../src/api.ts";
 import { LatestMap } from "../../../src/base/bounded-map.ts";
-import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
+import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { TabringError } from "../../../src/base/errors.ts";
-import { CATCHABLE_KINDS, type CatchableKind, type PutContext } from "../../../src/lab/worlds/actions.ts";
+import { CATCHABLE_KINDS, type CatchableKind, type PutContext } from "../model/worlds/actions.ts";
 import {
   HappeningWriter,
   NO_FAULTS,
@@ -24,7 +24,7 @@ import {
   sealReport,
   snapshotForm,
   viewBytes,
-} from "../../../src/lab/tabs/tab-reports.ts";
+} from "../model/tabs/tab-reports.ts";
 import { commonNow } from "./shared-clock.ts";
 import { isShopKey } from "./shop-keys.ts";
 import { writeShopKey } from "./shop-writes.ts";

@@ -5,12 +5,12 @@
  * The lab shows the tabs LAG_MS behind the present, so that the reports for the time shown are complete.
  */
 
-import type { Millis } from "../../../src/core/protocol/identifiers.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
-import { RecordedTime } from "../../../src/lab/time/recorded-time.ts";
-import { type LabCall, SpeechReader, sealCall } from "../../../src/lab/tabs/tab-reports.ts";
-import { TabRecording } from "../../../src/lab/tabs/tab-recording.ts";
-import type { Flight } from "../../../src/lab/worlds/world.ts";
+import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
+import { RecordedTime } from "../model/time/recorded-time.ts";
+import { type LabCall, SpeechReader, sealCall } from "../model/tabs/tab-reports.ts";
+import { TabRecording } from "../model/tabs/tab-recording.ts";
+import type { Flight } from "../model/worlds/world.ts";
 import { tabMark, tabName } from "../../components/tab-marks.ts";
 import { books } from "../../shop/books.ts";
 import { randomHex } from "../../state/hash.ts";

@@ -1,6 +1,6 @@
 /** The tour: from one node with one key to a hint that is delivered. Each step adds one element to the drawing. */
 
-import { type LabOptions, defaultLabOptions } from "../../../src/lab/worlds/options.ts";
+import { type LabOptions, defaultLabOptions } from "../model/worlds/options.ts";
 import type { Drawing } from "../bench/node-tags.ts";
 import type { Move } from "../lessons/lesson.ts";
 

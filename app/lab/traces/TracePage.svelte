@@ -1,7 +1,7 @@
 <!-- Asks for the trace that `tabring/playwright` has attached to a test, and shows it on the bench. -->
 <script lang="ts">
   import { onMount } from "svelte";
-  import { LabError } from "../../../src/lab/worlds/world.ts";
+  import { LabError } from "../model/worlds/world.ts";
   import Bench from "../bench/Bench.svelte";
   import WorldSwitch from "../tabs/WorldSwitch.svelte";
   import TraceStatus from "./TraceStatus.svelte";

@@ -1,9 +1,9 @@
 <!-- Names the test and its error, lists the faults at the time shown, and jumps to the test's actions. -->
 <script lang="ts">
   import { onMount } from "svelte";
-  import type { TestTrace } from "../../../src/lab/tabs/test-trace.ts";
-  import { momentAt } from "../../../src/lab/time/value-history.ts";
-  import { isUp } from "../../../src/lab/worlds/world.ts";
+  import type { TestTrace } from "../model/tabs/test-trace.ts";
+  import { momentAt } from "../model/time/value-history.ts";
+  import { isUp } from "../model/worlds/world.ts";
   import { listed } from "../../shared/words.ts";
   import { momentWords } from "../lab-words.ts";
   import { nodeLabel } from "../node-label.ts";

@@ -1,9 +1,9 @@
 /** The trace of a Playwright test, as the lab shows it. It starts at the end, where the test has failed. */
 
-import { TRACE_BYTES_MAX, notATrace } from "../../../src/lab/tabs/test-trace-format.ts";
-import { type TestTrace, openTestTrace } from "../../../src/lab/tabs/test-trace.ts";
-import { RecordedTime } from "../../../src/lab/time/recorded-time.ts";
-import type { LabOptions } from "../../../src/lab/worlds/options.ts";
+import { TRACE_BYTES_MAX, notATrace } from "../model/tabs/test-trace-format.ts";
+import { type TestTrace, openTestTrace } from "../model/tabs/test-trace.ts";
+import { RecordedTime } from "../model/time/recorded-time.ts";
+import type { LabOptions } from "../model/worlds/options.ts";
 
 export class TraceVisit {
   readonly trace: TestTrace;

@@ -1,6 +1,6 @@
 <!-- The real nodes on the ring, each with its copy of the cart and its hints, and the messages of one happening. -->
 <script lang="ts">
-  import type { NodeId } from "../../../src/core/protocol/identifiers.ts";
+  import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
   import type { Size } from "../../cluster/cluster-layout.ts";
   import type { FigureMessage, FigureNode, Tag } from "../../cluster/cluster-picture.ts";
   import ClusterFigure from "../../cluster/ClusterFigure.svelte";
@@ -9,7 +9,7 @@
   import type { ClusterState } from "../../state/cluster.svelte.ts";
   import { type CartRing, colourOf, labelOf } from "./cart-ring.ts";
   import type { CartWatch } from "./cart-watch.svelte.ts";
-  import { clockText } from "../../../src/lab/views/paper-clock.ts";
+  import { clockText } from "../../lab/model/views/paper-clock.ts";
   import type { Narration } from "./narration.ts";
   import { LABEL_WIDTH, ringLayout, slotsOf } from "./ring-layout.ts";
   import RingBand from "./RingBand.svelte";

@@ -1,7 +1,7 @@
 /** What the nodes have reported about one cart, and the happenings that follow from their reports. */
 
-import type { KeyEvent, KeyReport, Outline } from "../../../src/bindings/key-reports.ts";
-import type { Clock, Dot } from "../../../src/core/replica/dvvset.ts";
+import type { KeyEvent, KeyReport, Outline } from "../../../src/client/bindings/key-reports.ts";
+import type { Clock, Dot } from "../../../src/core/dynamo/replica/dvvset.ts";
 import type { Arrival, Happening, OwnRequest } from "./happenings.ts";
 
 const ARRIVALS_MAX = 128;

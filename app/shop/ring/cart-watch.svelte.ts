@@ -2,7 +2,7 @@
 
 import { untrack } from "svelte";
 import type { Store } from "../../../src/api.ts";
-import { followKey } from "../../../src/bindings/key-reports.ts";
+import { followKey } from "../../../src/client/bindings/key-reports.ts";
 import { isServer } from "../../shared/words.ts";
 import type { ClusterState } from "../../state/cluster.svelte.ts";
 import { CartReports, type KeptHint } from "./cart-reports.svelte.ts";

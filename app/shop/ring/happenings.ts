@@ -1,6 +1,6 @@
 /** The events that the shop's ring shows one at a time. Nodes are referred to by their ids. */
 
-import type { Clock } from "../../../src/core/replica/dvvset.ts";
+import type { Clock } from "../../../src/core/dynamo/replica/dvvset.ts";
 
 /** The nodes that replied to one of this tab's requests, in order. */
 export interface Replies {

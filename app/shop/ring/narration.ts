@@ -1,7 +1,7 @@
 /** Turns a happening into one sentence, its lesson, and the messages and labels that the ring draws for it. */
 
 import { listed } from "../../shared/words.ts";
-import { clockText } from "../../../src/lab/views/paper-clock.ts";
+import { clockText } from "../../lab/model/views/paper-clock.ts";
 import type { Arrival, Happening, OwnRequest } from "./happenings.ts";
 
 /** The titles are repeated here, so that the shop does not load the lab. */

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../../src/api.ts";
-import { followKey, serveKeyReports } from "../../../src/bindings/key-reports.ts";
-import type { Actor } from "../../../src/core/protocol/identifiers.ts";
+import { followKey, serveKeyReports } from "../../../src/client/bindings/key-reports.ts";
+import type { Actor } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { testCluster } from "../../../src/testing.ts";
 import { CartReports } from "./cart-reports.svelte.ts";
 import { clockWords } from "./version-clock.ts";

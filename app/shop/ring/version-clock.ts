@@ -1,7 +1,7 @@
 /** Words for the clock of one version of a conflict. */
 
-import type { Clock, Dot } from "../../../src/core/replica/dvvset.ts";
-import { clockText } from "../../../src/lab/views/paper-clock.ts";
+import type { Clock, Dot } from "../../../src/core/dynamo/replica/dvvset.ts";
+import { clockText } from "../../lab/model/views/paper-clock.ts";
 
 export interface ClockWords {
   readonly text: string;

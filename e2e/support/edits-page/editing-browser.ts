@@ -1,6 +1,6 @@
 /** A browser with a profile on disk, whose tabs show this folder's page. It keeps the log of each page that ends. */
 
-import type { Logged } from "../../../src/testing/edits/edit-log.ts";
+import type { Logged } from "../../../src/sim/stores/edits/edit-log.ts";
 import { type Link, controlLink, setLink } from "../bad-link.ts";
 import type { DrivenBrowser } from "../driven-browser.ts";
 import type { DrivenPage } from "../driven-page.ts";

@@ -1,11 +1,11 @@
-/** The body of a test that runs the judge of `src/testing/edits` on real tabs. */
+/** The body of a test that runs the judge of `src/sim/stores/edits` on real tabs. */
 
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "@playwright/test";
-import { judge } from "../../../src/testing/edits/judge.ts";
-import { storyOf } from "../../../src/testing/edits/story.ts";
+import { judge } from "../../../src/sim/stores/edits/judge.ts";
+import { storyOf } from "../../../src/sim/stores/edits/story.ts";
 import { serveStaticFiles } from "../static-files.ts";
 import { EditingRun, type Setup } from "./editing-run.ts";
 

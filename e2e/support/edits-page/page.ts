@@ -1,8 +1,8 @@
 /** A page whose user edits shared lists and a text when the test says so. The test collects its log. */
 
 import { openStore, parseInvite } from "../../../src/index.ts";
-import type { Logged } from "../../../src/testing/edits/edit-log.ts";
-import { BUCKET, EditingPage, type PageOptions, readFinal } from "../../../src/testing/edits/editing-page.ts";
+import type { Logged } from "../../../src/sim/stores/edits/edit-log.ts";
+import { BUCKET, EditingPage, type PageOptions, readFinal } from "../../../src/sim/stores/edits/editing-page.ts";
 
 const query = new URLSearchParams(location.search);
 const bucket = query.get("bucket") ?? BUCKET;
@@ -35,7 +35,7 @@ const options: PageOptions = {
 };
 
 // Only the long runs load Yjs.
-const loadTyping = () => import("../../../src/testing/edits/typing-page.ts");
+const loadTyping = () => import("../../../src/sim/stores/edits/typing-page.ts");
 const typist = query.has("typing") ? new (await loadTyping()).TypingPage(store, options) : undefined;
 typist?.setHidden(document.hidden);
 document.addEventListener("visibilitychange", () => typist?.setHidden(document.hidden));

@@ -1,8 +1,8 @@
 /** `server.ts PORT FOLDER [CAPACITY]`: a server that prints invites for members and for guests who edit. */
 
-import { startServer } from "../../../signaling/store-server.ts";
+import { startServer } from "../../../src/server/store-server.ts";
 import type { GuestInvite } from "../../../src/api.ts";
-import { BUCKET } from "../../../src/testing/edits/editing-page.ts";
+import { BUCKET } from "../../../src/sim/stores/edits/editing-page.ts";
 
 const capacity = Number(process.argv[4] ?? 1);
 const { store, invite, address } = await startServer({

@@ -5,7 +5,7 @@ import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect } from "@playwright/test";
-import { ChildServer } from "../../../signaling/testing/child-server.ts";
+import { ChildServer } from "../../../src/server/testing/child-server.ts";
 import { freePort, nginxConfiguration } from "../proxy-programs.ts";
 import { TEST_PAGES } from "../store-page/build.ts";
 

@@ -5,9 +5,9 @@
 
 import { setTimeout as pass } from "node:timers/promises";
 import { type Browser, type Page, expect } from "@playwright/test";
-import { inviteLink, parseInvite } from "../../../src/open/invite.ts";
-import type { EditLog, Logged } from "../../../src/testing/edits/edit-log.ts";
-import { keysOfRound } from "../../../src/testing/edits/editing-page.ts";
+import { inviteLink, parseInvite } from "../../../src/client/open/invite.ts";
+import type { EditLog, Logged } from "../../../src/sim/stores/edits/edit-log.ts";
+import { keysOfRound } from "../../../src/sim/stores/edits/editing-page.ts";
 import { FULL } from "../full.ts";
 import { PATIENT } from "./starter-cluster.ts";
 

@@ -4,7 +4,7 @@ import { readFile, readdir } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join } from "node:path";
 import type { AppSetup } from "../../../playwright/index.ts";
-import { type TabringServer, startServer } from "../../../signaling/store-server.ts";
+import { type TabringServer, startServer } from "../../../src/server/store-server.ts";
 import { TEST_PAGES } from "../store-page/build.ts";
 
 const PAGES = join(TEST_PAGES, "login");

@@ -5,9 +5,9 @@
 
 import { parseInvite } from "../../../app/shared/invite.ts";
 import { storeOptionsOf } from "../../../app/shared/server.ts";
-import { rowsOf } from "../../../src/browser/indexeddb-storage.ts";
-import { type Entry, decodeRow } from "../../../src/driver/journal-row.ts";
-import { JOURNAL_LIMITS } from "../../../src/driver/journal.ts";
+import { rowsOf } from "../../../src/host/browser/indexeddb-storage.ts";
+import { type Entry, decodeRow } from "../../../src/host/driver/journal-row.ts";
+import { JOURNAL_LIMITS } from "../../../src/host/driver/journal.ts";
 import { forgetCluster, openStore } from "../../../src/index.ts";
 import { skipChecks } from "./unchecked.ts";
 

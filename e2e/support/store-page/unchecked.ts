@@ -1,10 +1,10 @@
 /** Simulates a guest that has modified its page, so that tests can show that the members do the refusing. */
 
-import { LateTransport } from "../../../src/browser/late-transport.ts";
-import { Rights } from "../../../src/core/access/rights.ts";
-import type { Epoch, NodeId } from "../../../src/core/protocol/identifiers.ts";
-import type { Message } from "../../../src/core/protocol/message.ts";
-import { decodeMessage, encodeMessage } from "../../../src/wire/codec.ts";
+import { LateTransport } from "../../../src/host/browser/late-transport.ts";
+import { Rights } from "../../../src/core/extensions/access/rights.ts";
+import type { Epoch, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../../src/core/dynamo/protocol/message.ts";
+import { decodeMessage, encodeMessage } from "../../../src/host/wire/codec.ts";
 
 declare global {
   interface Window {

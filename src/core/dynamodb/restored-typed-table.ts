@@ -1,6 +1,6 @@
 /** Validates an archived typed table and its items, and compares it with the table that has its name now. */
 
-import { type Shape, fitting, integer, list, object, oneOf, only, or, text, where } from "../protocol/shapes.ts";
+import { type Shape, fitting, integer, list, object, oneOf, only, or, text, where } from "../dynamo/protocol/shapes.ts";
 import { tablePrefix } from "../tables/rows/address.ts";
 import { isSameJson } from "../tables/plain/operations.ts";
 import { assertNotRestoring } from "../tables/point-in-time/restore-marker.ts";

@@ -1,17 +1,17 @@
 /** The inputs of a node. The host delivers one event at a time, and `at` never decreases. */
 
-import type { AccessChange, GuestPass } from "../access/guest-protocol.ts";
-import type { BucketProperties } from "../membership/buckets.ts";
-import type { ClusterParameters } from "./config.ts";
-import type { ReadRecord, ScannedRecord } from "./effect.ts";
-import type { Gathering } from "../backup/partition-read.ts";
-import type { KeyedRecord, WantedKeys } from "../follow/followed.ts";
-import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "./identifiers.ts";
-import type { LinkProgress } from "./link-progress.ts";
-import type { MembershipChange } from "../membership/membership-change.ts";
-import type { Digest, Leaf } from "../repair/merkle-forest.ts";
-import type { ChannelPost, ClientWrite, Message, NoRoom } from "./message.ts";
-import type { ProtocolRange } from "./protocol-versions.ts";
+import type { AccessChange, GuestPass } from "../extensions/access/guest-protocol.ts";
+import type { BucketProperties } from "../dynamo/membership/buckets.ts";
+import type { ClusterParameters } from "../dynamo/protocol/config.ts";
+import type { ReadRecord, ScannedRecord } from "../dynamo/protocol/effect.ts";
+import type { Gathering } from "../extensions/backup/partition-read.ts";
+import type { KeyedRecord, WantedKeys } from "../extensions/follow/followed.ts";
+import type { Epoch, Key, Millis, NodeId, Partition, RequestId, Ticket } from "../dynamo/protocol/identifiers.ts";
+import type { LinkProgress } from "../dynamo/protocol/link-progress.ts";
+import type { MembershipChange } from "../dynamo/membership/membership-change.ts";
+import type { Digest, Leaf } from "../dynamo/repair/merkle-forest.ts";
+import type { ChannelPost, ClientWrite, Message, NoRoom } from "../dynamo/protocol/message.ts";
+import type { ProtocolRange } from "../dynamo/protocol/protocol-versions.ts";
 import type { TableRequest } from "../tables/table-request.ts";
 
 export type NodeEvent = {

@@ -4,10 +4,10 @@
  * The wire names cannot change. README.md maps them to Raft's terms.
  */
 
-import type { Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import { MEMBERS_MAX } from "../protocol/identifiers.ts";
-import type { TableTopic } from "../protocol/message.ts";
-import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text } from "../protocol/shapes.ts";
+import type { Millis, NodeId, RequestId } from "../dynamo/protocol/identifiers.ts";
+import { MEMBERS_MAX } from "../dynamo/protocol/identifiers.ts";
+import type { TableTopic } from "../dynamo/protocol/message.ts";
+import { type Shape, fitting, integer, list, node, object, oneOf, only, or, text } from "../dynamo/protocol/shapes.ts";
 import { type Entry, INVALID, type LogPosition, type Outcome, type Page, type Row } from "./rows/entry.ts";
 import { ERA } from "./raft/era.ts";
 import type { History, TermStart } from "./raft/term-history.ts";

@@ -3,8 +3,8 @@
  * reports each event to it, calls `settle` at the end of each step, and calls `settle` again at `wakeAt`.
  */
 
-import type { Millis, NodeId, RequestId, Ticket } from "../protocol/identifiers.ts";
-import { fitting } from "../protocol/shapes.ts";
+import type { Millis, NodeId, RequestId, Ticket } from "../dynamo/protocol/identifiers.ts";
+import { fitting } from "../dynamo/protocol/shapes.ts";
 import type { MemberParts } from "./member-parts.ts";
 import { NO_APPLICATION } from "./raft/application.ts";
 import { Bootstrap } from "./recovery/bootstrap.ts";

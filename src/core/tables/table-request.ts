@@ -1,6 +1,6 @@
 /** The requests to tables and their results. All of them are JSON values, because nodes exchange them as JSON. */
 
-import type { Millis, NodeId } from "../protocol/identifiers.ts";
+import type { Millis, NodeId } from "../dynamo/protocol/identifiers.ts";
 import type { PartitionSettings, PartitionStep, Route, Transaction } from "./partitions/partition-request.ts";
 import type { GroupChange, Seat, TableVotes, VoteCount } from "./raft/public-terms.ts";
 
@@ -214,8 +214,8 @@ export interface ItemWrite {
    */
   readonly knowsPaths?: boolean | undefined;
   /**
-   * White space to store after the item's JSON; see `store/version-marks.ts`. An update without it keeps the item's.
-   * Older leaders ignore it, and every build's JSON parser skips it.
+   * White space to store after the item's JSON; see `client/store/version-marks.ts`. An update without it keeps the
+   * item's. Older leaders ignore it, and every build's JSON parser skips it.
    */
   readonly mark?: string | undefined;
 }

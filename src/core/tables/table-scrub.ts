@@ -9,8 +9,8 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { Effect } from "../protocol/effect.ts";
-import type { Millis, Ticket } from "../protocol/identifiers.ts";
+import type { Effect } from "../dynamo/protocol/effect.ts";
+import type { Millis, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { SavedTables } from "./raft/replica.ts";
 
 /** The pause after the start, and between two passes. */

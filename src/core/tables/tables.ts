@@ -5,19 +5,19 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { ValueChecks } from "../access/value-checks.ts";
-import type { Rights } from "../access/rights.ts";
-import { acquaintanceOf, isServer } from "../membership/acquaintance.ts";
-import { type View, hasDeparted, isKeeper, memberOf } from "../membership/membership.ts";
-import { NO_TABLES } from "../protocol/answer.ts";
-import type { Note } from "../protocol/effect.ts";
-import { BACKLOG_MS_MAX } from "../load/silence.ts";
-import type { Environment } from "../protocol/environment.ts";
+import type { ValueChecks } from "../extensions/access/value-checks.ts";
+import type { Rights } from "../extensions/access/rights.ts";
+import { acquaintanceOf, isServer } from "../dynamo/membership/acquaintance.ts";
+import { type View, hasDeparted, isKeeper, memberOf } from "../dynamo/membership/membership.ts";
+import { NO_TABLES } from "../dynamo/protocol/answer.ts";
+import type { Note } from "../dynamo/protocol/effect.ts";
+import { BACKLOG_MS_MAX } from "../dynamo/load/silence.ts";
+import type { Environment } from "../dynamo/protocol/environment.ts";
 import type { Happening } from "../protocol/event.ts";
-import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import type { Traffic } from "../protocol/link-progress.ts";
-import type { TableMessage } from "../protocol/message.ts";
-import { reads } from "../protocol/protocol-versions.ts";
+import type { Millis, NodeId } from "../dynamo/protocol/identifiers.ts";
+import type { Traffic } from "../dynamo/protocol/link-progress.ts";
+import type { TableMessage } from "../dynamo/protocol/message.ts";
+import { reads } from "../dynamo/protocol/protocol-versions.ts";
 import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
 import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";

@@ -1,15 +1,15 @@
 /** A few whole nodes with instant, lossless links, for tests that feed them events by hand. */
 
 import { unreachable } from "../../base/assert.ts";
-import type { AccessChange, AccessChangeResult } from "../access/guest-protocol.ts";
-import { type Config, defaultConfig, defaultParameters } from "../protocol/config.ts";
-import type { AnswerOf } from "../protocol/answer.ts";
-import type { Effect, NodeMeta, Note, StoredRecord } from "../protocol/effect.ts";
+import type { AccessChange, AccessChangeResult } from "../extensions/access/guest-protocol.ts";
+import { type Config, defaultConfig, defaultParameters } from "../dynamo/protocol/config.ts";
+import type { AnswerOf } from "../dynamo/protocol/answer.ts";
+import type { Effect, NodeMeta, Note, StoredRecord } from "../dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
-import type { Key, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientResult } from "../protocol/message.ts";
-import { keyOfRecord } from "../ring/address.ts";
-import { keysIn } from "../ring/key-range.ts";
+import type { Key, NodeId, OperationId, RequestId } from "../dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../dynamo/protocol/message.ts";
+import { keyOfRecord } from "../dynamo/ring/address.ts";
+import { keysIn } from "../dynamo/ring/key-range.ts";
 import { DynamoNode } from "../dynamo-node.ts";
 
 type Bodies<Union> = Union extends unknown ? Omit<Union, "at"> : never;

@@ -1,10 +1,10 @@
 import type { DynamoNode } from "../dynamo-node.ts";
 import type { LightClient } from "../light-client.ts";
-import type { Effect } from "../protocol/effect.ts";
+import type { Effect } from "../dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
-import type { NodeId } from "../protocol/identifiers.ts";
-import type { Message } from "../protocol/message.ts";
-import type { PROTOCOL } from "../protocol/protocol-versions.ts";
+import type { NodeId } from "../dynamo/protocol/identifiers.ts";
+import type { Message } from "../dynamo/protocol/message.ts";
+import type { PROTOCOL } from "../dynamo/protocol/protocol-versions.ts";
 
 /** Runs one member or light client, and records what it sends to its peers. */
 export class Bench {

@@ -2,8 +2,8 @@
 
 import { Prng } from "../../base/prng.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { EPOCHS_PER_INCARNATION } from "../../core/membership/epochs.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import { EPOCHS_PER_INCARNATION } from "../../core/dynamo/membership/epochs.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import { AnswerChecker } from "./answer-checker.ts";
 
 const NEXT_START = EPOCHS_PER_INCARNATION + 21;

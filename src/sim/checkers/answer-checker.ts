@@ -6,12 +6,12 @@
  * - No client request is answered twice.
  */
 
-import { ofOneStart } from "../../core/membership/epochs.ts";
-import { isLargePut } from "../../core/membership/renewals.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { ofOneStart } from "../../core/dynamo/membership/epochs.ts";
+import { isLargePut } from "../../core/dynamo/membership/renewals.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Epoch, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import type { Epoch, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";
 import type { Watched } from "./watched.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { BackupChecker } from "./backup-checker.ts";
 import { RecordChecker } from "./record-checker.ts";
 import { History } from "../clients/client-history.ts";

@@ -12,18 +12,18 @@
  * discarded if the node stops.
  */
 
-import { ringOf } from "../../core/ring/ring.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
-import { partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
-import { type DvvSet, equal, sync } from "../../core/replica/dvvset.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { GatheredPart, GatheredRecord, Gathering } from "../../core/backup/partition-read.ts";
-import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
-import { stateAt } from "../../core/backup/point-in-time.ts";
-import { presentMembers } from "../../core/membership/membership.ts";
-import { type ArchivePiece, ArchiveReader, ArchiveWriter } from "../../wire/archive.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { partitionOf, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { type DvvSet, equal, sync } from "../../core/dynamo/replica/dvvset.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { GatheredPart, GatheredRecord, Gathering } from "../../core/extensions/backup/partition-read.ts";
+import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import { stateAt } from "../../core/extensions/backup/point-in-time.ts";
+import { presentMembers } from "../../core/dynamo/membership/membership.ts";
+import { type ArchivePiece, ArchiveReader, ArchiveWriter } from "../../host/wire/archive.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { PutCopies } from "./put-copies.ts";
 import type { RecordChecker } from "./record-checker.ts";
 import { InvariantViolation } from "./invariant.ts";

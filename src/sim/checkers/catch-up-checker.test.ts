@@ -1,12 +1,12 @@
 /** Tests the checker of catch-up claims by supplying the steps and disks of two fake nodes. */
 
 import { beforeEach, expect, test } from "vitest";
-import { partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
-import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
-import type { CaughtUp, NodeMeta, StoredRecord, Write } from "../../core/protocol/effect.ts";
+import { partitionOf, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { type DvvSet, sync } from "../../core/dynamo/replica/dvvset.ts";
+import type { CaughtUp, NodeMeta, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId, Partition } from "../../core/protocol/identifiers.ts";
-import { freshWrite, viewOf } from "../../core/testing/stub-environment.ts";
+import type { Key, NodeId, Partition } from "../../core/dynamo/protocol/identifiers.ts";
+import { freshWrite, viewOf } from "../../core/dynamo/testing/stub-environment.ts";
 import { CatchUpChecker } from "./catch-up-checker.ts";
 
 const [ADA, BEN] = ["ada", "ben"] as NodeId[] as [NodeId, NodeId];

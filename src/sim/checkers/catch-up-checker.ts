@@ -10,11 +10,11 @@
  * are ignored. Limit: the checker remembers every record ever stored, which is acceptable because runs are short.
  */
 
-import { partitionOf } from "../../core/ring/address.ts";
-import { type DvvSet, equal, sync } from "../../core/replica/dvvset.ts";
-import type { CaughtUp, Effect, RecordStore, StoredRecord, Write } from "../../core/protocol/effect.ts";
+import { partitionOf } from "../../core/dynamo/ring/address.ts";
+import { type DvvSet, equal, sync } from "../../core/dynamo/replica/dvvset.ts";
+import type { CaughtUp, Effect, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { NodeId, Ticket } from "../../core/protocol/identifiers.ts";
+import type { NodeId, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched, WatchedDisk } from "./watched.ts";
 

@@ -4,16 +4,16 @@
  * tombstone or long clock may remain, and every acknowledged put must be at every owner unless another put replaced it.
  */
 
-import { isGuestId } from "../../core/access/person.ts";
-import { keepMsOf } from "../../core/backup/history-ledger.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Key, Millis, NodeId, RingDigest } from "../../core/protocol/identifiers.ts";
-import { reads, sharedVersion } from "../../core/protocol/protocol-versions.ts";
-import { type View, isDormant, isGone, memberOf, presentMembers } from "../../core/membership/membership.ts";
-import { type Clock, type DvvSet, covers, equal, isDeleted, spareEntries } from "../../core/replica/dvvset.ts";
-import { partitionOf, recordAddress } from "../../core/ring/address.ts";
-import type { Ring } from "../../core/ring/ring.ts";
-import { ringOf } from "../../core/ring/ring.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import { keepMsOf } from "../../core/dynamo/replica/history-ledger.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Key, Millis, NodeId, RingDigest } from "../../core/dynamo/protocol/identifiers.ts";
+import { reads, sharedVersion } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { type View, isDormant, isGone, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
+import { type Clock, type DvvSet, covers, equal, isDeleted, spareEntries } from "../../core/dynamo/replica/dvvset.ts";
+import { partitionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { Ring } from "../../core/dynamo/ring/ring.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { type History, type KeyHistory, type Operation, describePut } from "../clients/client-history.ts";
 import { guestContents } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { hintAddress, partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
-import type { Effect, StoredRecord, Write } from "../../core/protocol/effect.ts";
+import { hintAddress, partitionOf, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { Effect, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import { Ring } from "../../core/ring/ring.ts";
+import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { CopyChecker } from "./copy-checker.ts";
 import { History } from "../clients/client-history.ts";
 import { calmCluster, violationOf } from "../testing/calm-cluster.ts";

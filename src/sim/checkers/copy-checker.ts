@@ -10,16 +10,16 @@
  * Copies lost to injected faults are ignored. Limit: LISTS_KEPT preference lists for each node and key.
  */
 
-import { keyOfRecord, parseHintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
-import type { Effect, RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
+import { keyOfRecord, parseHintAddress, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { Effect, RecordStore, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
-import { memberOf } from "../../core/membership/membership.ts";
-import type { ReplicaPutReply } from "../../core/protocol/message.ts";
-import { quorumOf } from "../../core/requests/quorum.ts";
-import type { Ring } from "../../core/ring/ring.ts";
-import { type PreferenceList, ringOf } from "../../core/ring/ring.ts";
-import { descends } from "../../core/replica/dvvset.ts";
+import type { Key, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import { memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { ReplicaPutReply } from "../../core/dynamo/protocol/message.ts";
+import { quorumOf } from "../../core/dynamo/requests/quorum.ts";
+import type { Ring } from "../../core/dynamo/ring/ring.ts";
+import { type PreferenceList, ringOf } from "../../core/dynamo/ring/ring.ts";
+import { descends } from "../../core/dynamo/replica/dvvset.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";
 import { setsOnDisk } from "./put-copies.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { defaultConfig } from "../../core/protocol/config.ts";
-import type { Key, OperationId } from "../../core/protocol/identifiers.ts";
+import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
+import type { Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { runAnySeed } from "../any-seed.ts";
 import { expectQuiet } from "../phase.ts";
 import { calmCluster } from "../testing/calm-cluster.ts";

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
-import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import type { Actor, Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import { ringOf } from "../../core/ring/ring.ts";
-import { hintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
+import { hintAddress, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { History } from "../clients/client-history.ts";
 import { calmCluster } from "../testing/calm-cluster.ts";
 import { DurabilityChecker } from "./durability-checker.ts";

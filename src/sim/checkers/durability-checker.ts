@@ -9,14 +9,14 @@
  * ASKED_MAX unanswered replica puts for each node.
  */
 
-import { ringOf } from "../../core/ring/ring.ts";
-import { COVERED_ADDRESS } from "../../core/backup/history-ledger.ts";
-import type { Effect, RecordStore, StoredRecord, Write } from "../../core/protocol/effect.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
+import { COVERED_ADDRESS } from "../../core/dynamo/replica/history-ledger.ts";
+import type { Effect, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import type { ReplicaPut, ReplicaPutReply } from "../../core/protocol/message.ts";
-import { type DvvSet, EMPTY, descends, equal, isDeleted, joinClocks, sync } from "../../core/replica/dvvset.ts";
-import { keyOfRecord, parseHintAddress, recordAddress } from "../../core/ring/address.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ReplicaPut, ReplicaPutReply } from "../../core/dynamo/protocol/message.ts";
+import { type DvvSet, EMPTY, descends, equal, isDeleted, joinClocks, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { keyOfRecord, parseHintAddress, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { type History, type KeyHistory, type Operation, describePut } from "../clients/client-history.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";

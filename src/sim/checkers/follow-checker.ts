@@ -11,11 +11,11 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import { type Followed, type KeyWindow, contains, isBeyond } from "../../core/follow/followed.ts";
-import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
-import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
-import { positionOf, recordAddress } from "../../core/ring/address.ts";
-import { ringOf } from "../../core/ring/ring.ts";
+import { type Followed, type KeyWindow, contains, isBeyond } from "../../core/extensions/follow/followed.ts";
+import type { Key, Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type DvvSet, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { History, Operation } from "../clients/client-history.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";

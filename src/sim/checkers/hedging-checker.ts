@@ -8,12 +8,12 @@
  * Limits: one entry for each unfinished request and each key.
  */
 
-import { isGuestId } from "../../core/access/person.ts";
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { InvariantViolation } from "./invariant.ts";
 
 const HEDGED_ONE_IN = 20;

@@ -1,11 +1,11 @@
 /** Tests what the idle checker accepts and rejects by supplying the steps of fake nodes. */
 
 import { beforeEach, expect, test } from "vitest";
-import type { Effect, Write } from "../../core/protocol/effect.ts";
+import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { viewOf } from "../../core/testing/stub-environment.ts";
-import type { LoggedChange } from "../../core/repair/write-log.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { viewOf } from "../../core/dynamo/testing/stub-environment.ts";
+import type { LoggedChange } from "../../core/dynamo/repair/write-log.ts";
 import { MESSAGES_PER_NODE_SECOND, IdleChecker, STEPS_PER_NODE_SECOND } from "./idle-checker.ts";
 
 const [ADA, BEN] = ["ada", "ben"] as NodeId[] as [NodeId, NodeId];

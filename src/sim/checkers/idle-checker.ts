@@ -8,9 +8,9 @@
  *   with about eight peers each way, one gossip digest, and an occasional comparison of Merkle roots.
  */
 
-import type { Effect, Write } from "../../core/protocol/effect.ts";
+import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 
 export const STEPS_PER_NODE_SECOND = 40;
 export const MESSAGES_PER_NODE_SECOND = 24;

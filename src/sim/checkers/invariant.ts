@@ -120,18 +120,18 @@ export type Invariant =
   // No allowed request is denied, and every key stays readable and writable (delivery-checker.ts, final-requests.ts).
   | "guest-served"
   // A page shows its own write at once, and its `unspread` is 0 only when its writes have left the device. After the
-  // faults, every outbox drains (`src/testing/application`).
+  // faults, every outbox drains (`src/sim/stores/application`).
   | "shown"
   | "unspread"
   | "drained"
-  // No edit disappears, as judged from the public calls and their results (`src/testing/edits`).
+  // No edit disappears, as judged from the public calls and their results (`src/sim/stores/edits`).
   | "edits"
-  // A value that was computed from a guess never hides the real value (`src/testing/application`).
+  // A value that was computed from a guess never hides the real value (`src/sim/stores/application`).
   | "no-guess"
   // Every value is read in the schema of its reader's release. An old page that cannot read a record has
-  // `status.outdated` (`src/testing/application`).
+  // `status.outdated` (`src/sim/stores/application`).
   | "schemas"
-  // A file that is listed, or that a page has shown, can be read (`src/testing/application`).
+  // A file that is listed, or that a page has shown, can be read (`src/sim/stores/application`).
   | "files"
   // The bytes sent stay within a small multiple of the bytes that had to move, and a link that is only slow is never
   // given up (traffic-checker.ts).

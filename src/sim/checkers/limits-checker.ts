@@ -1,6 +1,6 @@
 /** Checks that the internal maps and queues of all running nodes are within their size limits. */
 
-import { WIDER_TIMES } from "../../core/transfer/transfer.ts";
+import { WIDER_TIMES } from "../../core/dynamo/transfer/transfer.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Watched } from "./watched.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { LinkChecker } from "./link-checker.ts";
 

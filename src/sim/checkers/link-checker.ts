@@ -1,15 +1,15 @@
 /**
- * Checks rings that are too large for a full mesh of links (`core/overlay`):
+ * Checks rings that are too large for a full mesh of links (`core/extensions/overlay`):
  * - A routed message passes no member twice, and is accepted only by the incarnation that it is addressed to.
  * - A member keeps one link slot free, so that a new node can connect.
  * - In a settled cluster, no member considers a stopped node up. The convergence checker verifies the converse.
  * - No node begins a round of reaping while it routes messages.
  */
 
-import { isServer } from "../../core/membership/acquaintance.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Epoch, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Epoch, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { ClusterParameters } from "../../core/protocol/config.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { holds } from "../../core/membership/membership.ts";
-import { Ring } from "../../core/ring/ring.ts";
+import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { holds } from "../../core/dynamo/membership/membership.ts";
+import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { DurabilityChecker } from "./durability-checker.ts";
 import { History } from "../clients/client-history.ts";

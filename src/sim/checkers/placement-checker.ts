@@ -9,10 +9,17 @@
  */
 
 import { bytesEqual } from "../../base/bytes.ts";
-import { bucketsDigest } from "../../core/membership/buckets.ts";
-import { type Member, NOBODY, type View, hasDeparted, memberOf, stays } from "../../core/membership/membership.ts";
-import { claimsAfterDepartures, claimsAfterGiving } from "../../core/ring/token-claims.ts";
-import { digestOf } from "../../core/ring/ring.ts";
+import { bucketsDigest } from "../../core/dynamo/membership/buckets.ts";
+import {
+  type Member,
+  NOBODY,
+  type View,
+  hasDeparted,
+  memberOf,
+  stays,
+} from "../../core/dynamo/membership/membership.ts";
+import { claimsAfterDepartures, claimsAfterGiving } from "../../core/dynamo/ring/token-claims.ts";
+import { digestOf } from "../../core/dynamo/ring/ring.ts";
 import type { Budget } from "../faults/durability-budget.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { Simulator } from "../world/simulator.ts";

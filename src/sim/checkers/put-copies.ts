@@ -3,10 +3,10 @@
  * that has replaced the put also counts as a copy.
  */
 
-import { hintAddress, parseHintAddress, positionOf, recordAddress } from "../../core/ring/address.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { RecordStore } from "../../core/protocol/effect.ts";
-import type { Key, NodeId, Position } from "../../core/protocol/identifiers.ts";
+import { hintAddress, parseHintAddress, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { RecordStore } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, NodeId, Position } from "../../core/dynamo/protocol/identifiers.ts";
 import type { History, Operation } from "../clients/client-history.ts";
 import type { Watched, WatchedDisk } from "./watched.ts";
 

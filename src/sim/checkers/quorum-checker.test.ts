@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { History, type Operation } from "../clients/client-history.ts";
 import { calmCluster } from "../testing/calm-cluster.ts";
 import { QuorumChecker } from "./quorum-checker.ts";

@@ -13,12 +13,12 @@
  * Limit: only the latest PUTS_MAX puts of each key are checked.
  */
 
-import { positionOf, recordAddress } from "../../core/ring/address.ts";
-import { ringOf } from "../../core/ring/ring.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { hasDeparted, memberOf } from "../../core/membership/membership.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
-import { quorumOf } from "../../core/requests/quorum.ts";
+import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { hasDeparted, memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
+import { quorumOf } from "../../core/dynamo/requests/quorum.ts";
 import { InvariantViolation } from "./invariant.ts";
 import type { History, Operation } from "../clients/client-history.ts";
 import type { Simulator } from "../world/simulator.ts";

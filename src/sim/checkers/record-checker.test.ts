@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { verifiedContext } from "../../core/access/claims.ts";
-import { guestId, operationPrefix } from "../../core/access/person.ts";
-import type { ClientWrite } from "../../core/protocol/message.ts";
-import { type Clock, type DvvSet, type Sibling, joinClocks } from "../../core/replica/dvvset.ts";
-import { withWitnesses } from "../../core/replica/witnesses.ts";
-import type { Actor, Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import { verifiedContext } from "../../core/extensions/access/claims.ts";
+import { guestId, operationPrefix } from "../../core/dynamo/protocol/person.ts";
+import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
+import { type Clock, type DvvSet, type Sibling, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
+import { withWitnesses } from "../../core/dynamo/replica/witnesses.ts";
+import type { Actor, Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { RecordChecker } from "./record-checker.ts";
 import { History } from "../clients/client-history.ts";
 import { violationOf } from "../testing/calm-cluster.ts";

@@ -7,13 +7,13 @@
 
 import { bytesEqual } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
-import { operationPrefix, personIn } from "../../core/access/person.ts";
-import { COVERED_ADDRESS } from "../../core/backup/history-ledger.ts";
-import type { Effect, Note, RecordStore, Write } from "../../core/protocol/effect.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { type Dot, type DvvSet, covers, equal } from "../../core/replica/dvvset.ts";
-import { isWitness, withWitnesses } from "../../core/replica/witnesses.ts";
-import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/ring/address.ts";
+import { operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
+import { COVERED_ADDRESS } from "../../core/dynamo/replica/history-ledger.ts";
+import type { Effect, Note, RecordStore, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type Dot, type DvvSet, covers, equal } from "../../core/dynamo/replica/dvvset.ts";
+import { isWitness, withWitnesses } from "../../core/dynamo/replica/witnesses.ts";
+import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/dynamo/ring/address.ts";
 import { type History, type KeyHistory, type OperationBits, describePut } from "../clients/client-history.ts";
 import { ForkLedger } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";
@@ -184,8 +184,9 @@ export class RecordChecker {
 }
 
 /**
- * A guest's delete leaves a witness for each entry of its context that the gate cannot verify (`access/claims.ts`).
- * A witness is therefore accepted only if the record reflects a delete by its person that claimed that very entry.
+ * A guest's delete leaves a witness for each entry of its context that the gate cannot verify
+ * (`extensions/access/claims.ts`). A witness is therefore accepted only if the record reflects a delete by its person
+ * that claimed that very entry.
  */
 function isWitnessOfDelete(history: KeyHistory, seen: OperationBits, entry: Dot): boolean {
   if (!isWitness(entry)) return false;

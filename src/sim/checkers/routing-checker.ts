@@ -15,16 +15,16 @@
  * Guests may send and receive other messages, which `guests/delivery-checker.ts` checks.
  */
 
-import { isGuestId } from "../../core/access/person.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import { HOPS_MAX } from "../../core/requests/forwarded-request.ts";
-import type { Key, Millis, NodeId, RequestId, RingDigest } from "../../core/protocol/identifiers.ts";
-import { type Member, type View, isDormant, mergeView } from "../../core/membership/membership.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
+import type { Key, Millis, NodeId, RequestId, RingDigest } from "../../core/dynamo/protocol/identifiers.ts";
+import { type Member, type View, isDormant, mergeView } from "../../core/dynamo/membership/membership.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import type { NodeView } from "../../core/node.ts";
-import { type PreferenceList, digestOf, ringOf } from "../../core/ring/ring.ts";
-import { EXTRA_BURST, EXTRA_PER_SECOND } from "../../core/membership/view-refresh.ts";
+import { type PreferenceList, digestOf, ringOf } from "../../core/dynamo/ring/ring.ts";
+import { EXTRA_BURST, EXTRA_PER_SECOND } from "../../core/dynamo/membership/view-refresh.ts";
 import { CostModels } from "./cost-models.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";

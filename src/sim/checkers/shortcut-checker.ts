@@ -9,15 +9,15 @@
  * Limit: ASKED_MAX unanswered requests for each node.
  */
 
-import type { View } from "../../core/membership/membership.ts";
-import type { Effect, Write } from "../../core/protocol/effect.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
+import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId, Ticket } from "../../core/protocol/identifiers.ts";
-import type { ReplicaGet, ReplicaPut } from "../../core/protocol/message.ts";
-import { recordDigest } from "../../core/repair/merkle-forest.ts";
-import { EMPTY, sync } from "../../core/replica/dvvset.ts";
-import { keyOfRecord, parseHintAddress } from "../../core/ring/address.ts";
-import { ringOf } from "../../core/ring/ring.ts";
+import type { Key, Millis, NodeId, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ReplicaGet, ReplicaPut } from "../../core/dynamo/protocol/message.ts";
+import { recordDigest } from "../../core/dynamo/repair/merkle-forest.ts";
+import { EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { keyOfRecord, parseHintAddress } from "../../core/dynamo/ring/address.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { setsOnDisk } from "./put-copies.ts";
 import type { Watched } from "./watched.ts";

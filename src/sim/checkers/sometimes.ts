@@ -4,9 +4,9 @@
  * the coverage points that were never reached.
  */
 
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { noted } from "./noted.ts";
 
 /** The coverage points that correspond directly to a trace event. */

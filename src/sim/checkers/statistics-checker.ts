@@ -8,12 +8,12 @@
  * accept none beyond it.
  */
 
-import { isGuestId } from "../../core/access/person.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { Histogram, VALUE_MAX } from "../../base/histogram.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, Message } from "../../core/protocol/message.ts";
+import type { Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult, Message } from "../../core/dynamo/protocol/message.ts";
 import {
   FAILURE_CODES,
   type FailureCode,
@@ -23,7 +23,7 @@ import {
   answeredShare,
   mergeStatistics,
   requestsOf,
-} from "../../core/statistics/statistics.ts";
+} from "../../core/dynamo/statistics/statistics.ts";
 import type { CostModels } from "./cost-models.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { noted } from "./noted.ts";

@@ -8,9 +8,9 @@
  * IDLE_BYTES_PER_SECOND for each link end, plus CALL_BYTES for each call.
  */
 
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
-import { partitionOf, positionOf } from "../../core/ring/address.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
+import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { Step } from "./end-to-end.ts";

@@ -1,10 +1,10 @@
 /** The view of a cluster that checkers use. `Simulator` and the small worlds of `exhaustive/` both implement it. */
 
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { View } from "../../core/membership/membership.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { RecordStore, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import type { HostState } from "../world/host.ts";
 

@@ -9,13 +9,13 @@
 
 import type { Prng } from "../../base/prng.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { bucketNameOf } from "../../core/membership/buckets.ts";
-import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { BucketEntry } from "../../core/membership/buckets.ts";
-import type { ClusterParameters } from "../../core/protocol/config.ts";
-import type { ClientResult, ClientWrite, RequestReport } from "../../core/protocol/message.ts";
-import { isDormant, memberOf } from "../../core/membership/membership.ts";
-import { quorumOf } from "../../core/requests/quorum.ts";
+import { bucketNameOf } from "../../core/dynamo/membership/buckets.ts";
+import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { BucketEntry } from "../../core/dynamo/membership/buckets.ts";
+import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
+import type { ClientResult, ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
+import { isDormant, memberOf } from "../../core/dynamo/membership/membership.ts";
+import { quorumOf } from "../../core/dynamo/requests/quorum.ts";
 import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

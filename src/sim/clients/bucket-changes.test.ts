@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import type { BucketEntry, BucketProperties } from "../../core/membership/buckets.ts";
-import { parametersFrom } from "../../core/protocol/config.ts";
+import type { BucketEntry, BucketProperties } from "../../core/dynamo/membership/buckets.ts";
+import { parametersFrom } from "../../core/dynamo/protocol/config.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { BucketChanges } from "./bucket-changes.ts";
 

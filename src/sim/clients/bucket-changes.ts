@@ -14,9 +14,9 @@ import {
   bucketNamed,
   bucketsDigest,
   sameProperties,
-} from "../../core/membership/buckets.ts";
-import type { ClusterParameters } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+} from "../../core/dynamo/membership/buckets.ts";
+import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 

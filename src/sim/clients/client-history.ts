@@ -10,8 +10,8 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { type Clock, type DvvSet, covers, joinClocks } from "../../core/replica/dvvset.ts";
-import type { Actor, Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import { type Clock, type DvvSet, covers, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
+import type { Actor, Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 
 /** More than any run reaches: 30 clients whose puts are rejected immediately make 100,000 puts in two minutes. */
 export const OPERATIONS_MAX = 131_072;

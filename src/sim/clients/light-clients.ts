@@ -8,8 +8,8 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 
 export const LIGHTS_MAX = 3;

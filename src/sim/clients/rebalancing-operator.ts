@@ -8,12 +8,12 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { type View, claimWins } from "../../core/membership/membership.ts";
-import { planForLoad } from "../../core/load/load-plan.ts";
-import { Ring, tokenCounts } from "../../core/ring/ring.ts";
-import { placementDigest } from "../../core/ring/placement-digest.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type View, claimWins } from "../../core/dynamo/membership/membership.ts";
+import { planForLoad } from "../../core/dynamo/load/load-plan.ts";
+import { Ring, tokenCounts } from "../../core/dynamo/ring/ring.ts";
+import { placementDigest } from "../../core/dynamo/ring/placement-digest.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 

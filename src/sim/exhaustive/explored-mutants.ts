@@ -12,7 +12,7 @@ export interface ExploredMutant extends Mutant {
 }
 
 export const exploredMutants = mutantsIn<ExploredMutant>({
-  "core/tombstones/reaping.ts": {
+  "core/extensions/tombstones/reaping.ts": {
     "reaped-by-time": {
       world: "reap-and-late-frame",
       trap: "A deleted value returns.",
@@ -39,7 +39,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       replace: "const members = this.#env.listOf(records[0]!.key)!.counted;",
     },
   },
-  "core/replica/lent-actors.ts": {
+  "core/dynamo/replica/lent-actors.ts": {
     "lent-before-its-dot-arrived": {
       world: "two-borrowers",
       trap: "Two puts get the same dot, and replicas lose one of them.",
@@ -49,7 +49,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       replace: "pool.map(({ actor }) => ({ actor, counter: counterOf(clock, actor) }))",
     },
   },
-  "core/replica/replica.ts": {
+  "core/dynamo/replica/replica.ts": {
     "reaped-though-a-hint-is-owed": {
       world: "reap-and-hint",
       trap: "A deleted value returns.",
@@ -83,7 +83,7 @@ export const exploredMutants = mutantsIn<ExploredMutant>({
       replace: ') break;\n        this.#shorten(state, "record", EMPTY, "strict");\n',
     },
   },
-  "core/tombstones/reap-watch.ts": {
+  "core/extensions/tombstones/reap-watch.ts": {
     "reaped-though-records-differ": {
       world: "reap-and-join",
       trap: "A deleted value returns.",

@@ -4,7 +4,7 @@
  * otherwise, n=3, r=2, w=2, every member holds every key, and the member that is asked coordinates.
  */
 
-import { type ClusterParameters, type Config, parametersFrom } from "../../core/protocol/config.ts";
+import { type ClusterParameters, type Config, parametersFrom } from "../../core/dynamo/protocol/config.ts";
 import type { ClientStep, Place, SmallWorldOptions } from "./world-state.ts";
 
 interface World extends Omit<SmallWorldOptions, "makeNode"> {

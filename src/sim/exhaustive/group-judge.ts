@@ -11,7 +11,7 @@
  *                       operation is applied once, and never after its caller was told that it failed
  */
 
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Configuration } from "../../core/tables/raft/quorum.ts";
 import type { TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

@@ -4,8 +4,8 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
-import { defaultConfig } from "../../core/protocol/config.ts";
-import type { Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
+import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { TABLES } from "../../core/tables/application.ts";
 import type { GroupHost, GroupMember } from "../../core/tables/group-host.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";

@@ -1,6 +1,6 @@
 /** The requests that the table worlds send, and their checker's view of a node. All use one item, a counter. */
 
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { addressOf } from "../../core/tables/rows/address.ts";
 import { foundIn } from "../../core/tables/rows/entry.ts";
 import type { Log } from "../../core/tables/raft/log.ts";

@@ -14,7 +14,7 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { GroupMember } from "../../core/tables/group-host.ts";
 import { type GroupMessage, parseMessage } from "../../core/tables/group-message.ts";
 import type { LeftItem, RecoveryPlan, TableRequest, TableResult } from "../../core/tables/table-request.ts";

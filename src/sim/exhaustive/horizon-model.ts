@@ -1,13 +1,21 @@
 /**
- * A model of forgetting (`core/forgetting/horizon.ts`) for the explorer. It has one key, and uses the real records,
+ * A model of forgetting (`core/dynamo/horizon/horizon.ts`) for the explorer. It has one key, and uses the real records,
  * markers and pruning. Everything else is reduced to its rule: an exchange between two nodes is one atomic action, and
  * a generation can reach the floor at any moment. That makes whole lives of a cluster small enough to enumerate, with
  * members that are away for any time, a restored disk, and a client that repeats a put whose reply it never got.
  */
 
-import { marked, pruned } from "../../core/forgetting/markers.ts";
-import type { Actor, OperationId } from "../../core/protocol/identifiers.ts";
-import { type Clock, type DvvSet, EMPTY, type Sibling, covers, sync, update } from "../../core/replica/dvvset.ts";
+import { marked, pruned } from "../../core/dynamo/horizon/markers.ts";
+import type { Actor, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import {
+  type Clock,
+  type DvvSet,
+  EMPTY,
+  type Sibling,
+  covers,
+  sync,
+  update,
+} from "../../core/dynamo/replica/dvvset.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import type { Fingerprint } from "./fingerprint.ts";

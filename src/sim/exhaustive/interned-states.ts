@@ -5,11 +5,11 @@
  */
 
 import { assert, unreachable } from "../../base/assert.ts";
-import { type Config, defaultConfig } from "../../core/protocol/config.ts";
-import type { Lane, NodeMeta } from "../../core/protocol/effect.ts";
+import { type Config, defaultConfig } from "../../core/dynamo/protocol/config.ts";
+import type { Lane, NodeMeta } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import type { NodeOptions } from "../../core/node.ts";
 import { Numbering, fingerprintOf } from "./fingerprint.ts";
 import { History } from "../clients/client-history.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { defaultConfig } from "../../core/protocol/config.ts";
+import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeOptions, NodeView } from "../../core/node.ts";
 import { SearchOverflowError } from "./explorer.ts";
 import { type ExploredNode, IncompleteMemoryError, NodeStates } from "./node-states.ts";

@@ -8,11 +8,11 @@
  * hides no bugs.
  */
 
-import { ringOf } from "../../core/ring/ring.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { assert, unreachable } from "../../base/assert.ts";
-import { partitionOf, positionOf } from "../../core/ring/address.ts";
-import type { Member, View } from "../../core/membership/membership.ts";
-import { noHolders, withHolder } from "../../core/membership/member-entries.ts";
+import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
+import type { Member, View } from "../../core/dynamo/membership/membership.ts";
+import { noHolders, withHolder } from "../../core/dynamo/membership/member-entries.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Explorable } from "./explorer.ts";
 import { Fingerprint, fingerprintOf } from "./fingerprint.ts";
@@ -31,7 +31,7 @@ import {
   describe,
 } from "./world-state.ts";
 import { Transition } from "./transition.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 
 /** Give up after one minute of virtual time if the world does not settle. */
 const SETTLE_STEP_MS = 500;

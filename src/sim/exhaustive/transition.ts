@@ -6,11 +6,11 @@
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Lane, Write } from "../../core/protocol/effect.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Lane, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { AnswerChecker } from "../checkers/answer-checker.ts";
 import { ConvergenceChecker } from "../checkers/convergence-checker.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";

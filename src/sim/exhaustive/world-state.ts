@@ -3,11 +3,11 @@
  * so that states share their common parts.
  */
 
-import type { ClusterParameters, Config } from "../../core/protocol/config.ts";
-import type { Clock } from "../../core/replica/dvvset.ts";
-import type { Lane } from "../../core/protocol/effect.ts";
-import type { Epoch, Key, Millis, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, Message } from "../../core/protocol/message.ts";
+import type { ClusterParameters, Config } from "../../core/dynamo/protocol/config.ts";
+import type { Clock } from "../../core/dynamo/replica/dvvset.ts";
+import type { Lane } from "../../core/dynamo/protocol/effect.ts";
+import type { Epoch, Key, Millis, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult, Message } from "../../core/dynamo/protocol/message.ts";
 import type { NodeOptions } from "../../core/node.ts";
 import type { History } from "../clients/client-history.ts";
 import type { Formats } from "../transcript.ts";

@@ -6,8 +6,13 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import {
+  type ClusterParameters,
+  type Config,
+  defaultConfig,
+  parametersFrom,
+} from "../../core/dynamo/protocol/config.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 
 export const LARGE_NODES_MIN = 12;
 export const LONG_MS: Millis = 600_000;

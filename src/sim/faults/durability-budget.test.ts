@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { positionOf, recordAddress } from "../../core/ring/address.ts";
-import type { Key, OperationId } from "../../core/protocol/identifiers.ts";
+import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { Budget } from "./durability-budget.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { PutCopies } from "../checkers/put-copies.ts";

@@ -11,10 +11,10 @@
  * A restore or a lost disk must not leave only corrupt copies of a record, because its key could then not be read.
  */
 
-import { keyOfRecord } from "../../core/ring/address.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
-import { memberOf } from "../../core/membership/membership.ts";
-import { ringOf } from "../../core/ring/ring.ts";
+import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { memberOf } from "../../core/dynamo/membership/membership.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { PutCopies, setsOnDisk } from "../checkers/put-copies.ts";
 import type { History, KeyHistory, Operation } from "../clients/client-history.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import { defaultConfig } from "../../core/protocol/config.ts";
+import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import { LightClient } from "../../core/light-client.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import { Budget } from "./durability-budget.ts";

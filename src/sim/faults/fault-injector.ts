@@ -11,10 +11,10 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { MembershipChange } from "../../core/membership/membership-change.ts";
-import { hasDeparted, memberOf, stays } from "../../core/membership/membership.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { MembershipChange } from "../../core/dynamo/membership/membership-change.ts";
+import { hasDeparted, memberOf, stays } from "../../core/dynamo/membership/membership.ts";
 import type { Budget } from "./durability-budget.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ambush, Distance } from "./focused-faults.ts";

@@ -9,7 +9,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StorageProfile } from "../world/virtual-storage.ts";
 import type { NetworkProfile } from "../world/virtual-network.ts";
 

@@ -8,9 +8,9 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Note } from "../../core/protocol/effect.ts";
-import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import { type Config, defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { type ClusterPlan, sampleCluster } from "./cluster-plan.ts";
 import type { FaultClass } from "./fault-plan.ts";
 import type { RequestMix } from "../clients/bucket-callers.ts";

@@ -10,12 +10,12 @@
  * Lost writes are checked later, when all nodes are back.
  */
 
-import { ringOf } from "../../core/ring/ring.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { Prng } from "../../base/prng.ts";
-import { positionOf, recordAddress } from "../../core/ring/address.ts";
-import { EMPTY, equal } from "../../core/replica/dvvset.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { isGone, memberOf } from "../../core/membership/membership.ts";
+import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { EMPTY, equal } from "../../core/dynamo/replica/dvvset.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { isGone, memberOf } from "../../core/dynamo/membership/membership.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { History } from "../clients/client-history.ts";

@@ -8,13 +8,13 @@ import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
-import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Key, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import { memberOf } from "../../core/membership/membership.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import {
   MixedVersions,

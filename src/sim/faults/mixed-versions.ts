@@ -11,13 +11,13 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Effect, NodeMeta } from "../../core/protocol/effect.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { presentMembers } from "../../core/membership/membership.ts";
-import type { Message } from "../../core/protocol/message.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, reads } from "../../core/protocol/protocol-versions.ts";
-import { encodeMeta } from "../../wire/record.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Effect, NodeMeta } from "../../core/dynamo/protocol/effect.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { presentMembers } from "../../core/dynamo/membership/membership.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
+import { PROTOCOL_MIN, PROTOCOL_VERSION, reads } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { encodeMeta } from "../../host/wire/record.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { Sometimes } from "../checkers/sometimes.ts";

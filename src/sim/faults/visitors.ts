@@ -5,8 +5,8 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { FaultInjector } from "./fault-injector.ts";

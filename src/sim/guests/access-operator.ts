@@ -1,8 +1,8 @@
 /** The operator of a seed with guests. It defines the tables, changes roles and revokes access, at random members. */
 
 import type { Prng } from "../../base/prng.ts";
-import type { AccessChange } from "../../core/access/guest-protocol.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { AccessChange } from "../../core/extensions/access/guest-protocol.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import { ROLES, ROLE_NAMES, TABLES, narrowed } from "./classroom.ts";
 import type { GuestWorld } from "./honest-callers.ts";

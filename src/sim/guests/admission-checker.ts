@@ -5,13 +5,13 @@
  * A list can change in the middle of a step, so a step may act on any list that the member had during it.
  */
 
-import { type AccessList, mergeLists } from "../../core/access/access-list.ts";
-import type { ListMessage } from "../../core/access/access-message.ts";
-import type { GuestPass } from "../../core/access/guest-protocol.ts";
-import { isGuestId } from "../../core/access/person.ts";
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+import { type AccessList, mergeLists } from "../../core/extensions/access/access-list.ts";
+import type { ListMessage } from "../../core/extensions/access/access-message.ts";
+import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Terms, isClosedTo, termsUnder } from "./rights-model.ts";

@@ -7,13 +7,13 @@
  */
 
 import { crc32 } from "../../base/crc32.ts";
-import { isGuestId } from "../../core/access/person.ts";
-import type { Effect, Write } from "../../core/protocol/effect.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { ChannelMessage, Message } from "../../core/protocol/message.ts";
-import type { DvvSet, Sibling } from "../../core/replica/dvvset.ts";
-import { isWitness } from "../../core/replica/witnesses.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ChannelMessage, Message } from "../../core/dynamo/protocol/message.ts";
+import type { DvvSet, Sibling } from "../../core/dynamo/replica/dvvset.ts";
+import { isWitness } from "../../core/dynamo/replica/witnesses.ts";
 import { parseMessage } from "../../core/tables/group-message.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { keyAt } from "../checkers/record-checker.ts";

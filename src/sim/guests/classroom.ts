@@ -4,10 +4,10 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { GrantId } from "../../core/access/guest-protocol.ts";
-import type { Role } from "../../core/access/role.ts";
-import type { WantedKeys } from "../../core/follow/followed.ts";
-import type { Key, Millis } from "../../core/protocol/identifiers.ts";
+import type { GrantId } from "../../core/extensions/access/guest-protocol.ts";
+import type { Role } from "../../core/extensions/access/role.ts";
+import type { WantedKeys } from "../../core/extensions/follow/followed.ts";
+import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Action, allows } from "./rights-model.ts";
 
 /** The widest definition of each role. The operator only ever sets these or narrower ones. */

@@ -3,15 +3,15 @@
  * that must be refused gets nothing but its refusal, and a request is denied only if the member's list forbids it.
  */
 
-import type { GuestStanding } from "../../core/access/guest-protocol.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { GuestStanding } from "../../core/extensions/access/guest-protocol.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type {
   CoordinateGet,
   CoordinatePut,
   CoordinateReply,
   Message,
   TableMessage,
-} from "../../core/protocol/message.ts";
+} from "../../core/dynamo/protocol/message.ts";
 import { parseMessage } from "../../core/tables/group-message.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Watched } from "../checkers/watched.ts";

@@ -1,9 +1,9 @@
 /** The lies that a guest can tell in a put of a key that it may write. Seeds and scenarios refer to them by name. */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Actor, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { ClientWrite, CoordinatePut } from "../../core/protocol/message.ts";
-import { type Clock, type DvvSet, joinClocks } from "../../core/replica/dvvset.ts";
+import type { Actor, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientWrite, CoordinatePut } from "../../core/dynamo/protocol/message.ts";
+import { type Clock, type DvvSet, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
 
 const YEAR_MS = 365 * 86_400_000;
 

@@ -5,22 +5,22 @@
 
 import { crc32 } from "../../base/crc32.ts";
 import type { Prng } from "../../base/prng.ts";
-import { EMPTY_LIST } from "../../core/access/access-list.ts";
-import { accessMessage } from "../../core/access/access-message.ts";
-import { emptyPage } from "../../core/follow/empty-page.ts";
-import type { View } from "../../core/membership/membership.ts";
-import type { Actor, Epoch, NodeId } from "../../core/protocol/identifiers.ts";
+import { EMPTY_LIST } from "../../core/extensions/access/access-list.ts";
+import { accessMessage } from "../../core/extensions/access/access-message.ts";
+import { emptyPage } from "../../core/dynamo/protocol/empty-page.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
+import type { Actor, Epoch, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type {
   ChannelMessage,
   CoordinatePut,
   FollowRequest,
   Message,
   TableMessage,
-} from "../../core/protocol/message.ts";
-import { recordDigest } from "../../core/repair/merkle-forest.ts";
-import { update } from "../../core/replica/dvvset.ts";
-import { contentHash } from "../../core/replica/forks.ts";
-import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
+} from "../../core/dynamo/protocol/message.ts";
+import { recordDigest } from "../../core/dynamo/repair/merkle-forest.ts";
+import { update } from "../../core/dynamo/replica/dvvset.ts";
+import { contentHash } from "../../core/dynamo/replica/forks.ts";
+import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
 import type { Body } from "../../core/tables/group-message.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

@@ -1,12 +1,13 @@
 /**
- * Tells the checkers which dots a node may create without a put: those that settle a fork (`core/replica/forks.ts`)
- * between two copies that were really seen. The ledger also checks that settling invents no value and no author.
+ * Tells the checkers which dots a node may create without a put: those that settle a fork
+ * (`core/dynamo/replica/forks.ts`) between two copies that were really seen. The ledger also checks that settling
+ * invents no value and no author.
  */
 
-import { isGuestId, personIn } from "../../core/access/person.ts";
-import type { Key } from "../../core/protocol/identifiers.ts";
-import { type Clock, type DvvSet, type Sibling, joinClocks, sync } from "../../core/replica/dvvset.ts";
-import { mergeCopies } from "../../core/replica/forks.ts";
+import { isGuestId, personIn } from "../../core/dynamo/protocol/person.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { type Clock, type DvvSet, type Sibling, joinClocks, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { mergeCopies } from "../../core/dynamo/replica/forks.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 
 const contentOf = ({ at, value }: Sibling): string => `${at} ${value?.join() ?? "deleted"}`;

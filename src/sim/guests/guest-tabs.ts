@@ -6,10 +6,10 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { GrantId, GuestPass } from "../../core/access/guest-protocol.ts";
-import { guestId } from "../../core/access/person.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { GrantId, GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import { guestId } from "../../core/dynamo/protocol/person.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { WALL_START } from "../world/host.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { type Attendee, type Classroom, grantId } from "./classroom.ts";

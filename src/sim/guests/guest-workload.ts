@@ -4,8 +4,8 @@
  * (`final-requests.ts`).
  */
 
-import { isGuestId } from "../../core/access/person.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { checkLimits } from "../checkers/limits-checker.ts";

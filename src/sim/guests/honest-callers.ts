@@ -7,12 +7,12 @@
 
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
-import { operationPrefix } from "../../core/access/person.ts";
-import type { WantedKeys } from "../../core/follow/followed.ts";
-import { isDormant } from "../../core/membership/membership.ts";
-import type { Actor, Key, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, RequestReport } from "../../core/protocol/message.ts";
-import { type DvvSet, EMPTY } from "../../core/replica/dvvset.ts";
+import { operationPrefix } from "../../core/dynamo/protocol/person.ts";
+import type { WantedKeys } from "../../core/extensions/follow/followed.ts";
+import { isDormant } from "../../core/dynamo/membership/membership.ts";
+import type { Actor, Key, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
+import { type DvvSet, EMPTY } from "../../core/dynamo/replica/dvvset.ts";
 import type { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { RecordChecker } from "../checkers/record-checker.ts";

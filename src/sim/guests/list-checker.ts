@@ -6,15 +6,15 @@
  * - All lists converge.
  */
 
-import { type AccessList, EMPTY_LIST } from "../../core/access/access-list.ts";
-import type { AccessChange, ListChange } from "../../core/access/guest-protocol.ts";
-import { olderList, parseStoredList } from "../../core/access/older-list.ts";
-import { roleShape } from "../../core/access/role.ts";
-import { QUOTAS_SINCE } from "../../core/access/usage-message.ts";
-import { hasDeparted } from "../../core/membership/membership.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { type AccessList, EMPTY_LIST } from "../../core/extensions/access/access-list.ts";
+import type { AccessChange, ListChange } from "../../core/extensions/access/guest-protocol.ts";
+import { olderList, parseStoredList } from "../../core/extensions/access/older-list.ts";
+import { roleShape } from "../../core/extensions/access/role.ts";
+import { QUOTAS_SINCE } from "../../core/extensions/access/usage-message.ts";
+import { hasDeparted } from "../../core/dynamo/membership/membership.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { NodeId, RequestId } from "../../core/protocol/identifiers.ts";
+import type { NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 

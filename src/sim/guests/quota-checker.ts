@@ -4,13 +4,13 @@
  * - A put of a value never takes a person beyond its limit times the number of members that have admitted its puts.
  */
 
-import { chargesOf, historyChargesOf } from "../../core/access/charges.ts";
-import { type Person, personIn } from "../../core/access/person.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { chargesOf, historyChargesOf } from "../../core/extensions/access/charges.ts";
+import { type Person, personIn } from "../../core/dynamo/protocol/person.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
-import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
-import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/ring/address.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type DvvSet, EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { keyOfRecord, parseHintAddress, parseHistoryAddress } from "../../core/dynamo/ring/address.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 

@@ -3,13 +3,13 @@
 import { AssertionError } from "../../base/assert.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
-import { isGuestId, operationPrefix, personIn } from "../../core/access/person.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
-import type { Actor, Epoch, Key, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { CoordinatePut, Message } from "../../core/protocol/message.ts";
-import { olderProtocol, reads } from "../../core/protocol/protocol-versions.ts";
-import { type DvvSet, EMPTY, sync } from "../../core/replica/dvvset.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
+import { isGuestId, operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Actor, Epoch, Key, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { CoordinatePut, Message } from "../../core/dynamo/protocol/message.ts";
+import { olderProtocol, reads } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { type DvvSet, EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { setsOnDisk } from "../checkers/put-copies.ts";
 import type { Simulator } from "../world/simulator.ts";
 

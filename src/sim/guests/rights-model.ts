@@ -1,15 +1,15 @@
 /**
- * The checkers' own model of what a guest may do. It shares no code with `core/access`: patterns become regular
- * expressions here, and are compared segment by segment there, so one mistake is unlikely to be made in both.
+ * The checkers' own model of what a guest may do. It shares no code with `core/extensions/access`: patterns become
+ * regular expressions here, and are compared segment by segment there, so one mistake is unlikely to be made in both.
  *
  * Limit: EXPRESSIONS_MAX cached expressions.
  */
 
-import type { AccessList } from "../../core/access/access-list.ts";
-import type { GuestPass } from "../../core/access/guest-protocol.ts";
-import type { Role } from "../../core/access/role.ts";
-import type { UserRecord } from "../../core/access/user-record.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { AccessList } from "../../core/extensions/access/access-list.ts";
+import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import type { Role } from "../../core/extensions/access/role.ts";
+import type { UserRecord } from "../../core/extensions/access/user-record.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 
 const EXPRESSIONS_MAX = 4_096;
 const expressions = new Map<string, RegExp>();

@@ -6,19 +6,19 @@
 
 import { TabringError } from "../../base/errors.ts";
 import type { Prng } from "../../base/prng.ts";
-import { isGuestId } from "../../core/access/person.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type {
   ChannelMessage,
   CoordinatePut,
   FollowRequest,
   Message,
   TableMessage,
-} from "../../core/protocol/message.ts";
+} from "../../core/dynamo/protocol/message.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { messageKinds } from "../transcript.ts";
 import { CHANNELS, mayEver } from "./classroom.ts";
 import { CLAIM_NAMES, type ClaimName, type ClaimSources, FALSE_CLAIMS } from "./false-claims.ts";

@@ -5,11 +5,11 @@
  * - Once the cluster has settled, a member knows every change that any disk has, by the model in this file.
  */
 
-import type { GuestPass } from "../../core/access/guest-protocol.ts";
-import type { UserRecord } from "../../core/access/user-record.ts";
+import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import type { UserRecord } from "../../core/extensions/access/user-record.ts";
 import { utf8Decode } from "../../base/bytes.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { passUnder, scopesIn } from "./rights-model.ts";

@@ -1,9 +1,9 @@
 /** The application's server in a seed whose guests are users. It changes scopes and ends sessions. */
 
 import type { Prng } from "../../base/prng.ts";
-import { type UserRecord, encodeUser, userIn, userKey, withScopes } from "../../core/access/user-record.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
+import { type UserRecord, encodeUser, userIn, userKey, withScopes } from "../../core/extensions/access/user-record.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { type Phase, waitFor } from "../phase.ts";
 import { WALL_START } from "../world/host.ts";
 import type { Attendee } from "./classroom.ts";

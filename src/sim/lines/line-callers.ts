@@ -4,9 +4,9 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import { type DvvSet, sync } from "../../core/replica/dvvset.ts";
-import { partitionOf, positionOf } from "../../core/ring/address.ts";
+import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type DvvSet, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { LARGE_BYTES_MIN, type TrafficChecker } from "../checkers/traffic-checker.ts";

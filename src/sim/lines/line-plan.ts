@@ -5,8 +5,8 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { NO_LIGHTS } from "../clients/light-clients.ts";
 import { type FaultClass, sampleFaultPlan } from "../faults/fault-plan.ts";
 import { ONE_VERSION } from "../faults/mixed-versions.ts";

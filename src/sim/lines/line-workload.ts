@@ -8,7 +8,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { ORDER_OF_MAGNITUDE } from "../checkers/cost-models.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { LARGE_BYTES_MIN, TrafficChecker } from "../checkers/traffic-checker.ts";

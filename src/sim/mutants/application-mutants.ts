@@ -8,7 +8,7 @@ const by = (seed: number, ...caughtBy: Mutant["caughtBy"]) => ({
 });
 
 export const applicationMutants = mutantsIn<Mutant>({
-  "core/forgetting/markers.ts": {
+  "core/dynamo/horizon/markers.ts": {
     "expired-tombstone-stays": {
       trap: "A queue's deleted entries fill the server.",
       bug: "Pruning drops spare entries, but never a whole record.",
@@ -16,7 +16,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "if (isTombstone && waiting.size === entries.length) return EMPTY;",
     },
   },
-  "core/forgetting/sweep.ts": {
+  "core/extensions/forgetting/sweep.ts": {
     "sweep-does-not-prune": {
       trap: "Deleted keys that nobody reads again stay for ever.",
       bug: "The sweep only marks, and leaves the pruning to reads and writes.",
@@ -24,7 +24,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "for (const { key } of stale) this.#replica.prune(key);",
     },
   },
-  "core/replica/replica.ts": {
+  "core/dynamo/replica/replica.ts": {
     "stored-records-are-not-pruned": {
       trap: "A purge frees no space.",
       bug: "Only incoming records are pruned.",
@@ -32,7 +32,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       find: "this.#prune(state);",
     },
   },
-  "core/forgetting/fence.ts": {
+  "core/extensions/forgetting/fence.ts": {
     "keeper-yields-to-a-restored-one": {
       trap: "Restoring the second server brings deleted keys back on the first.",
       bug: "A keeper distrusts its own records when it meets a restored keeper whose generation is behind.",
@@ -41,7 +41,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "const isWitness = ",
     },
   },
-  "offline/drafts.ts": {
+  "client/offline/drafts.ts": {
     "unsent-write-counts-as-sent": {
       trap: "A write that was made offline is refused after a long absence.",
       bug: "An entry is stamped when it is made, even without a link.",
@@ -50,7 +50,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "this.#device.stamps.generation",
     },
   },
-  "offline/outbox.ts": {
+  "client/offline/outbox.ts": {
     "draft-stays-in-memory": {
       trap: "A write that the page has shown is lost in a reload on a silent link.",
       bug: "A write reaches the device's disk only when its call gives up on the network.",
@@ -75,17 +75,17 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "undefined;",
     },
   },
-  "bindings/records/record-schema.ts": {
+  "client/bindings/records/record-schema.ts": {
     "siblings-merge-before-their-upgrade": {
       trap: "An old tab's 12 euros are read as 12 cents.",
       bug: "A sibling of an older version is merged field by field as it is.",
       caughtBy: ["test"],
-      test: { file: "bindings/records/record-versions.test.ts", title: "between old tabs are all converted" },
+      test: { file: "client/bindings/records/record-versions.test.ts", title: "between old tabs are all converted" },
       find: "upgrade === undefined ? stored : upgradedRecord(stored, upgrade)",
       replace: "stored",
     },
   },
-  "offline/cluster-contact.ts": {
+  "client/offline/cluster-contact.ts": {
     "one-server-is-no-quorum": {
       trap: "With one server and guests, nothing is ever saved.",
       bug: "The outbox waits for W copies although only one node stores data.",
@@ -94,7 +94,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "view.parameters.w",
     },
   },
-  "offline/file-sending.ts": {
+  "client/offline/file-sending.ts": {
     "manifest-overtakes-its-chunks": {
       trap: "A file is listed and counts as saved, but neither version can be read.",
       bug: "The manifest is sent without waiting for the chunks.",
@@ -103,7 +103,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "this.#sendAll(record, onSent, signal).catch(() => undefined);\n    // A collector",
     },
   },
-  "store/access/guest.ts": {
+  "client/store/access/guest.ts": {
     "links-share-one-cache": {
       trap: "A pupil's link shows what a teacher's link has read.",
       bug: "All shared links of a browser use one cache and outbox, even before their rights are known.",
@@ -112,7 +112,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "if (grant.text !== undefined) return disk;",
       also: [
         {
-          file: "store/access/guest.ts",
+          file: "client/store/access/guest.ts",
           find: "get mayUseDevice(): boolean {",
           replace: "get mayUseDevice(): boolean {\n    if (this.person) return true;",
         },
@@ -124,12 +124,12 @@ export const applicationMutants = mutantsIn<Mutant>({
       trap: "A page that slept through a restore shows a seat that belongs to somebody else.",
       bug: "A change cursor names only an index, which the restored server uses again.",
       caughtBy: ["test"],
-      test: { file: "store/restored-server.test.ts", title: "are refused only if their history is lost" },
+      test: { file: "client/store/restored-server.test.ts", title: "are refused only if their history is lost" },
       find: "wall === undefined ? cursor :",
       replace: "cursor !== undefined || wall === undefined ? cursor :",
     },
   },
-  "core/follow/follower.ts": {
+  "core/extensions/follow/follower.ts": {
     "listing-is-merged-with-the-lost-one": {
       trap: "A live list keeps showing writes that a restored server has lost.",
       bug: "A light client merges a restarted member's records into those that it had.",
@@ -138,7 +138,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "following.listing",
     },
   },
-  "store/access/personal-data.ts": {
+  "client/store/access/personal-data.ts": {
     "sign-out-discards-unsent-writes": {
       trap: "Signing out in a tunnel loses writes.",
       bug: "A sign-out always behaves as with `discardUnsent`.",
@@ -147,12 +147,12 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "const discardUnsent = true;\n    const {",
     },
   },
-  "driver/guarded-clock.ts": {
+  "host/driver/guarded-clock.ts": {
     "clock-jump-is-believed": {
       trap: "A clock that jumps ahead by a year deletes expiring items.",
       bug: "The wall clock follows the system's, although the jump was noticed.",
       caughtBy: ["test"],
-      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
+      test: { file: "server/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "return system - Math.max(0, this.#jump?.byMs ?? 0);",
       replace: "return system;",
     },
@@ -167,7 +167,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       trap: "A clock that jumps ahead locks every guest out.",
       bug: "A jump that the uptime has measured is treated like one that may be real time.",
       caughtBy: ["test"],
-      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
+      test: { file: "server/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "isMeasured && byMs > 0 ? 0 : Math.abs(byMs)",
       replace: "Math.abs(byMs)",
     },
@@ -181,12 +181,12 @@ export const applicationMutants = mutantsIn<Mutant>({
       replace: "host.wall()",
     },
   },
-  "store/access/certain-time.ts": {
+  "client/store/access/certain-time.ts": {
     "grant-is-dated-by-the-jump": {
       trap: "A grant for a day lasts a year.",
       bug: "A grant is dated by the system's clock, although that has jumped ahead.",
       caughtBy: ["test"],
-      test: { file: "../signaling/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
+      test: { file: "server/node/server-clock.test.ts", title: "a jump ahead while the server runs" },
       find: "if (jump === undefined || jump.doubtMs === 0) return wall;",
       replace: "if (jump === undefined || jump.doubtMs === 0) return wall + (jump?.byMs ?? 0);",
     },

@@ -8,7 +8,7 @@ const RESERVED = "An interrupted restore keeps its name and its space.";
 const by = (archiveSeed: number) => ({ caughtBy: ["look-back"], archiveSeed }) as const;
 
 export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number }>({
-  "../signaling/table-history/segment.ts": {
+  "server/table-history/segment.ts": {
     "restore-omits-its-moment": {
       trap: WRONG,
       bug: "The replay stops before the writes of the requested millisecond.",
@@ -24,7 +24,7 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "this.#pending.splice(0)",
     },
   },
-  "../signaling/table-history/recorder.ts": {
+  "server/table-history/recorder.ts": {
     "segment-skips-missed-entries": {
       trap: WRONG,
       bug: "A segment continues after its replica has installed a snapshot.",
@@ -33,14 +33,14 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "if (entry === undefined) manifest.last = { ...manifest.last, index: manifest.last.index + 1 };",
       also: [
         {
-          file: "../signaling/table-history/recorder.ts",
+          file: "server/table-history/recorder.ts",
           find: "rows === undefined || !continues(replica, segment)",
           replace: "false",
         },
       ],
     },
   },
-  "../signaling/table-history/archive-files.ts": {
+  "server/table-history/archive-files.ts": {
     "corrupt-frame-ends-the-file": {
       trap: WRONG,
       bug: "A frame with a wrong checksum is taken for a torn append.",
@@ -49,7 +49,7 @@ export const archiveMutants = mutantsIn<Mutant & { readonly archiveSeed: number 
       replace: "head.getUint32(4)) return;",
     },
   },
-  "../signaling/table-history/restorer.ts": {
+  "server/table-history/restorer.ts": {
     "interrupted-restore-stays": {
       trap: RESERVED,
       bug: "A server aborts no restore of an earlier run.",

@@ -15,7 +15,7 @@ export const bindingMutants = mutantsIn<Mutant>({
       replace: "this.destroy",
     },
   },
-  "bindings/presence/room.ts": {
+  "client/bindings/presence/room.ts": {
     "hidden-page-waits-for-its-timer": {
       trap: "A guest in a background tab leaves and rejoins the room every minute.",
       bug: "Only the timer lets a page answer another probe of a guest.",
@@ -23,7 +23,7 @@ export const bindingMutants = mutantsIn<Mutant>({
       find: "if (now - this.#tickedAt > TICK_MS) this.#tick();",
     },
   },
-  "bindings/yjs/shared-awareness.ts": {
+  "client/bindings/yjs/shared-awareness.ts": {
     "replaced-provider-keeps-its-clock": {
       trap: "A user whose editor was remounted has a frozen cursor, and then vanishes.",
       bug: "The entries of a new awareness are compared with the clock of the old one.",
@@ -32,7 +32,7 @@ export const bindingMutants = mutantsIn<Mutant>({
       replace: "if (false) meta.set(",
     },
   },
-  "store/buckets/shown-state.ts": {
+  "client/store/buckets/shown-state.ts": {
     "own-tabs-complete-a-list": {
       trap: "A browser with two tabs finds a document empty, and inserts its initial text again.",
       bug: "A list is complete when the tabs of an offline browser have replied.",

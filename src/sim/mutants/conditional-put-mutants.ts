@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (scenario: string): Pick<Mutant, "caughtBy" | "scenario"> => ({ caughtBy: ["scenario"], scenario });
 
 export const conditionalPutMutants = mutantsIn<Mutant>({
-  "core/replica/mint.ts": {
+  "core/dynamo/replica/mint.ts": {
     "spared-siblings-only-counted": {
       trap: "An update hides a write that has replaced one of the siblings that it spares.",
       bug: "The coordinator compares the number of siblings, and not their operation ids.",
@@ -14,7 +14,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       replace: "siblings.length > expected.size",
     },
   },
-  "wire/request-messages.ts": {
+  "host/wire/request-messages.ts": {
     "older-node-gets-the-condition": {
       trap: "A server of 0.4.0 rejects every update of a key that has siblings.",
       bug: "A put loses its spared siblings on the way to an older node, but keeps its condition.",
@@ -23,7 +23,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       replace: "limit",
     },
   },
-  "core/requests/key-reservations.ts": {
+  "core/dynamo/requests/key-reservations.ts": {
     "own-zone-coordinates": {
       trap: "The second tab of an offline laptop accepts an update, which later hides the others' edits.",
       bug: "An update is passed to any reachable node.",
@@ -65,7 +65,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "for (const put of waiting.filter(mustYield)) this.#reject(put);",
     },
   },
-  "core/requests/forwarding.ts": {
+  "core/dynamo/requests/forwarding.ts": {
     "pinned-put-fails-over": {
       trap: "A tab whose server is silent has its update accepted by a node that lacks the latest value.",
       bug: "A pinned put goes to the next coordinator when the first is slow.",

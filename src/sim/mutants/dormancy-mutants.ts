@@ -7,7 +7,7 @@ const by = (scenario: string) => ({ caughtBy: ["scenario", "dormancy"], scenario
 const STALE = "A member that returns answers reads from its old copy.";
 
 export const dormancyMutants = mutantsIn<Mutant>({
-  "core/membership/dormancy.ts": {
+  "core/dynamo/membership/dormancy.ts": {
     "dormant-at-once": {
       trap: "Every reload moves data.",
       bug: "The chosen time is ignored.",
@@ -44,7 +44,7 @@ export const dormancyMutants = mutantsIn<Mutant>({
       replace: ".slice(0, 0)",
     },
   },
-  "core/membership/gossip.ts": {
+  "core/dynamo/membership/gossip.ts": {
     "restart-hides-dormancy": {
       trap: STALE,
       bug: "A member whose restart has replaced its dormant entry is not told of that entry.",
@@ -53,7 +53,7 @@ export const dormancyMutants = mutantsIn<Mutant>({
       replace: "own === undefined ? [] : replacedUnseen(own, [])",
     },
   },
-  "core/membership/local-membership.ts": {
+  "core/dynamo/membership/local-membership.ts": {
     "forgotten-unaware": {
       trap: STALE,
       bug: "A member that was forgotten returns as if it had never been away.",
@@ -62,7 +62,7 @@ export const dormancyMutants = mutantsIn<Mutant>({
       replace: ": mayBeForgotten(view, [])",
     },
   },
-  "core/requests/request-quorum.ts": {
+  "core/dynamo/requests/request-quorum.ts": {
     "owners-shrink-with-the-ring": {
       trap: "A put with pw=2 is acknowledged by one node.",
       bug: "Dormant members do not count for the number of owners that a caller may insist on.",
@@ -71,7 +71,7 @@ export const dormancyMutants = mutantsIn<Mutant>({
       replace: "owners + 0 * dormant,",
     },
   },
-  "core/transfer/transfer.ts": {
+  "core/dynamo/transfer/transfer.ts": {
     "waits-for-dormant-holders": {
       trap: "A newcomer never finishes joining.",
       bug: "A partition whose holders are all dormant is awaited for ever.",
@@ -80,7 +80,7 @@ export const dormancyMutants = mutantsIn<Mutant>({
       replace: 'view?.members.some(({ departure }) => departure?.standing === "removed") === true &&',
     },
   },
-  "core/tombstones/reaping.ts": {
+  "core/extensions/tombstones/reaping.ts": {
     "reaped-without-the-dormant": {
       trap: "A deleted value returns with a dormant member.",
       bug: "Dormant members are left out of the proof.",

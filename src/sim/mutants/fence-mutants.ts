@@ -8,7 +8,7 @@ const BACK = "A deleted value comes back.";
 const LOST = "An acknowledged write is lost.";
 
 export const fenceMutants = mutantsIn<Mutant>({
-  "core/forgetting/generations.ts": {
+  "core/extensions/forgetting/generations.ts": {
     "floor-without-ageing": {
       trap: "A device that was away for a moment has its writes refused.",
       bug: "A generation becomes the floor as soon as it is closed.",
@@ -17,7 +17,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "({ ageMs }) => ageMs >= 0)",
     },
   },
-  "core/requests/client-requests.ts": {
+  "core/dynamo/requests/client-requests.ts": {
     "returning-member-stores-for-others": {
       trap: "A new write is set aside.",
       bug: "A member coordinates the puts of its peers before it has heard the floor.",
@@ -26,7 +26,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "countsHere",
     },
   },
-  "core/forgetting/old-writes.ts": {
+  "core/dynamo/horizon/old-writes.ts": {
     "old-retry-is-applied": {
       trap: "A phone that never got its acknowledgement brings a deleted key back.",
       bug: "A write that was first sent before the floor is applied like a new one.",
@@ -35,7 +35,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "if (floor >= 0) return false;",
     },
   },
-  "core/forgetting/fence.ts": {
+  "core/extensions/forgetting/fence.ts": {
     "returning-member-coordinates": {
       trap: "A write that was never sent is refused as too old.",
       bug: "A member coordinates puts before it has heard the floor.",
@@ -99,7 +99,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "return message;",
     },
   },
-  "core/forgetting/judge.ts": {
+  "core/extensions/forgetting/judge.ts": {
     "restored-keeper-believed": {
       trap: LOST,
       bug: "A confirmation counts although the keeper has lost that time.",
@@ -114,7 +114,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       find: "if (page.toSetAside.length > 0) return this.#setAside(page);",
     },
   },
-  "core/forgetting/arrivals.ts": {
+  "core/extensions/forgetting/arrivals.ts": {
     "confirmed-unasked": {
       trap: LOST,
       bug: "Versions count as confirmed as soon as they are stored.",
@@ -123,7 +123,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "return oldest === undefined ? this.#position : this.#position;",
     },
   },
-  "core/forgetting/verdict.ts": {
+  "core/extensions/forgetting/verdict.ts": {
     "overwrite-set-aside": {
       trap: "A newer value gives way to the one that it replaced.",
       bug: "A version that replaces the keeper's value is not recognized as new.",
@@ -132,7 +132,7 @@ export const fenceMutants = mutantsIn<Mutant>({
       replace: "|| (false && isAhead &&",
     },
   },
-  "core/forgetting/pass.ts": {
+  "core/extensions/forgetting/pass.ts": {
     "pass-ignores-hints": {
       trap: BACK,
       bug: "A pass ends while older hints remain.",

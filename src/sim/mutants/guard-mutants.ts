@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (file: string, title: string) => ({ caughtBy: ["test"], test: { file, title } }) as const;
 
 export const guardMutants = mutantsIn<Mutant>({
-  "core/access/guest-requests.ts": {
+  "core/extensions/access/guest-requests.ts": {
     "unread-key-is-missing-for-a-check": {
       trap: "A valid write is refused because its check could not read another key.",
       bug: "A failed read counts as a key without a value.",
@@ -23,27 +23,27 @@ export const guardMutants = mutantsIn<Mutant>({
       replace: "take it over.\n    if (false)",
     },
   },
-  "store/access/user-calls.ts": {
+  "client/store/access/user-calls.ts": {
     "scope-change-is-not-flushed": {
       trap: "A user regains a removed scope after a power failure.",
       bug: "A change of scopes does not wait for a strict commit.",
-      ...by("store/access/user-calls.test.ts", "the removal of a scope is flushed"),
+      ...by("client/store/access/user-calls.test.ts", "the removal of a scope is flushed"),
       find: "    dw: 1,\n",
     },
   },
-  "core/forgetting/old-writes.ts": {
+  "core/dynamo/horizon/old-writes.ts": {
     "old-delete-is-always-accepted": {
       trap: "A repeated delete hides a later value.",
       bug: "A delete from before the floor is accepted even if the key has a value.",
-      ...by("core/forgetting/old-writes.test.ts", "a delete from before the floor is refused"),
+      ...by("core/dynamo/horizon/old-writes.test.ts", "a delete from before the floor is refused"),
       find: " && values.length === 0",
     },
   },
-  "offline/holds.ts": {
+  "client/offline/holds.ts": {
     "hold-ignores-a-clock-set-back": {
       trap: "A closed tab's writes stay unsent until the clock has caught up.",
       bug: "A lease holds an entry however far in the future it ends.",
-      ...by("offline/holds.test.ts", "once the clock has been set back"),
+      ...by("client/offline/holds.test.ts", "once the clock has been set back"),
       find: "leftMs > HELD_MS_MAX ? 0 : ",
     },
   },

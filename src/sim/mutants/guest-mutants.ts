@@ -7,7 +7,7 @@
 
 import { type Mutant, type Patch, mutantsIn } from "./mutants.ts";
 
-const GATE = "core/access/gate.ts";
+const GATE = "core/extensions/access/gate.ts";
 
 /** An admitted guest may receive every message whose kind starts like this. On its own, this patch leaks nothing. */
 const unchecked = (kind: string): Patch => ({
@@ -111,7 +111,7 @@ export const guestMutants = mutantsIn<Mutant>({
         "        return parts.tables()?.onGuestMessage(",
     },
   },
-  "core/access/claims.ts": {
+  "core/extensions/access/claims.ts": {
     "guest-gets-any-key": {
       trap: "A guest reads another person's values.",
       bug: "The right to read is not checked.",
@@ -192,7 +192,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "0",
     },
   },
-  "core/access/guest-requests.ts": {
+  "core/extensions/access/guest-requests.ts": {
     "checked-puts-overlap": {
       trap: "Two guests create one key at once, and each passes a check that forbids the second.",
       bug: "A checked put waits only for the puts of its own person.",
@@ -226,7 +226,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "true",
     },
   },
-  "core/access/guest-follows.ts": {
+  "core/extensions/access/guest-follows.ts": {
     "guest-follows-any-key": {
       trap: "A guest follows another person's values.",
       bug: "A follow request is not checked.",
@@ -279,7 +279,7 @@ export const guestMutants = mutantsIn<Mutant>({
       also: [unchecked("follow-")],
     },
   },
-  "core/replica/forks.ts": {
+  "core/dynamo/replica/forks.ts": {
     "fork-left-unsettled": {
       trap: "A guest makes replicas disagree about a value forever.",
       bug: "Copies with the same dot and operation id are taken to have the same value.",
@@ -289,7 +289,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "return undefined;",
     },
   },
-  "core/follow/follow-relay.ts": {
+  "core/extensions/follow/follow-relay.ts": {
     "one-key-relayed-as-a-prefix": {
       trap: "A guest that follows p/ada also receives p/adam.",
       bug: "The relay follows every key with the prefix.",
@@ -300,7 +300,7 @@ export const guestMutants = mutantsIn<Mutant>({
       also: [unchecked("follow-")],
     },
   },
-  "core/access/rights.ts": {
+  "core/extensions/access/rights.ts": {
     "self-matches-a-longer-name": {
       trap: "A guest uses keys that only start with its person.",
       bug: "`{self}` is compared as a prefix.",
@@ -333,7 +333,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: 'return ["read-document", rest];',
     },
   },
-  "core/access/guest-sessions.ts": {
+  "core/extensions/access/guest-sessions.ts": {
     "expiry-checked-only-when-linking": {
       trap: "A guest that stays connected never expires.",
       bug: "Sessions ignore the expiry of their grant.",
@@ -367,7 +367,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/access/access-list.ts": {
+  "core/extensions/access/access-list.ts": {
     "closed-link-admits-newcomers": {
       trap: "A closed link still admits new persons.",
       bug: "Closed grants are not checked.",
@@ -392,7 +392,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "b.persons",
     },
   },
-  "core/access/value-checks.ts": {
+  "core/extensions/access/value-checks.ts": {
     "required-check-is-optional": {
       trap: "A member without a check accepts a write that the role requires to be checked.",
       bug: "The role's `checked` is ignored.",
@@ -410,7 +410,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "kept: []",
     },
   },
-  "core/access/list-replication.ts": {
+  "core/extensions/access/list-replication.ts": {
     "older-member-gets-a-quota": {
       trap: "An older member serves a role without its quota.",
       bug: "Older members are sent the real list.",
@@ -512,7 +512,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "request.table);\n  return request;",
     },
   },
-  "core/access/quotas.ts": {
+  "core/extensions/access/quotas.ts": {
     "quota-ignores-puts-in-flight": {
       trap: "A guest exceeds its quota by sending its puts at once.",
       bug: "Only finished puts are counted.",
@@ -530,7 +530,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "const isExact = true;",
     },
   },
-  "core/access/usage-ledger.ts": {
+  "core/extensions/access/usage-ledger.ts": {
     "ledger-trusts-its-saved-sums": {
       trap: "A guest gets its quota again after a crash.",
       bug: "Saved sums are not compared with the Merkle root.",
@@ -566,7 +566,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "true",
     },
   },
-  "core/requests/client-requests.ts": {
+  "core/dynamo/requests/client-requests.ts": {
     "outbox-row-gets-a-new-actor": {
       trap: "A repeated offline write reappears after it was replaced.",
       bug: "A light client replaces the row's actor with a new one.",
@@ -576,7 +576,7 @@ export const guestMutants = mutantsIn<Mutant>({
       replace: "(what.write.actor !== undefined && !this.#isLight)) return what;",
     },
   },
-  "core/requests/forwarding.ts": {
+  "core/dynamo/requests/forwarding.ts": {
     "guest-put-forwarded-to-an-old-build": {
       trap: "A guest's value appears to be a member's.",
       bug: "A put is forwarded in a format without its actor.",

@@ -123,7 +123,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/membership/acquaintance.ts": {
+  "core/dynamo/membership/acquaintance.ts": {
     "acquainted-by-one-member": {
       trap: SOLD_TWICE,
       bug: "A newcomer is acquainted as soon as any elector has confirmed it.",
@@ -132,7 +132,7 @@ export const historyMutants = mutantsIn<Mutant>({
       replace: "confirmed > 0",
     },
   },
-  "core/membership/gossip.ts": {
+  "core/dynamo/membership/gossip.ts": {
     "confirmed-without-being-listed": {
       trap: SOLD_TWICE,
       bug: "An elector that does not know of a newcomer counts as having confirmed it.",

@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (scenario: string) => ({ caughtBy: ["scenario"], scenario }) as const;
 
 export const idleMutants = mutantsIn<Mutant>({
-  "core/membership/idle-pace.ts": {
+  "core/dynamo/membership/idle-pace.ts": {
     "upkeep-keeps-links-busy": {
       trap: "An idle page never lets the radio sleep.",
       bug: "Lease renewals count as activity.",

@@ -1,11 +1,11 @@
-/** Deliberate bugs in the lending of actors (`core/replica/lent-actors.ts`); see `mutants.ts`. */
+/** Deliberate bugs in the lending of actors (`core/dynamo/replica/lent-actors.ts`); see `mutants.ts`. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const by = (scenario: string) => ({ caughtBy: ["scenario"], scenario }) as const;
 
 export const lendingMutants = mutantsIn<Mutant>({
-  "core/replica/lent-actors.ts": {
+  "core/dynamo/replica/lent-actors.ts": {
     "lent-actor-never-returns": {
       trap: "A script that runs every minute grows a clock without end.",
       bug: "Every loan has a new actor.",
@@ -14,7 +14,7 @@ export const lendingMutants = mutantsIn<Mutant>({
       replace: "[] as Dot[]",
     },
   },
-  "core/replica/replica.ts": {
+  "core/dynamo/replica/replica.ts": {
     "lent-dot-skips-others": {
       trap: "A value disappears although no write has seen it.",
       bug: "A coordinator mints a lent dot without knowing the dots before it.",
@@ -23,7 +23,7 @@ export const lendingMutants = mutantsIn<Mutant>({
       replace: "if (skipsDots(all, write) && false) return",
     },
   },
-  "core/requests/forwarding.ts": {
+  "core/dynamo/requests/forwarding.ts": {
     "late-loan-accepted": {
       trap: "A value that was replaced returns.",
       bug: "A put takes a lent dot although another coordinator has been sent its own.",
@@ -32,7 +32,7 @@ export const lendingMutants = mutantsIn<Mutant>({
       replace: "if (forwarded.attempts > Infinity && result.outcome",
     },
   },
-  "core/requests/put-coordinator.ts": {
+  "core/dynamo/requests/put-coordinator.ts": {
     "borrower-uploads-twice": {
       trap: "A large value crosses a slow line twice.",
       bug: "The lender does not keep the value.",

@@ -11,7 +11,7 @@ const NAMES = by("guest-names-keys-otherwise");
 const FEED = by("feed-outlives-the-log");
 
 export const limitMutants = mutantsIn<Mutant>({
-  "core/replica/mint.ts": {
+  "core/dynamo/replica/mint.ts": {
     "part-cannot-be-replaced": {
       trap: "A client that can read only a part of a key can never repair it.",
       bug: "A put that shrinks a record is rejected if the rest is too large.",
@@ -26,7 +26,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: ".guest * (actor !== undefined && isGuestId(actor) ? 1 : Infinity)",
     },
   },
-  "core/replica/oversized.ts": {
+  "core/dynamo/replica/oversized.ts": {
     "oversized-page-sent-whole": {
       trap: "One large key blocks the other keys of its page.",
       bug: "The size of a page is not checked.",
@@ -49,7 +49,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "return { ...message, set: cut(large.set, large.key) };",
     },
   },
-  "core/repair/tree-exchange.ts": {
+  "core/dynamo/repair/tree-exchange.ts": {
     "oversized-record-counts-as-sent": {
       trap: "A node drops a record that the new owner could not receive.",
       bug: "An exchange that has skipped a record ends as settled.",
@@ -58,7 +58,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "(mayBeOversized(set)) exchange.differing++;",
     },
   },
-  "core/access/guest-requests.ts": {
+  "core/extensions/access/guest-requests.ts": {
     "guest-stores-for-free": {
       trap: "Small puts of a guest make every replica store megabytes.",
       bug: "The siblings that a put leaves are not charged.",
@@ -74,7 +74,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "read: 0",
     },
   },
-  "core/access/guest-rates.ts": {
+  "core/extensions/access/guest-rates.ts": {
     "guest-follows-for-free": {
       trap: "A guest's live queries take all of a member's bandwidth.",
       bug: "Pushed changes are not charged.",
@@ -82,7 +82,7 @@ export const limitMutants = mutantsIn<Mutant>({
       find: 'if (isPaid) take("pushed", bytes);',
     },
   },
-  "core/access/role.ts": {
+  "core/extensions/access/role.ts": {
     "stated-rate-is-discounted": {
       trap: "A guest makes ten times the requests that its role states.",
       bug: "A put counts as a tenth of a request under every role.",
@@ -91,7 +91,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "=== undefined ? 0.1 : 0.1",
     },
   },
-  "core/access/guest-follows.ts": {
+  "core/extensions/access/guest-follows.ts": {
     "guest-abandons-lists-for-free": {
       trap: "A guest makes a member gather the same large list over and over.",
       bug: "Only the pages that were sent are charged.",
@@ -108,7 +108,7 @@ export const limitMutants = mutantsIn<Mutant>({
       find: "budget.charge(costOf(request, result));",
     },
   },
-  "core/access/guest-sessions.ts": {
+  "core/extensions/access/guest-sessions.ts": {
     "guest-assumed-to-be-current": {
       trap: "A guest of an older build is never admitted.",
       bug: "The guest's protocol version is not passed on.",
@@ -117,7 +117,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "this.#node.link(node, undefined)",
     },
   },
-  "core/requests/get-coordinator.ts": {
+  "core/dynamo/requests/get-coordinator.ts": {
     "fork-hidden-by-a-digest": {
       trap: "A get from all replicas returns only one value of a fork.",
       bug: "A guest's version is read by its digest.",
@@ -126,7 +126,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "&& false ?",
     },
   },
-  "core/repair/value-audit.ts": {
+  "core/dynamo/repair/value-audit.ts": {
     "unread-fork-stays": {
       trap: "Replicas of a key that nobody reads disagree forever.",
       bug: "A leaf that was never compared counts as unchanged.",
@@ -142,7 +142,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: ")",
     },
   },
-  "core/follow/follow-relay.ts": {
+  "core/extensions/follow/follow-relay.ts": {
     "relay-drops-a-waiting-client": {
       trap: "A list that takes longer than a lease to gather is downloaded for ever, and never shown.",
       bug: "The lease of a client that waits for its first page expires.",
@@ -151,7 +151,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "void asked;",
     },
   },
-  "core/access/rights.ts": {
+  "core/extensions/access/rights.ts": {
     "role-matches-one-spelling": {
       trap: "Two spellings of a name are one key, but have different rights.",
       bug: "Names are compared as they are spelled.",
@@ -160,7 +160,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "name",
     },
   },
-  "core/access/file-parts.ts": {
+  "core/extensions/access/file-parts.ts": {
     "chunks-without-their-file": {
       trap: "A guest reads and deletes the content of a file that it may not get.",
       bug: "A chunk is not traced to its file.",
@@ -202,7 +202,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "const snapshot = round;",
     },
   },
-  "core/transfer/read-activation.ts": {
+  "core/dynamo/transfer/read-activation.ts": {
     "holders-wait-for-each-other": {
       trap: "A partition is never read again after a disk was restored.",
       bug: "Holders stop waiting for a serving holder only if a member has departed.",

@@ -16,7 +16,7 @@ export const linkMutants = mutantsIn<Mutant>({
       find: " || this.#parts.overlay.epochOf(peer) > 0",
     },
   },
-  "core/overlay/overlay.ts": {
+  "core/extensions/overlay/overlay.ts": {
     "lost-neighbourhood-unnoticed": {
       trap: "Requests wait for members that ended long ago.",
       bug: "Only a link that breaks leads to a report of absence.",
@@ -30,7 +30,7 @@ export const linkMutants = mutantsIn<Mutant>({
       find: "if (!this.#isLarge) this.#spare.shedDeparted(this.#members);",
     },
   },
-  "core/overlay/liveness.ts": {
+  "core/extensions/overlay/liveness.ts": {
     "absence-never-refuted": {
       trap: "A member stays down for the others after a restart or a healed partition.",
       bug: "A member ignores reports of its own absence.",
@@ -44,7 +44,7 @@ export const linkMutants = mutantsIn<Mutant>({
       find: "if (row.epoch > 0 && now - at >= REFUTE_MS) this.#lose(row);",
     },
   },
-  "core/overlay/router.ts": {
+  "core/extensions/overlay/router.ts": {
     "routed-to-an-earlier-start": {
       trap: "A restarted member takes an answer to an old request for the answer to a new one.",
       bug: "The receiver of a routed message does not compare its epoch.",
@@ -52,7 +52,7 @@ export const linkMutants = mutantsIn<Mutant>({
       find: "epoch === liveness.own.epoch && ",
     },
   },
-  "core/overlay/spare-links.ts": {
+  "core/extensions/overlay/spare-links.ts": {
     "full-node-evicts-nothing": {
       trap: "A newcomer gets no link.",
       bug: "Spare links are never closed.",
@@ -61,7 +61,7 @@ export const linkMutants = mutantsIn<Mutant>({
       replace: "continue;",
     },
   },
-  "core/tombstones/reaping.ts": {
+  "core/extensions/tombstones/reaping.ts": {
     "reaps-while-routing": {
       trap: "A routed message brings a deleted value back.",
       bug: "A round of reaping begins although messages pass through other members.",

@@ -84,7 +84,7 @@ export function patched(text: string, { file, find, replace = "" }: Patch): stri
 
 /** The files follow the life of a write: minting, merging, disk, quorum, hints, links, membership, transfer. */
 export const mutants = mutantsIn<Mutant>({
-  "core/replica/replica.ts": {
+  "core/dynamo/replica/replica.ts": {
     "follower-reads-an-unstored-version": {
       trap: "A live list shows a failed write forever, and hides the value that it was to replace.",
       bug: "A follower's page is read from memory while the record's store is in flight.",
@@ -297,7 +297,7 @@ export const mutants = mutantsIn<Mutant>({
       find: '    if (asked === "soon" && this.#node.isHidden?.() === true) return "strict";\n',
     },
   },
-  "core/requests/client-requests.ts": {
+  "core/dynamo/requests/client-requests.ts": {
     "repeated-put-minted-twice": {
       trap: "A value that was replaced returns.",
       bug: "Two coordinators of the same put mint different dots, so one copy survives when the other is replaced.",
@@ -336,7 +336,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "hops >= HOPS_MAX - 9 || (",
     },
   },
-  "core/replica/operation-dots.ts": {
+  "core/dynamo/replica/operation-dots.ts": {
     "actor-used-again-unseen": {
       trap: "An acknowledged put looks as if it had been replaced.",
       bug: "A node continues an actor whose last put the client has not seen.",
@@ -345,7 +345,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "last[0]",
     },
   },
-  "core/requests/put-coordinator.ts": {
+  "core/dynamo/requests/put-coordinator.ts": {
     "repeated-put-answered-with-all": {
       trap: "A client's next put destroys values that it never saw.",
       bug: "If a repeated put was already replaced, its client gets the context of the present value.",
@@ -442,7 +442,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (durability === "strict" || owner === put.strictFor) put.strict',
       also: [
         {
-          file: "core/requests/put-coordinator.ts",
+          file: "core/dynamo/requests/put-coordinator.ts",
           find: "if (put.strict.needed > 0)",
           replace: "if (put.strict.needed > 0 && owner !== put.strictFor)",
         },
@@ -481,7 +481,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const seed: Seed = [1, 2, 3, 4];",
     },
   },
-  "core/replica/dvvset.ts": {
+  "core/dynamo/replica/dvvset.ts": {
     "plain-version-vectors": {
       trap: "A concurrent write of the same coordinator is overwritten (paper, section 4.4).",
       bug: "A put replaces everything that its actor wrote before, as with version vectors without dots.",
@@ -523,7 +523,7 @@ export const mutants = mutantsIn<Mutant>({
         "  return { clock, siblings: live.length > 0 ? live : siblings };\n",
     },
   },
-  "core/replica/mint.ts": {
+  "core/dynamo/replica/mint.ts": {
     "operation-id-ignored": {
       trap: "A retry leaves the same value twice.",
       bug: "A retry that reaches the same coordinator mints a second version.",
@@ -550,7 +550,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (this.#failsRead()) return undefined;",
     },
   },
-  "core/replica/key-cache.ts": {
+  "core/dynamo/replica/key-cache.ts": {
     "digest-outlives-a-write": {
       trap: "A read misses an acknowledged write.",
       bug: "The digest of a forgotten record stays when its key is written again.",
@@ -595,7 +595,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);",
       also: [
         {
-          file: "core/membership/peer-sender.ts",
+          file: "core/dynamo/membership/peer-sender.ts",
           find: "if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;",
         },
       ],
@@ -608,7 +608,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (effect.kind === "load-leaves") this.#parts.replica.flush();',
     },
   },
-  "core/requests/forwarding.ts": {
+  "core/dynamo/requests/forwarding.ts": {
     "second-coordinator-while-all-are-late": {
       trap: "Slowness feeds itself: every late put is written twice.",
       bug: "The next coordinator is asked after a fixed time, however long replies take at present.",
@@ -645,7 +645,7 @@ export const mutants = mutantsIn<Mutant>({
       find: " || this.#isQueued(forwarded)",
     },
   },
-  "core/protocol/timers.ts": {
+  "core/dynamo/protocol/timers.ts": {
     "timer-lost-in-compaction": {
       trap: "A timeout never fires.",
       bug: "The first timer is left out when the heap of timers is rebuilt.",
@@ -654,7 +654,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "of this.#heap.splice(0).filter(({ isSet }) => isSet).slice(1))",
     },
   },
-  "core/requests/get-coordinator.ts": {
+  "core/dynamo/requests/get-coordinator.ts": {
     "no-read-repair": {
       trap: "Replicas that missed a write stay outdated (paper, section 5).",
       bug: "A get finds replicas that are behind, but does not repair them.",
@@ -714,7 +714,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "owner, this.#replica.peek(get.key)?.set ?? EMPTY)",
     },
   },
-  "core/handoff/hinted-handoff.ts": {
+  "core/dynamo/handoff/hinted-handoff.ts": {
     "hint-dropped-before-acknowledgement": {
       trap: "A hint is lost on its way.",
       bug: "A hint is dropped as soon as it is sent.",
@@ -757,13 +757,13 @@ export const mutants = mutantsIn<Mutant>({
       bug: "Hints are delivered without taking slices.",
       caughtBy: ["test"],
       test: {
-        file: "core/handoff/hinted-handoff.test.ts",
+        file: "core/dynamo/handoff/hinted-handoff.test.ts",
         title: "a delivery waits for background work to be allowed",
       },
       find: '      if (!this.#env.mayWork("hints", SLICES_PER_HINT)) return;\n',
     },
   },
-  "core/replica/replica-server.ts": {
+  "core/dynamo/replica/replica-server.ts": {
     "hint-kept-as-own-record": {
       trap: "A write never reaches its owner.",
       bug: "A stand-in merges a hint into a record of its own, which it never delivers.",
@@ -810,7 +810,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const mayNot = counts && (this.#replica as Replica).peek(key)?.digest !== (message.has ?? 0) && ",
     },
   },
-  "core/requests/eligibility.ts": {
+  "core/dynamo/requests/eligibility.ts": {
     "stores-while-closing": {
       trap: "A write is lost while a partition changes owners.",
       bug:
@@ -822,7 +822,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (ring === undefined) return false;",
       also: [
         {
-          file: "core/transfer/partition-release.ts",
+          file: "core/dynamo/transfer/partition-release.ts",
           find: "if (ring?.owns(self, p) === false) this.#toClear.add(p);",
           replace:
             "if (ring?.owns(self, p) === false) this.#toClear.add(p) && this.#clear.set(p, " +
@@ -846,7 +846,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "return !this.#release.isClosing(partition);",
     },
   },
-  "core/membership/failure-detector.ts": {
+  "core/dynamo/membership/failure-detector.ts": {
     "up-before-it-has-started": {
       trap: "After a slow start, a member does not know the tables' leader, and keeps its left-behind items to itself.",
       bug: "A node announces its epoch while it still drops all messages.",
@@ -866,7 +866,7 @@ export const mutants = mutantsIn<Mutant>({
           find: "if (options.meta !== undefined) this.#lastRequest = this.#random.below(REQUESTS_FROM);",
         },
         {
-          file: "core/membership/peer-sender.ts",
+          file: "core/dynamo/membership/peer-sender.ts",
           find: "if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;",
         },
       ],
@@ -907,7 +907,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'filter((peer) => peer.state === "up")',
     },
   },
-  "core/membership/peer-sender.ts": {
+  "core/dynamo/membership/peer-sender.ts": {
     "answer-lost-in-a-renewal": {
       trap: "A request is never answered.",
       bug: "A reply is dropped if the peer has renewed its epoch since it asked, as if it had restarted.",
@@ -917,7 +917,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (ofOneStart(this.epochOf(to), asked)) this.send(to, message, lane, asked);",
     },
   },
-  "core/membership/membership.ts": {
+  "core/dynamo/membership/membership.ts": {
     "gossip-without-incarnations": {
       trap: "The others ignore what a restarted node says about itself.",
       bug: "Only the version decides which entry is newer, not the incarnation.",
@@ -948,7 +948,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const REMOVED_INCARNATION = 1;",
     },
   },
-  "core/membership/member-entries.ts": {
+  "core/dynamo/membership/member-entries.ts": {
     "removed-still-counts": {
       trap: "Quorums include a node that is gone.",
       bug: "The entry of a removed node still lists what it held.",
@@ -957,7 +957,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "holders: member.holders,",
     },
   },
-  "core/membership/local-membership.ts": {
+  "core/dynamo/membership/local-membership.ts": {
     "incarnation-not-counted-up": {
       trap: "The others ignore what a restarted node says about itself.",
       bug: "A restarted node keeps its old incarnation.",
@@ -1082,7 +1082,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const caughtUp = this.#node.caughtUp();",
       also: [
         {
-          file: "core/membership/local-membership.ts",
+          file: "core/dynamo/membership/local-membership.ts",
           find: "if (this.protocol >= 2) this.#changed = true;",
           replace: "this.#changed = true;",
         },
@@ -1098,7 +1098,7 @@ export const mutants = mutantsIn<Mutant>({
         "sharedVersion({ ...view, members: view.members.filter(({ node }) => this.#env.reachable(node)) }, ceiling);",
     },
   },
-  "core/membership/departure.ts": {
+  "core/dynamo/membership/departure.ts": {
     "leaves-with-its-hints": {
       trap: "Hints are lost with the node that keeps them.",
       bug: "A node leaves before it has delivered its hints.",
@@ -1122,7 +1122,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (own.departure.standing !== "leaving") {',
     },
   },
-  "core/membership/gossip.ts": {
+  "core/dynamo/membership/gossip.ts": {
     "unidentified-peer-is-not-asked-again": {
       trap: "A member takes a light client for a node long after its hello was lost.",
       bug: "Only a random gossip round asks an unidentified peer again.",
@@ -1139,7 +1139,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (!hasRest && known.claims !== claims) this.#sendVersions(from);",
     },
   },
-  "core/transfer/empty-partitions.ts": {
+  "core/dynamo/transfer/empty-partitions.ts": {
     "filled-partition-taken-for-empty": {
       trap: "A node counts for a partition whose records it lacks.",
       bug: "A newcomer takes every partition for empty that its source has not refused.",
@@ -1149,7 +1149,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "!refused.includes(partition)",
     },
   },
-  "core/transfer/partition-release.ts": {
+  "core/dynamo/transfer/partition-release.ts": {
     "released-to-too-few-owners": {
       trap: "An acknowledged put has fewer copies than promised.",
       bug: "A partition is released while it lacks an owner, because a member is still waiting for tokens.",
@@ -1166,7 +1166,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "if (isGone(own) && !this.#gone) this.onStarted();",
       also: [
         {
-          file: "core/transfer/partition-release.ts",
+          file: "core/dynamo/transfer/partition-release.ts",
           find: "if (!holds(own, p) && !ring.owns(self, p)) this.#toClear.add(p);",
           replace: "if (!holds(own, p) && !ring.owns(self, p) && !isGone(own)) this.#toClear.add(p);",
         },
@@ -1209,7 +1209,7 @@ export const mutants = mutantsIn<Mutant>({
         "placementDigest(ring.view);\n    const question",
     },
   },
-  "core/membership/auto-removal.ts": {
+  "core/dynamo/membership/auto-removal.ts": {
     "grace-of-a-minority": {
       trap: "A node that is cut off removes the rest of the cluster.",
       bug: "Automatic removal does not require a majority.",
@@ -1236,14 +1236,14 @@ export const mutants = mutantsIn<Mutant>({
       replace: "    const silences = new Map(this.#silences);",
       also: [
         {
-          file: "core/membership/auto-removal.ts",
+          file: "core/dynamo/membership/auto-removal.ts",
           find: "onPeerUp(node: NodeId): void {\n    this.#silences.delete(node);",
           replace: "onPeerUp(node: NodeId): void {\n    void node;",
         },
       ],
     },
   },
-  "core/load/load-plan.ts": {
+  "core/dynamo/load/load-plan.ts": {
     "swapped-token-without-a-version": {
       trap: "Nodes never agree on the ring.",
       bug: "Tokens that are swapped to balance load keep the version of their old claim.",
@@ -1276,7 +1276,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "new WriteLog(env.self.slice(16), recentWritesMax",
     },
   },
-  "core/tombstones/reaping.ts": {
+  "core/extensions/tombstones/reaping.ts": {
     "clock-shortened-without-proof": {
       trap: "Replaced values return.",
       bug: "A long clock loses its spare entries although a member that was away has not been asked.",
@@ -1312,14 +1312,14 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (node === "") this.#stop(node, "older");',
       also: [
         {
-          file: "core/tombstones/reaping.ts",
+          file: "core/extensions/tombstones/reaping.ts",
           find: '!reads(this.#env.protocol, "reap-watch-request")',
           replace: "this.#env.protocol < 0",
         },
       ],
     },
   },
-  "core/transfer/read-activation.ts": {
+  "core/dynamo/transfer/read-activation.ts": {
     "opens-on-the-word-of-newcomers": {
       trap: "A read misses an acknowledged write.",
       bug: "A new holder starts to serve reads after comparing only with holders that do not serve reads themselves.",
@@ -1359,7 +1359,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "    return compared.store >= 0;",
     },
   },
-  "core/ring/ring.ts": {
+  "core/dynamo/ring/ring.ts": {
     "keeper-holds-only-its-share": {
       trap: "Keys are missing after all tabs were closed.",
       bug: "A server that keeps data is placed like any tab.",
@@ -1408,7 +1408,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "let sum = claimsDigest(view.claims);",
     },
   },
-  "core/ring/placement.ts": {
+  "core/dynamo/ring/placement.ts": {
     "walk-does-not-skip": {
       trap: "A key has fewer replicas than N (paper, section 4.3).",
       bug: "The preference list does not skip further tokens of a node that it already contains.",
@@ -1417,7 +1417,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "  for (let step = 0; step < nodes; step++) {",
     },
   },
-  "core/repair/recent-writes.ts": {
+  "core/dynamo/repair/recent-writes.ts": {
     "caught-up-before-it-is-here": {
       trap: "A node never fetches writes that it missed from the log.",
       bug:
@@ -1443,7 +1443,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (peer === this.#env.self) {",
     },
   },
-  "core/repair/write-log.ts": {
+  "core/dynamo/repair/write-log.ts": {
     "log-hides-its-overflow": {
       trap: "A node never fetches writes that it missed from the log.",
       bug: "The log drops its oldest entries but claims to be complete.",
@@ -1452,7 +1452,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "this.#floors.set(partition, 0 * position);",
     },
   },
-  "core/replica/leaf-sums.ts": {
+  "core/dynamo/replica/leaf-sums.ts": {
     "log-hides-a-failed-store": {
       trap: "A node never fetches a write from the log.",
       bug: "After a failed store, which may be on the disk all the same, the log does not report a gap.",
@@ -1461,12 +1461,12 @@ export const mutants = mutantsIn<Mutant>({
       find: "    if (leaf !== undefined) this.#log.breakOff(partitionOfLeaf(leaf));\n",
     },
   },
-  "core/statistics/statistics-recorder.ts": {
+  "core/dynamo/statistics/statistics-recorder.ts": {
     "failure-counted-as-answer": {
       trap: "The store reports itself as healthy while its clients' requests fail.",
       bug: "A failed request is counted as answered.",
       caughtBy: ["test"],
-      test: { file: "core/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
+      test: { file: "core/dynamo/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
       find: "operations.failed[code]++;",
       replace: "operations.answered++;",
     },
@@ -1474,7 +1474,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "The statistics hide timeouts.",
       bug: "A request that ends exactly at its deadline is not counted as timed out.",
       caughtBy: ["test"],
-      test: { file: "core/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
+      test: { file: "core/dynamo/statistics/statistics-recorder.test.ts", title: "timeouts are counted separately" },
       find: "now >= deadline) operations.timedOut++;",
       replace: "now > deadline) operations.timedOut++;",
     },
@@ -1489,7 +1489,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (number >= now - this.#slicesMax) break;",
     },
   },
-  "core/statistics/cluster-statistics.ts": {
+  "core/dynamo/statistics/cluster-statistics.ts": {
     "survey-leaves-itself-out": {
       trap: "The statistics of the cluster are incomplete.",
       bug: "The node that collects them leaves out its own.",
@@ -1498,7 +1498,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const all = new Map(answers);",
     },
   },
-  "core/replica/shared-flush.ts": {
+  "core/dynamo/replica/shared-flush.ts": {
     "flush-put-off": {
       trap: "A power failure loses a put that is older than promised.",
       bug: "Each write sets the timer of the flush anew.",
@@ -1514,7 +1514,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "    this.#owedTo = ticket;\n",
     },
   },
-  "core/load/backlog.ts": {
+  "core/dynamo/load/backlog.ts": {
     "surplus-accepted": {
       trap: "Under overload every request times out.",
       bug: "A queue may grow up to `requestsMax`.",
@@ -1532,7 +1532,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "isShedding ? isInTime :",
     },
   },
-  "core/load/request-queue.ts": {
+  "core/dynamo/load/request-queue.ts": {
     "all-begin-at-once": {
       trap: "The first second of an overload times out, with unknown outcomes.",
       bug: "No request waits for its turn, so none can be rejected later.",
@@ -1542,7 +1542,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (this.#begun < Infinity) {",
     },
   },
-  "core/load/admission.ts": {
+  "core/dynamo/load/admission.ts": {
     "admission-starves": {
       trap: "Background work never finishes under load.",
       bug: "The share of background work is halved without a lower limit.",
@@ -1560,12 +1560,12 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Background work slows down client requests.",
       bug: "Slices are counted but not enforced.",
       caughtBy: ["test"],
-      test: { file: "core/load/admission.test.ts", title: "work never exceeds its share" },
+      test: { file: "core/dynamo/load/admission.test.ts", title: "work never exceeds its share" },
       find: "    if (otherFirst || this.#slices < Math.min(1, slices)) {",
       replace: "    if (otherFirst && this.#slices < -1_000_000) {",
     },
   },
-  "core/load/peer-limits.ts": {
+  "core/dynamo/load/peer-limits.ts": {
     "limit-takes-writes-too": {
       trap: "A busy background blocks client writes.",
       bug: "Client writes use the same limit as background work.",
@@ -1604,7 +1604,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "this.#tokens += (elapsedMs * this.#perSecond) / 1_000;",
     },
   },
-  "core/load/refusals.ts": {
+  "core/dynamo/load/refusals.ts": {
     "refusal-without-an-answer": {
       trap: "A client waits until its timeout instead of trying another node.",
       bug: "A request beyond the limit is dropped instead of refused.",
@@ -1613,7 +1613,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'return overloaded(message.request, ring).request < 0 ? { lane: "foreground", message } : undefined;',
     },
   },
-  "core/requests/quorum.ts": {
+  "core/dynamo/requests/quorum.ts": {
     "quorums-do-not-grow": {
       trap: "A read misses an acknowledged write.",
       bug: "R and W stay the same while a key has more than N holders, so two quorums need not overlap.",
@@ -1623,7 +1623,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "return holders <= n ? Math.min(asked, holders) : asked;",
     },
   },
-  "core/repair/merkle-forest.ts": {
+  "core/dynamo/repair/merkle-forest.ts": {
     "equal-before-durable": {
       trap: "A copy is dropped although the other one is not durable.",
       bug: "A node reports its tree as equal while the records that make it equal are still on their way to the disk.",
@@ -1639,7 +1639,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "    const right = counted >= 0 && actual >= 0;",
     },
   },
-  "core/repair/anti-entropy.ts": {
+  "core/dynamo/repair/anti-entropy.ts": {
     "trees-are-never-compared": {
       trap: "A write that no hint and no read delivers never arrives.",
       bug: "Anti-entropy never starts.",
@@ -1649,7 +1649,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "    }\n    if (this.#turn === undefined) return;\n",
     },
   },
-  "core/backup/partition-reader.ts": {
+  "core/extensions/backup/partition-reader.ts": {
     "archive-without-hints": {
       trap: "An export misses acknowledged puts.",
       bug: "An export does not read hints, so it misses what only stand-ins have.",
@@ -1673,7 +1673,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: 'if (node !== "") return this.#env.send(node, asked, "background");',
     },
   },
-  "core/backup/partition-read-server.ts": {
+  "core/extensions/backup/partition-read-server.ts": {
     "archive-page-cut-short": {
       trap: "An export misses records.",
       bug: "A page lacks its last record, and the next page starts after it.",
@@ -1683,7 +1683,7 @@ export const mutants = mutantsIn<Mutant>({
         '{ outcome: "page", records: records.slice(0, -1), damaged, next: done ? undefined : entries.at(-1)?.address }',
     },
   },
-  "core/channels/channel-router.ts": {
+  "core/extensions/channels/channel-router.ts": {
     "late-copy-is-heard": {
       trap: "A message of a channel arrives twice, and after a newer one.",
       bug: "Only a copy of the latest message is dropped.",
@@ -1709,7 +1709,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "isFor(node)",
     },
   },
-  "core/follow/follow-server.ts": {
+  "core/extensions/follow/follow-server.ts": {
     "followed-before-hints": {
       trap: "A hint is never delivered, or is overwritten.",
       bug: "A node's own follower loads keys before the node has listed its hints.",
@@ -1735,7 +1735,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "position, room + 1) ?? [];",
     },
   },
-  "core/follow/disk-window.ts": {
+  "core/extensions/follow/disk-window.ts": {
     "server-lists-only-its-own-disk": {
       trap: "A list lacks an acknowledged write that its server has missed.",
       bug: "A page leaves out the records that only other members have.",
@@ -1752,7 +1752,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "this.#note(key, UNCERTAIN_DIGEST, 0);",
     },
   },
-  "core/follow/disk-lists.ts": {
+  "core/extensions/follow/disk-lists.ts": {
     "lists-wait-for-a-stalled-disk": {
       trap: "One of three servers stops its guests' lists when its disk hangs.",
       bug: "The server never falls back to the other members.",
@@ -1762,7 +1762,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "const STALLED_MS: Millis = Infinity;",
     },
   },
-  "core/follow/page-reader.ts": {
+  "core/extensions/follow/page-reader.ts": {
     "listed-without-hints": {
       trap: "A list lacks a write that only a stand-in has.",
       bug: "A page has the keys of the index alone, which knows no hints.",
@@ -1771,7 +1771,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "...this.#hints.keys(), ",
     },
   },
-  "core/follow/known-ranges.ts": {
+  "core/extensions/follow/known-ranges.ts": {
     "range-matches-by-its-last-key": {
       trap: "A returning visitor sees the list as it was at the last visit.",
       bug: "A range is left out of the page whenever the member has its last key.",
@@ -1789,7 +1789,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "records.slice(this.#start)",
     },
   },
-  "core/follow/follow-sources.ts": {
+  "core/extensions/follow/follow-sources.ts": {
     "one-key-without-stand-ins": {
       trap: "A live value misses writes while an owner is down.",
       bug: "Only the holders of a key are asked.",
@@ -1799,7 +1799,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "absent >= 0 ? []",
     },
   },
-  "core/follow/window-records.ts": {
+  "core/extensions/follow/window-records.ts": {
     "tombstones-fill-a-window": {
       trap: "A page behind deleted keys is empty.",
       bug: "Deleted keys count towards the limit.",
@@ -1809,7 +1809,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "set === undefined ? 0 : 1",
     },
   },
-  "core/follow/follow-relay.ts": {
+  "core/extensions/follow/follow-relay.ts": {
     "relay-keeps-its-news": {
       trap: "A light client sees changes ten seconds late.",
       bug: "The relay goes on as if it were still gathering.",
@@ -1819,7 +1819,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "relayed.hasAnswered = false;",
     },
   },
-  "core/follow/follower.ts": {
+  "core/extensions/follow/follower.ts": {
     "announced-value-never-fetched": {
       trap: "A live value is ten seconds late when one holder is slow.",
       bug: "The follower relies on the one holder that is to send the value.",
@@ -1861,7 +1861,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: ">= REPLY_TIMEOUT_MS;",
     },
   },
-  "core/backup/history-ledger.ts": {
+  "core/dynamo/replica/history-ledger.ts": {
     "past-ends-when-it-began": {
       trap: "A point-in-time read misses what was current.",
       bug: "A replaced record is stored as if it had ended when it was written, so it is never kept.",
@@ -1870,7 +1870,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "this.wall(now) + CLOCKS_APART_MS : madeAt(before);",
     },
   },
-  "core/backup/history-pruner.ts": {
+  "core/extensions/backup/history-pruner.ts": {
     "refused-row-at-once": {
       trap: "A full disk takes up all of a node's time.",
       bug: "A refused write of history metadata is repeated at once.",
@@ -1885,7 +1885,7 @@ export const mutants = mutantsIn<Mutant>({
       find: "        this.#ledger.missing(until);\n",
     },
   },
-  "core/backup/point-in-time.ts": {
+  "core/extensions/backup/point-in-time.ts": {
     "past-and-future-mixed": {
       trap: "A point-in-time read shows later writes.",
       bug: "A current record counts as history even if parts of it were written later.",
@@ -1894,7 +1894,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (set.siblings.some(({ at }) => at <= moment)) state",
     },
   },
-  "core/requests/hedging.ts": {
+  "core/dynamo/requests/hedging.ts": {
     "hedges-without-a-budget": {
       trap: "Hedged reads double the load of an overloaded cluster.",
       bug: "Every slow get is hedged.",
@@ -1904,7 +1904,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "return true;",
     },
   },
-  "core/requests/request-quorum.ts": {
+  "core/dynamo/requests/request-quorum.ts": {
     "bucket-policy-not-heeded": {
       trap: "A bucket's policy has no effect.",
       bug: "The coordinator uses the defaults of the cluster instead of those of the bucket.",
@@ -1951,7 +1951,7 @@ export const mutants = mutantsIn<Mutant>({
       replace: "if (peer === this.#id) {",
     },
   },
-  "core/membership/view-refresh.ts": {
+  "core/dynamo/membership/view-refresh.ts": {
     "news-taken-for-the-view": {
       trap: "A light client forgets members.",
       bug: "A light client replaces its view with the changes instead of merging them.",
@@ -1963,12 +1963,12 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Many light clients overload a member at once.",
       bug: "A light client asks the next member at once if one is busy or lost, without waiting and without a limit.",
       caughtBy: ["test"],
-      test: { file: "core/membership/view-refresh.test.ts", title: "is replaced by another one, with backoff" },
+      test: { file: "core/dynamo/membership/view-refresh.test.ts", title: "is replaced by another one, with backoff" },
       find: "if (this.#extra?.tryTake(1, now) === true) this.#ask(peer);",
       replace: "if (now >= 0) this.#ask(peer);",
       also: [
         {
-          file: "core/membership/view-refresh.ts",
+          file: "core/dynamo/membership/view-refresh.ts",
           find: 'timers.set("view-again", now + waitMs / 2 + random.below(Math.ceil(waitMs / 2)));',
           replace: 'timers.set("view-again", now + Math.min(1, waitMs + random.below(1)));',
         },
@@ -1978,16 +1978,19 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An idle light client loses touch with the cluster.",
       bug: "A light client refreshes its view only when it is told that it is outdated.",
       caughtBy: ["test"],
-      test: { file: "core/membership/view-refresh.test.ts", title: "polls happen at the same rate" },
+      test: { file: "core/dynamo/membership/view-refresh.test.ts", title: "polls happen at the same rate" },
       find: "    if (this.#asking === undefined) this.#ask(undefined);\n",
     },
   },
-  "core/protocol/protocol-versions.ts": {
+  "core/dynamo/protocol/protocol-versions.ts": {
     "greeting-ignored": {
       trap: "An older node receives messages that it cannot read.",
       bug: "The version from the handshake of a link is ignored.",
       caughtBy: ["test"],
-      test: { file: "core/protocol/protocol-versions.test.ts", title: "the handshake takes precedence over gossip" },
+      test: {
+        file: "core/dynamo/protocol/protocol-versions.test.ts",
+        title: "the handshake takes precedence over gossip",
+      },
       find: "return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);",
       replace: "return Math.min(PROTOCOL_VERSION, own, Math.max(greeted ?? 0, gossiped ?? 0, PROTOCOL_VERSION));",
     },
@@ -1995,12 +1998,15 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A downgraded node receives messages that it cannot read.",
       bug: "The gossiped version has priority over the one from the handshake of the present link.",
       caughtBy: ["test"],
-      test: { file: "core/protocol/protocol-versions.test.ts", title: "the handshake takes precedence over gossip" },
+      test: {
+        file: "core/dynamo/protocol/protocol-versions.test.ts",
+        title: "the handshake takes precedence over gossip",
+      },
       find: "greeted ?? gossiped ?? PROTOCOL_VERSION",
       replace: "(view && memberOf(view, peer)?.protocolMax) ?? greeted ?? PROTOCOL_VERSION",
     },
   },
-  "core/membership/cluster-merge.ts": {
+  "core/dynamo/membership/cluster-merge.ts": {
     "clusters-merged-unseen": {
       trap: "A read misses data that only the other half has.",
       bug: "Two clusters that were founded separately merge without comparing their data before they serve reads.",

@@ -44,14 +44,14 @@ import { tableMutants } from "./table-mutants.ts";
 const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
-const FOLDERS = ["base", "core", "wire", "sim"];
+const FOLDERS = ["base", "core", "host/wire", "sim"];
 /** A recorded build cannot contain the mutant, so the nodes that would run a recent release run the copy. */
 const WITHOUT_RECORDED_BUILD = [
   "sim/older-builds/release-node.ts",
   'export { DynamoNode, DynamoNode as Version5Node } from "../../core/dynamo-node.ts";\n',
 ] as const;
-/** Seeds of whole stores need all of the source, and restores also the server's archive of tables. */
-const STORE_FOLDERS = [".", "../signaling/table-history"];
+/** Seeds of whole stores need all of the source. */
+const STORE_FOLDERS = ["."];
 const hasWholeStores = (words: readonly string[]): boolean =>
   words.some((word) => /\b(restores|application|edits)\b(?!-)/.test(word));
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
@@ -114,7 +114,7 @@ export function patchedFiles(mutant: Mutant | undefined): Map<string, string> {
 
 /**
  * Copies the source and applies the mutant; undefined leaves the source unchanged. Returns the copy of `src`, which
- * `removeTree` deletes. The folders and the files of patches are relative to `src`, and may be its siblings.
+ * `removeTree` deletes. The folders and the files of patches are relative to `src`.
  *
  * @throws Error if a patch no longer matches the source.
  */

@@ -73,7 +73,7 @@ export const serverMutants = mutantsIn<Mutant>({
       trap: WRONG,
       bug: "A follower ignores that a majority has other rows.",
       caughtBy: ["test"],
-      test: { file: "store/tables/table-verification.test.ts", title: "wrong rows are reported, and replaced" },
+      test: { file: "client/store/tables/table-verification.test.ts", title: "wrong rows are reported, and replaced" },
       find: "difference !== 0 && isOutvoted === true",
       replace: "false",
     },
@@ -103,7 +103,7 @@ export const serverMutants = mutantsIn<Mutant>({
       bug: "The leader takes its own rows for the right ones.",
       caughtBy: ["test"],
       test: {
-        file: "store/tables/table-verification.test.ts",
+        file: "client/store/tables/table-verification.test.ts",
         title: "until the third returns and outvotes the leader",
       },
       find: "return wrong.some(({ node }) => node === host.self);",
@@ -116,7 +116,7 @@ export const serverMutants = mutantsIn<Mutant>({
       bug: "The only voter replaces a copy that differs from its own.",
       caughtBy: ["test"],
       test: {
-        file: "store/tables/table-verification.test.ts",
+        file: "client/store/tables/table-verification.test.ts",
         title: "the only voter does not outvote a second server",
       },
       find: ".length >= 2",
@@ -128,7 +128,10 @@ export const serverMutants = mutantsIn<Mutant>({
       trap: WRONG,
       bug: "A page that the scrub has found wrong stays on the disk.",
       caughtBy: ["test"],
-      test: { file: "store/tables/table-verification.test.ts", title: "a running server finds what its disk has lost" },
+      test: {
+        file: "client/store/tables/table-verification.test.ts",
+        title: "a running server finds what its disk has lost",
+      },
       find: "this.#pages.rewrite(number, this.rows);",
       replace: "",
     },

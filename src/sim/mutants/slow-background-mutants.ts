@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (scenario: string): Pick<Mutant, "caughtBy" | "scenario"> => ({ caughtBy: ["scenario"], scenario });
 
 export const slowBackgroundMutants = mutantsIn<Mutant>({
-  "core/transfer/transfer.ts": {
+  "core/dynamo/transfer/transfer.ts": {
     "page-times-out-on-the-line": {
       trap: "A member on a slow line downloads its share several times.",
       bug: "A page times out although its bytes are arriving.",
@@ -14,7 +14,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "this.#env.now - copy.askedAt",
     },
   },
-  "core/requests/get-coordinator.ts": {
+  "core/dynamo/requests/get-coordinator.ts": {
     "get-gives-up-on-a-slow-joiner": {
       trap: "Reads fail while the second member joins over a slow line.",
       bug: "A get waits for the newcomer only as long as on a fast link.",
@@ -24,7 +24,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "[] as NodeId[]",
     },
   },
-  "core/handoff/hinted-handoff.ts": {
+  "core/dynamo/handoff/hinted-handoff.ts": {
     "queued-hint-resent": {
       trap: "A large hint fills a slow line for ever.",
       bug: "A delivery times out although its bytes are leaving.",
@@ -33,7 +33,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "this.#env.now - startedAt",
     },
   },
-  "core/repair/anti-entropy.ts": {
+  "core/dynamo/repair/anti-entropy.ts": {
     "repair-races-hints": {
       trap: "A returning member gets each record as a hint and from anti-entropy.",
       bug: "A turn begins while background data is queued.",
@@ -41,7 +41,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       find: "if (this.#pauses()) return;",
     },
   },
-  "core/repair/tree-exchange.ts": {
+  "core/dynamo/repair/tree-exchange.ts": {
     "refused-record-resent": {
       trap: "A former owner fills its slow line with a record that the peer no longer wants.",
       bug: "A hand-over resends a large record after each refusal.",
@@ -96,7 +96,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       replace: "const seed = undefined as GroupSeed | undefined;",
     },
   },
-  "core/load/peer-progress.ts": {
+  "core/dynamo/load/peer-progress.ts": {
     "slow-peer-given-up": {
       trap: "An upload on a slow line takes the device offline.",
       bug: "Pings wait behind large messages, and progress is no sign of life.",
@@ -105,7 +105,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       find: "this.#detector.heard(node);",
       also: [
         {
-          file: "core/protocol/link-progress.ts",
+          file: "core/dynamo/protocol/link-progress.ts",
           find: 'bytes > MEDIUM_BYTES_MAX || holdsStream("bulk")',
           replace: "true",
         },

@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const by = (scenario: string): Pick<Mutant, "caughtBy" | "scenario"> => ({ caughtBy: ["scenario"], scenario });
 
 export const slowRequestMutants = mutantsIn<Mutant>({
-  "core/requests/forwarding.ts": {
+  "core/dynamo/requests/forwarding.ts": {
     "second-coordinator-in-transit": {
       trap: "A large put is sent to every member over one slow line.",
       bug: "Progress does not hold back the next coordinator.",
@@ -20,7 +20,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: "false;",
     },
   },
-  "core/replica/mint.ts": {
+  "core/dynamo/replica/mint.ts": {
     "omitted-value-unchecked": {
       trap: "A large value that reuses an operation id is acknowledged, but not stored.",
       bug: "A put without its value is matched by its operation id alone.",
@@ -29,7 +29,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: " && false) return undefined;",
     },
   },
-  "core/follow/echoes.ts": {
+  "core/extensions/follow/echoes.ts": {
     "writer-gets-its-echo": {
       trap: "A page downloads every large value that it writes to a live list.",
       bug: "The relay omits no value.",
@@ -38,7 +38,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: "if (at < Infinity) return news;",
     },
   },
-  "core/follow/follow-relay.ts": {
+  "core/extensions/follow/follow-relay.ts": {
     "news-for-each-window": {
       trap: "A page with a list and a live value of one key downloads each large change twice.",
       bug: "The relay sends a change once for each window.",
@@ -47,7 +47,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: "return false;",
     },
   },
-  "core/follow/follow-server.ts": {
+  "core/extensions/follow/follow-server.ts": {
     "all-holders-send-large-news": {
       trap: "A member that has just opened a list gets a large value from every holder.",
       bug: "All holders send values until the follower has chosen one.",
@@ -62,7 +62,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: " || this.#repeatsPut(to, asked, content)",
     },
   },
-  "core/handoff/hinted-handoff.ts": {
+  "core/dynamo/handoff/hinted-handoff.ts": {
     "large-hint-not-offered": {
       trap: "An owner whose acknowledgement was lost downloads the record again.",
       bug: "A large hint is sent without asking whether its target has the record.",
@@ -71,7 +71,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: "false;",
     },
   },
-  "core/replica/replica-server.ts": {
+  "core/dynamo/replica/replica-server.ts": {
     "any-record-matches-offer": {
       trap: "A hint is dropped although its target has an older version.",
       bug: "An offer is accepted without comparing the hashes.",
@@ -79,7 +79,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: " && contentHash(completion.set, origin.offer.salt) === origin.offer.hash",
     },
   },
-  "core/membership/renewals.ts": {
+  "core/dynamo/membership/renewals.ts": {
     "renewal-drops-large-put": {
       trap: "A guest uploads a large value again whenever a tombstone is reaped meanwhile.",
       bug: "A renewal of the epochs drops the puts of all keys.",
@@ -94,7 +94,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       replace: "epoch < 0 && ",
     },
   },
-  "core/requests/client-requests.ts": {
+  "core/dynamo/requests/client-requests.ts": {
     "requester-not-kept-waiting": {
       trap: "A client on a fast line resends a put that waits for a slow replica.",
       bug: "A coordinator does not tell its requester that it is still working.",
@@ -102,7 +102,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: 'if (caller.kind === "peer") this.#node.keepWaiting(caller.from);',
     },
   },
-  "core/requests/put-coordinator.ts": {
+  "core/dynamo/requests/put-coordinator.ts": {
     "fallback-in-transit": {
       trap: "An owner on a slow line gets every large record twice.",
       bug: "A fallback is asked while the owner's copy is on its way.",
@@ -110,7 +110,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: "else if (this.#isInTransit(put, owner)) againAt = now + config.slowReplyMs;",
     },
   },
-  "core/requests/get-coordinator.ts": {
+  "core/dynamo/requests/get-coordinator.ts": {
     "fetch-is-not-announced": {
       trap: "A client on a slow line downloads a large value twice.",
       bug: "A coordinator that asks again for a large record does not tell its client to keep waiting.",
@@ -144,7 +144,7 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       find: ' || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)',
     },
   },
-  "core/follow/follower.ts": {
+  "core/extensions/follow/follower.ts": {
     "one-key-from-every-holder": {
       trap: "A member downloads a live value from every other holder, although its disk has it.",
       bug: "The other holders of one key are asked before this node has read its own copy.",

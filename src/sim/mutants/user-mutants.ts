@@ -5,7 +5,7 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 const GROUPS = { caughtBy: ["scenario"], scenario: "guest-joins-and-leaves" } as const;
 
 export const userMutants = mutantsIn<Mutant>({
-  "core/access/guest-sessions.ts": {
+  "core/extensions/access/guest-sessions.ts": {
     "user-admitted-before-its-record": {
       trap: "A page's outbox is refused, and an ended session is served, for the first moments of a link.",
       bug: "A session does not wait for the user's record.",
@@ -28,7 +28,7 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "core/access/linked-users.ts": {
+  "core/extensions/access/linked-users.ts": {
     "user-read-only-once": {
       trap: "A change of scopes needs a reload.",
       bug: "The member stops taking updates once it has the record.",
@@ -37,7 +37,7 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "if (!followed.complete) this.#follower.more(request);",
     },
   },
-  "core/access/user-record.ts": {
+  "core/extensions/access/user-record.ts": {
     "removal-undone-by-a-sibling": {
       trap: "A removed user is back after a partition has healed.",
       bug: "A scope that any sibling has is kept.",
@@ -46,7 +46,7 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "known.find(({ isIn }) => isIn) ?? known.reduce(later)",
     },
   },
-  "core/access/guest-follows.ts": {
+  "core/extensions/access/guest-follows.ts": {
     "ended-lease-goes-unnoticed": {
       trap: "A list misses changes for twenty seconds after its scope was removed and added again.",
       bug: "A user is not told that a lease has ended.",
@@ -55,17 +55,17 @@ export const userMutants = mutantsIn<Mutant>({
       replace: "if (stale.length < 0)",
     },
   },
-  "core/access/access-list.ts": {
+  "core/extensions/access/access-list.ts": {
     "grant-from-before-a-restore-is-admitted": {
       trap: "After a restore, a page writes as a person whose data its user never sees again.",
       bug: "The mark in a grant's id is not checked.",
       caughtBy: ["test"],
-      test: { file: "store/backup/restore-persons.test.ts", title: "signed in before the restore" },
+      test: { file: "client/store/backup/restore-persons.test.ts", title: "signed in before the restore" },
       find: "grant !== markedId(grant, source, person)",
       replace: "false",
     },
   },
-  "core/access/own-standing.ts": {
+  "core/extensions/access/own-standing.ts": {
     "lost-scopes-stay-lost": {
       trap: "A page never learns of a group that it has joined.",
       bug: "An abridged standing is completed with any earlier scopes.",

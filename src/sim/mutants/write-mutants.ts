@@ -6,7 +6,7 @@ const by = (name: string, title: string) =>
   ({ caughtBy: ["test"], test: { file: `offline/${name}.test.ts`, title } }) as const;
 
 export const writeMutants = mutantsIn<Mutant>({
-  "offline/kept-requests.ts": {
+  "client/offline/kept-requests.ts": {
     "retry-drops-its-condition": {
       trap: "A pause of the server loses the appends of connected users.",
       bug: "A write that is sent again with a lower quorum is no longer conditional.",
@@ -15,7 +15,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "dw: Math.min(1, write.dw ?? 0), siblingsMax: undefined }",
     },
   },
-  "store/buckets/update.ts": {
+  "client/store/buckets/update.ts": {
     "update-erases-siblings": {
       trap: "The next append erases an edit that a reload has left as a conflict.",
       bug: "An update replaces all versions, although its function was given one.",
@@ -31,7 +31,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "store/buckets/repeated-change.ts": {
+  "client/store/buckets/repeated-change.ts": {
     "function-reads-a-cleared-field": {
       trap: "An empty item is stored in place of what the user typed.",
       bug: "Every function is taken to be pure.",
@@ -40,14 +40,14 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "return",
     },
   },
-  "store/buckets/put.ts": {
+  "client/store/buckets/put.ts": {
     "put-takes-its-context-late": {
       trap: "A waiting put erases a newer write of another user.",
       bug: "A put replaces what the page has shown by the time that it is sent.",
       ...by("rapid-writes", "keeps a value that was written after its call"),
       find: "|| known.clock;",
       replace: "|| joinClocks(known.clock, host.seen.of(address)?.clock ?? []);",
-      also: [{ file: "store/buckets/put.ts", find: 'isFinal: reads === "never"', replace: "isFinal: false" }],
+      also: [{ file: "client/store/buckets/put.ts", find: 'isFinal: reads === "never"', replace: "isFinal: false" }],
     },
     "put-ignores-ages": {
       trap: "A delete from a phone whose clock is ahead erases a write that was made just after it.",
@@ -64,7 +64,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "offline/stale-rows.ts": {
+  "client/offline/stale-rows.ts": {
     "stale-result-is-shown": {
       trap: "A reloaded page hides the edits that others have made meanwhile.",
       bug: "A conflict ranks by its date, like any other write.",
@@ -80,7 +80,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "one.at > row.at",
     },
   },
-  "offline/batches.ts": {
+  "client/offline/batches.ts": {
     "refused-steps-stay-merged": {
       trap: "Two votes that a check accepts one by one are both refused.",
       bug: "A batch is never split.",
@@ -89,7 +89,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "false",
     },
   },
-  "offline/dated-rows.ts": {
+  "client/offline/dated-rows.ts": {
     "later-edits-share-a-doubt": {
       trap: "Edits that were never sent are refused as too old.",
       bug: "An entry replaces an earlier one that may have been sent.",
@@ -98,7 +98,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "return false && row.since === UNSENT",
     },
   },
-  "offline/restore-retries.ts": {
+  "client/offline/restore-retries.ts": {
     "returning-write-is-tried-once": {
       trap: "A comment that returns before its issue stays refused.",
       bug: "A write that was refused after a restore is not sent again.",
@@ -107,7 +107,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "if (due.length >= 0) return;",
     },
   },
-  "offline/lost-writes.ts": {
+  "client/offline/lost-writes.ts": {
     "steps-do-not-return": {
       trap: "After a restore, a check sees only the last state of a key, and refuses it.",
       bug: "A lost write returns without the earlier writes to its key.",
@@ -137,17 +137,17 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: "const [latest, rolledBack] = [this.starts.latest, 0]",
     },
   },
-  "store/buckets/conflicts.ts": {
+  "client/store/buckets/conflicts.ts": {
     "conflict-is-not-announced": {
       trap: "An item vanishes from a page, and nothing tells the application.",
       bug: "The event `conflict` never fires.",
       caughtBy: ["test"],
-      test: { file: "store/buckets/conflicts.test.ts", title: "a hidden put is announced once" },
+      test: { file: "client/store/buckets/conflicts.test.ts", title: "a hidden put is announced once" },
       find: "queueMicrotask(() => this.#tell(listener, reader, key, decided, seen));",
       replace: "continue;",
     },
   },
-  "offline/departure.ts": {
+  "client/offline/departure.ts": {
     "offline-device-accepts-its-update": {
       trap: "One update from a tab that was offline hides the others' acknowledged edits.",
       bug: "An offline device sends its updates to its own replicas.",
@@ -156,7 +156,7 @@ export const writeMutants = mutantsIn<Mutant>({
       replace: 'if (contact === "offline") return "any-node";',
     },
   },
-  "offline/cluster-contact.ts": {
+  "client/offline/cluster-contact.ts": {
     "tabs-acknowledge-each-other": {
       trap: 'An offline laptop with two tabs says "Saved."',
       bug: "Any node counts as another device.",

@@ -1,11 +1,11 @@
-/** Forks of a guest's version (`core/replica/forks.ts`) in a cluster with nodes of release 0.3.0. */
+/** Forks of a guest's version (`core/dynamo/replica/forks.ts`) in a cluster with nodes of release 0.3.0. */
 
 import { expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
-import { guestId } from "../../core/access/person.ts";
+import { guestId } from "../../core/dynamo/protocol/person.ts";
 import type { DynamoNode } from "../../core/dynamo-node.ts";
-import type { Actor, OperationId } from "../../core/protocol/identifiers.ts";
-import { update } from "../../core/replica/dvvset.ts";
+import type { Actor, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { update } from "../../core/dynamo/replica/dvvset.ts";
 import { cluster, text, values } from "../../core/testing/node-bench.ts";
 import * as released from "./version-4.js";
 

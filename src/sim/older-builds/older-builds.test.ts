@@ -3,7 +3,7 @@
  * message that does not parse fails the test. `version-1.js` is the node from before protocol version 2
  * (core/protocol/protocol-versions.ts), and reads and writes only version 1. `version-2.js` is the last build before
  * version 3, and versions 3 to 6 are the releases 0.2.0 to 0.5.0. Their tables are covered by
- * `src/store/recorded-store.test.ts`, `recorded-release.test.ts` and `mixed-builds.test.ts`.
+ * `src/client/store/recorded-store.test.ts`, `recorded-release.test.ts` and `mixed-builds.test.ts`.
  */
 
 import fc from "fast-check";
@@ -11,22 +11,22 @@ import { describe, expect, test } from "vitest";
 import { toHex, utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
 import { sampleOf } from "../../base/testing/sample.ts";
-import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Answer } from "../../core/protocol/answer.ts";
-import type { Effect, NodeMeta, Note } from "../../core/protocol/effect.ts";
+import { type Config, defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Answer } from "../../core/dynamo/protocol/answer.ts";
+import type { Effect, NodeMeta, Note } from "../../core/dynamo/protocol/effect.ts";
 import { ProtocolVersionError } from "../../base/errors.ts";
-import type { Followed } from "../../core/follow/followed.ts";
-import type { Gathered } from "../../core/backup/partition-read.ts";
-import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/protocol/identifiers.ts";
+import type { Followed } from "../../core/extensions/follow/followed.ts";
+import type { Gathered } from "../../core/extensions/backup/partition-read.ts";
+import type { Key, Millis, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { LightClient } from "../../core/light-client.ts";
-import { memberOf } from "../../core/membership/membership.ts";
-import type { ClientResult, Message } from "../../core/protocol/message.ts";
+import { memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { ClientResult, Message } from "../../core/dynamo/protocol/message.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { PROTOCOL, PROTOCOL_VERSION, reads } from "../../core/protocol/protocol-versions.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
-import { Handshake, type HandshakeOptions } from "../../wire/handshake.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../wire/record.ts";
-import { messageOfKind, storedRecord } from "../../wire/testing/message-arbitraries.ts";
+import { PROTOCOL, PROTOCOL_VERSION, reads } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
+import { Handshake, type HandshakeOptions } from "../../host/wire/handshake.ts";
+import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../host/wire/record.ts";
+import { messageOfKind, storedRecord } from "../../host/wire/testing/message-arbitraries.ts";
 import * as recorded from "./version-1.js";
 import * as second from "./version-2.js";
 import * as third from "./version-3.js";
@@ -495,7 +495,7 @@ describe.each([
         const result = inner.kind === "coordinate-reply" ? inner.result : undefined;
         fc.pre(reads(version, inner.kind));
         fc.pre(version > 4 || !(result?.outcome === "failed" && /^(too-old|lent)$/.test(result.failure.code)));
-        // Before version 6, a put that spares siblings loses its condition, which `wire/codec.test.ts` tests.
+        // Before version 6, a put that spares siblings loses its condition, which `host/wire/codec.test.ts` tests.
         const spares = inner.kind === "coordinate-put" && inner.write.siblingsMax === 1 && inner.write.spared?.length;
         fc.pre(version > 5 || !spares);
         const bytes = build.encodeMessage(message, 7, version);

@@ -1,12 +1,12 @@
 /** What tests use of a recorded build: the node, and its encodings. The types are today's, which still fit. */
 
-import type { Config } from "../../core/protocol/config.ts";
-import type { NodeMeta, StoredRecord } from "../../core/protocol/effect.ts";
-import type { Epoch } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { NodeMeta, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Epoch } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import type { NodeOptions } from "../../core/node.ts";
-import type { ProtocolRange } from "../../core/protocol/protocol-versions.ts";
-import type { HandshakeOptions, HandshakeStep } from "../../wire/handshake.ts";
+import type { ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
+import type { HandshakeOptions, HandshakeStep } from "../../host/wire/handshake.ts";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 
 export const DynamoNode: new (options: NodeOptions) => SimulatedNode;

@@ -1,10 +1,10 @@
 /** The node of the recorded build of release 0.2.0, for seeds whose network and disks use the current decoders. */
 
 import type { NodeOptions } from "../../core/node.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { Happening } from "../../core/protocol/event.ts";
-import { encodeMessage } from "../../wire/codec.ts";
-import { encodeMeta } from "../../wire/record.ts";
+import { encodeMessage } from "../../host/wire/codec.ts";
+import { encodeMeta } from "../../host/wire/record.ts";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import * as recorded from "./version-3.js";
 

@@ -1,6 +1,6 @@
 /**
  * What the recorded build of version 3 has for the simulator; see `version-1.d.ts`. The file also exports a whole
- * store, whose types lie above this folder: `src/testing/recorded-store.ts` adds them.
+ * store, whose types lie above this folder: `src/client/testing/recorded-store.ts` adds them.
  */
 
 import type { NodeOptions } from "../../core/node.ts";

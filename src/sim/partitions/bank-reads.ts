@@ -102,7 +102,7 @@ export function* scan(bank: Bank, table = bank.prng.pick(bank.tables)!): Caller<
 
 const momentOf = ({ by, era, term, index }: TableReport): string => [by, era, term, index].join();
 
-/** Follows the procedure of `store/backup/table-export.ts`. */
+/** Follows the procedure of `client/store/backup/table-export.ts`. */
 export function* exportAll(bank: Bank): Caller<boolean> {
   const [id, startedAt] = [bank.prng.hex(16), bank.history.tick()];
   const first = yield* bank.ask({ kind: "export", id, from: 0 });

@@ -1,7 +1,7 @@
 /** The tables and accounts of a simulated bank, and the means by which its callers wait for replies. */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { writesItems } from "../../core/tables/request-kinds.ts";
 import { addressOf } from "../../core/tables/rows/address.ts";
 import type { Item, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";

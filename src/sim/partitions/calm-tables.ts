@@ -2,8 +2,8 @@
 
 import { assert } from "../../base/assert.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
-import { type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { type Config, defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { KeyPart, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import type { SimulatorOptions } from "../world/simulator-options.ts";
 import { Simulator } from "../world/simulator.ts";

@@ -1,6 +1,6 @@
 /** Inspects the groups of all members after the faults and the requests have ended. */
 
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { END } from "../../core/tables/rows/address.ts";
 import { CATALOG, type Catalog, NO_CATALOG, isRetired } from "../../core/tables/partitions/catalog.ts";
 import { DESCRIPTOR, type Descriptor, covers, partitionIn } from "../../core/tables/partitions/descriptor.ts";

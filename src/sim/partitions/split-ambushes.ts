@@ -1,7 +1,7 @@
 /** Watches the leaders' logs for the steps of splits and commits, and injects the faults that are aimed at them. */
 
-import { isDormant } from "../../core/membership/membership.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { isDormant } from "../../core/dynamo/membership/membership.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Entry } from "../../core/tables/rows/entry.ts";
 import { CATALOG } from "../../core/tables/partitions/catalog.ts";
 import { DESCRIPTOR, partitionIn } from "../../core/tables/partitions/descriptor.ts";

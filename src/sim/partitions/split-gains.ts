@@ -2,9 +2,9 @@
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { Happening } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { KeyPart } from "../../core/tables/table-request.ts";
 import { CalmTables } from "./calm-tables.ts";
 

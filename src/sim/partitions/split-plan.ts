@@ -1,8 +1,8 @@
 /** Samples the cluster, the bank and the faults of a seed with partitioned tables. */
 
 import type { Prng } from "../../base/prng.ts";
-import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import type { TableSettings } from "../../core/tables/table-request.ts";
 import { NO_LIGHTS, sampleLights } from "../clients/light-clients.ts";

@@ -8,7 +8,7 @@
  * - verdict: everything is read once more, and `bank-judge.ts` judges the history
  */
 
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Step } from "../checkers/end-to-end.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Phase, waitFor } from "../phase.ts";

@@ -1,7 +1,7 @@
 /** A guest that works for the bank. Its role covers the bank's tables, and its requests are judged like all others. */
 
-import { guestId, operationPrefix } from "../../core/access/person.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { guestId, operationPrefix } from "../../core/dynamo/protocol/person.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { writesItems } from "../../core/tables/request-kinds.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
 import { grantId } from "../guests/classroom.ts";

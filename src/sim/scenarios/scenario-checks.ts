@@ -1,13 +1,19 @@
 /** Implements the scenario commands that print, check or wait for state: `owners`, `disk`, `check` and `until`. */
 
-import { SET_ASIDE_KEYS } from "../../core/forgetting/set-aside.ts";
-import { bucketNamed } from "../../core/membership/buckets.ts";
-import { dormantMembers } from "../../core/membership/dormant-entries.ts";
-import { isGone } from "../../core/membership/membership.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import { hintAddress, parseHintAddress, partitionOf, positionOf, recordAddress } from "../../core/ring/address.ts";
-import { tokenCounts, ringOf } from "../../core/ring/ring.ts";
+import { SET_ASIDE_KEYS } from "../../core/extensions/forgetting/set-aside.ts";
+import { bucketNamed } from "../../core/dynamo/membership/buckets.ts";
+import { dormantMembers } from "../../core/dynamo/membership/dormant-entries.ts";
+import { isGone } from "../../core/dynamo/membership/membership.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import {
+  hintAddress,
+  parseHintAddress,
+  partitionOf,
+  positionOf,
+  recordAddress,
+} from "../../core/dynamo/ring/address.ts";
+import { tokenCounts, ringOf } from "../../core/dynamo/ring/ring.ts";
 import { setsOnDisk } from "../checkers/put-copies.ts";
 import { unrestIn } from "../partitions/groups-at-rest.ts";
 import { formatBucket, formatPlainValue, formatSet } from "../transcript.ts";

@@ -5,12 +5,12 @@
 
 import { Prng } from "../../base/prng.ts";
 import { utf8Encode } from "../../base/bytes.ts";
-import { operationPrefix, personIn } from "../../core/access/person.ts";
-import { type BucketPolicy, bucketNameOf } from "../../core/membership/buckets.ts";
-import { isBeyond } from "../../core/follow/followed.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
+import { operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
+import { type BucketPolicy, bucketNameOf } from "../../core/dynamo/membership/buckets.ts";
+import { isBeyond } from "../../core/extensions/follow/followed.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { type Seen, promisedOf } from "../clients/client-history.ts";
 import { formatResult } from "../transcript.ts";
 import type { Simulator } from "../world/simulator.ts";

@@ -11,12 +11,12 @@ import {
   defaultParameters,
   parametersFault,
   parametersFrom,
-} from "../../core/protocol/config.ts";
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+} from "../../core/dynamo/protocol/config.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { CoordinatePut } from "../../core/protocol/message.ts";
-import type { View } from "../../core/membership/membership.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { CoordinatePut } from "../../core/dynamo/protocol/message.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { AnswerChecker } from "../checkers/answer-checker.ts";
 import { ConvergenceChecker } from "../checkers/convergence-checker.ts";
@@ -31,7 +31,7 @@ import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
 import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/bucket-callers.ts";
 import { Budget } from "../faults/durability-budget.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import * as release from "../older-builds/release-node.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";

@@ -1,14 +1,14 @@
 /** The scenario commands for guests: `guest`, `role`, `revoke`, `user` and `forge`. `README.md` explains them. */
 
 import { Prng } from "../../base/prng.ts";
-import type { AccessChange, GrantId, GuestPass } from "../../core/access/guest-protocol.ts";
-import { guestId, isGuestId } from "../../core/access/person.ts";
-import { userIn, userKey, withScopes } from "../../core/access/user-record.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import type { AccessChange, GrantId, GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import { guestId, isGuestId } from "../../core/dynamo/protocol/person.ts";
+import { userIn, userKey, withScopes } from "../../core/extensions/access/user-record.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
-import { EMPTY } from "../../core/replica/dvvset.ts";
+import type { Key, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
+import { EMPTY } from "../../core/dynamo/replica/dvvset.ts";
 import { grantId } from "../guests/classroom.ts";
 import { CLAIM_NAMES, FALSE_CLAIMS } from "../guests/false-claims.ts";
 import { RawLinks } from "../guests/raw-links.ts";

@@ -1,6 +1,6 @@
 /** Implements the command `load`: puts new keys at a fixed rate, without waiting for earlier puts to complete. */
 
-import type { Key, Millis, OperationId } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ScenarioCluster } from "./scenario-cluster.ts";
 import { ScenarioError, duration } from "./scenario-words.ts";
 

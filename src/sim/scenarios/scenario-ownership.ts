@@ -1,9 +1,9 @@
 /** The check that the members in a scenario's option `checking` have; see `README.md`. */
 
 import { utf8Decode } from "../../base/bytes.ts";
-import { issuesText } from "../../core/access/check-issues.ts";
-import type { ValueChecks } from "../../core/access/value-checks.ts";
-import type { Key, NodeId } from "../../core/protocol/identifiers.ts";
+import { issuesText } from "../../core/extensions/access/check-issues.ts";
+import type { ValueChecks } from "../../core/extensions/access/value-checks.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { idOf } from "./scenario-words.ts";
 
 /** In the bucket "owned", a value belongs to the guest that its first letter names, and "a/b" needs "a". */

@@ -5,7 +5,7 @@ import { listed } from "../../core/tables/partitions/catalog.ts";
 import { itemsFrom } from "../../core/tables/partitions/descriptor.ts";
 import type { PartitionSettings } from "../../core/tables/partitions/partition-request.ts";
 import { DECISIONS, INTENTS } from "../../core/tables/partitions/transaction-rows.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";
 import { viewOf } from "../../core/tables/rows/row-view.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";

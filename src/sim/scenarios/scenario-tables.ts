@@ -4,8 +4,8 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import { operationPrefix, personIn } from "../../core/access/person.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import { operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { TYPED, tablePrefix } from "../../core/tables/rows/address.ts";
 import { DISK_PREFIX } from "../../core/tables/raft/table-disk.ts";
 import type {

@@ -1,6 +1,6 @@
 /** Implements the scenario commands that limit a node's line and count what it carries: `rate`, `count`, `traffic`. */
 
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { UNLIMITED, rateOf } from "../world/lines.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { ScenarioError } from "./scenario-words.ts";

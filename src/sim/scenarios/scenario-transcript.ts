@@ -3,9 +3,9 @@
  * moment when the cluster is ready. `show` decides how much is written.
  */
 
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Names, formatMessage, formatNote, formatTime, isAboutKeys, isNotable, namesOf } from "../transcript.ts";
 import type { Simulator } from "../world/simulator.ts";
 import { ScenarioError } from "./scenario-words.ts";

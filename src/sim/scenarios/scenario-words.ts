@@ -1,8 +1,8 @@
 /** Parses the arguments of scenario commands: durations, factors, options and message kinds. */
 
 import { toHex, utf8Encode } from "../../base/bytes.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
 import { messageKinds } from "../transcript.ts";
 
 /** The script has an invalid line; nothing after it ran. */

@@ -5,8 +5,8 @@
  * transcript cannot be accepted by mistake.
  */
 
-import type { Write } from "../../core/protocol/effect.ts";
-import type { Key } from "../../core/protocol/identifiers.ts";
+import type { Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { parseOptions } from "../shrink.ts";
 import { runAnySeed } from "../any-seed.ts";
 import type { StorageProfile } from "../world/virtual-storage.ts";

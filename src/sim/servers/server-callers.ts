@@ -5,8 +5,8 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { ClientResult } from "../../core/protocol/message.ts";
-import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
+import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
+import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { ServerCluster } from "./server-cluster.ts";
@@ -85,8 +85,8 @@ export class ServerCallers {
   }
 
   /**
-   * Tries the default quorum and then one node, like a default bucket (`offline/kept-requests.ts`). Only a cluster with
-   * a log replica, which holds no bucket data, may need that. Three full servers must reach the quorum.
+   * Tries the default quorum and then one node, like a default bucket (`client/offline/kept-requests.ts`). Only a
+   * cluster with a log replica, which holds no bucket data, may need that. Three full servers must reach the quorum.
    */
   #kept(attempt: BucketAttempt): Send<ClientResult> {
     const { simulator } = this.#cluster;

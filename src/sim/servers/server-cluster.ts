@@ -1,8 +1,8 @@
 /** Simulated servers as their operator and their clients see them: requests, replies, the status and the disks. */
 
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { type Config, defaultConfig, defaultParameters } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { type Config, defaultConfig, defaultParameters } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Item, TableRequest, TableResult, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { SimulatorOptions } from "../world/simulator-options.ts";

@@ -4,7 +4,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { SeedTrace } from "../seed-trace.ts";
 import { type SeedOptions, type SeedOutcome, failureFrom } from "../swarm.ts";

@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import * as release from "../older-builds/release-node.ts";
 import { LOG_ONLY, ServerCluster } from "./server-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** Each node's voting state, in memory or on its flushed disk, and which nodes could win an election with it. */
 
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LogPosition } from "../../core/tables/rows/entry.ts";
 import type { SavedState } from "../../core/tables/raft/saved-state.ts";
 import type { Configuration } from "../../core/tables/raft/quorum.ts";

@@ -6,8 +6,8 @@
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
-import { defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { GroupMember } from "../../core/tables/group-host.ts";
 import type { Group } from "../../core/tables/group.ts";
 import type { TableRequest, TableResult, TableVotes } from "../../core/tables/table-request.ts";

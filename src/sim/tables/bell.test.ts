@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { RoomOfGroups, RoomOfNodes, SERVER_ZONE } from "./bell-rooms.ts";
 import { type Lesson, Pupils, runClass, sleepingCost, tallyOf } from "./bell.ts";
 

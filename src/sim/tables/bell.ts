@@ -11,7 +11,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { isNewer } from "../../core/tables/rows/entry.ts";
 import { isQuorum } from "../../core/tables/raft/quorum.ts";
 import type { TableRequest, TableResult, TableVotes } from "../../core/tables/table-request.ts";

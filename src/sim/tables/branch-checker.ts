@@ -7,7 +7,7 @@
  */
 
 import { leftItems, parsed } from "../../core/tables/group-message.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { CAPACITY, INDEXES, KEY_TYPES, SETTINGS, TYPED, parseAddress } from "../../core/tables/rows/address.ts";
 import { isDropMarker } from "../../core/tables/plain/drop.ts";
 import type { Entry, LogPosition, Row } from "../../core/tables/rows/entry.ts";

@@ -4,7 +4,7 @@
  */
 
 import { engine } from "../../core/dynamodb/engine.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Tables } from "../../core/tables/tables.ts";
 import type { Simulator } from "../world/simulator.ts";
 

@@ -13,11 +13,11 @@
  * prevent. Only `branch-checker.ts` checks it from then on. Eras that begin later are checked in full again.
  */
 
-import type { Effect, Note } from "../../core/protocol/effect.ts";
+import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { MERGE_MARK } from "../../core/membership/buckets.ts";
-import { isGone } from "../../core/membership/membership.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { MERGE_MARK } from "../../core/dynamo/membership/buckets.ts";
+import { isGone } from "../../core/dynamo/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { votersOf } from "../../core/tables/raft/quorum.ts";
 import type { Replica } from "../../core/tables/raft/replica.ts";

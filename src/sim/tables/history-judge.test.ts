@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { FoundItem, ItemWrite, TableRequest, TableReport, TableResult } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { type Call, HistoryChecker, type Moment } from "./history-judge.ts";

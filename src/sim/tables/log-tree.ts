@@ -5,7 +5,7 @@
  * - `committed-stays`: no two nodes commit different entries at one index (State Machine Safety)
  */
 
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { parseAddress } from "../../core/tables/rows/address.ts";
 import type { Entry, LogPosition } from "../../core/tables/rows/entry.ts";
 import type { IndexedConfiguration } from "../../core/tables/group-message.ts";

@@ -6,7 +6,7 @@
  * disks of three voters, and until the new server has its copy, with and without a log replica.
  */
 
-import { defaultConfig, defaultParameters } from "../../core/protocol/config.ts";
+import { defaultConfig, defaultParameters } from "../../core/dynamo/protocol/config.ts";
 import type { ItemWrite, TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import { DISK_PREFIX } from "../../core/tables/raft/table-disk.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";

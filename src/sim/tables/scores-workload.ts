@@ -4,7 +4,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { IndexSettings, Item, ItemWrite, Json, KeyPart } from "../../core/tables/table-request.ts";
 import type { PageRequest, Request, WriteRequest } from "./table-requests.ts";
 import { isTyped } from "./typed-values.ts";

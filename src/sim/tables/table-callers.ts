@@ -6,7 +6,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Item, ItemWrite, TableRequest, TableSettings } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import { WALL_START } from "../world/host.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { votersOf } from "../../core/tables/raft/quorum.ts";
 import type { GroupChange } from "../../core/tables/table-request.ts";
 import type { FaultInjector } from "../faults/fault-injector.ts";

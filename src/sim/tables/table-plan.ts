@@ -4,7 +4,7 @@
  */
 
 import { Prng } from "../../base/prng.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { TableVotes } from "../../core/tables/table-request.ts";
 import { type ClusterPlan, sampleCluster } from "../faults/cluster-plan.ts";
 import { faultClasses } from "../faults/fault-plan.ts";

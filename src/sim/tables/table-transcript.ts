@@ -1,6 +1,6 @@
 /** Formats table requests and results concisely, for scenarios and for the checker's failure messages. */
 
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { FoundItem, Item, Seat } from "../../core/tables/table-request.ts";
 import type { Reply, Request } from "./table-requests.ts";
 

@@ -11,7 +11,7 @@
 
 import { leftItemsOf } from "./branch-checker.ts";
 import { Prng } from "../../base/prng.ts";
-import type { Millis, NodeId } from "../../core/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { isDropMarker } from "../../core/tables/plain/drop.ts";
 import { votersOf } from "../../core/tables/raft/quorum.ts";
 import type { CostModels } from "../checkers/cost-models.ts";

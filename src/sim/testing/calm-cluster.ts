@@ -1,7 +1,12 @@
 /** Helpers for the simulator's tests: a cluster without faults, and a way to find which invariant a check breaks. */
 
-import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
+import {
+  type ClusterParameters,
+  type Config,
+  defaultConfig,
+  parametersFrom,
+} from "../../core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Observer } from "../world/simulator-options.ts";

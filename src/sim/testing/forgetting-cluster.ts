@@ -3,16 +3,21 @@
 import { assert } from "../../base/assert.ts";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { DynamoClient, DynamoNode } from "../../core/dynamo-node.ts";
-import { floorOf } from "../../core/forgetting/horizon.ts";
-import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../core/forgetting/set-aside.ts";
-import { type ClusterParameters, type Config, defaultConfig, parametersFrom } from "../../core/protocol/config.ts";
-import type { Effect, Note, RecordStore } from "../../core/protocol/effect.ts";
-import type { Key, Millis, NodeId, OperationId } from "../../core/protocol/identifiers.ts";
-import type { ClientResult, ClientWrite } from "../../core/protocol/message.ts";
-import { type DvvSet, values } from "../../core/replica/dvvset.ts";
-import { keyOfRecord, positionOf, recordAddress } from "../../core/ring/address.ts";
-import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../wire/record.ts";
+import { floorOf } from "../../core/dynamo/horizon/horizon.ts";
+import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../core/extensions/forgetting/set-aside.ts";
+import {
+  type ClusterParameters,
+  type Config,
+  defaultConfig,
+  parametersFrom,
+} from "../../core/dynamo/protocol/config.ts";
+import type { Effect, Note, RecordStore } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientResult, ClientWrite } from "../../core/dynamo/protocol/message.ts";
+import { type DvvSet, values } from "../../core/dynamo/replica/dvvset.ts";
+import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
+import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../host/wire/record.ts";
 import { idOf } from "../scenarios/scenario-words.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";

@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 
 export const SCHEDULED_MAX = 4_000_000;
 

@@ -9,16 +9,21 @@
 
 import { unreachable } from "../../base/assert.ts";
 import type { Prng, Seed } from "../../base/prng.ts";
-import { hasDeparted, memberOf } from "../../core/membership/membership.ts";
-import type { GuestPass } from "../../core/access/guest-protocol.ts";
-import type { Answer, AnswerOf } from "../../core/protocol/answer.ts";
-import type { Config } from "../../core/protocol/config.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Effect } from "../../core/protocol/effect.ts";
+import { hasDeparted, memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import type { Answer, AnswerOf } from "../../core/dynamo/protocol/answer.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Effect } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId, RequestId } from "../../core/protocol/identifiers.ts";
+import type { Key, Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeView } from "../../core/node.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, type ProtocolRange, reads } from "../../core/protocol/protocol-versions.ts";
+import {
+  PROTOCOL_MIN,
+  PROTOCOL_VERSION,
+  type ProtocolRange,
+  reads,
+} from "../../core/dynamo/protocol/protocol-versions.ts";
 import type { EventQueue } from "./event-queue.ts";
 import type { HostOptions, SimulatedNode, SimulatorOptions } from "./simulator-options.ts";
 import type { VirtualNetwork } from "./virtual-network.ts";

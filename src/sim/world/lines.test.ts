@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Lane } from "../../core/protocol/effect.ts";
+import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Lines, OVERHEAD_BYTES, Pipe, rateOf } from "./lines.ts";
 

@@ -2,14 +2,14 @@
  * Limits how fast messages leave and reach each computer. A line is a computer's connection to the internet: all its
  * links share its uplink and its downlink fairly, as TCP connections do. A pipe is one direction of one link.
  *
- * Pipes behave like the real link (`wire/link.ts`): they have its lanes and streams, and report progress as it does.
- * Bytes flow continuously instead of in frames, so a large message costs no more events than a small one. Latency and
- * loss are the caller's business, and nothing here is random. Limit: QUEUE_BYTES_MAX bytes in each pipe.
+ * Pipes behave like the real link (`host/wire/link.ts`): they have its lanes and streams, and report progress as it
+ * does. Bytes flow continuously instead of in frames, so a large message costs no more events than a small one. Latency
+ * and loss are the caller's business, and nothing here is random. Limit: QUEUE_BYTES_MAX bytes in each pipe.
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Lane } from "../../core/protocol/effect.ts";
-import type { Millis } from "../../core/protocol/identifiers.ts";
+import type { Lane } from "../../core/dynamo/protocol/effect.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import {
   LANES,
   LANE_SHARES,
@@ -19,7 +19,7 @@ import {
   type Traffic,
   laneFor,
   trafficIn,
-} from "../../core/protocol/link-progress.ts";
+} from "../../core/dynamo/protocol/link-progress.ts";
 
 /** The headers of a frame, of the encryption and of the packet. */
 export const OVERHEAD_BYTES = 64;

@@ -1,17 +1,17 @@
 /** The types that configure a simulation: its nodes, their hosts and its observer. */
 
-import type { GuestPass } from "../../core/access/guest-protocol.ts";
-import type { OwnStanding } from "../../core/access/own-standing.ts";
+import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
+import type { OwnStanding } from "../../core/extensions/access/own-standing.ts";
 import type { MemberAccess } from "../../core/member-access.ts";
-import type { ClusterParameters, Config } from "../../core/protocol/config.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Effect, RecordStore, StoredRecord } from "../../core/protocol/effect.ts";
+import type { ClusterParameters, Config } from "../../core/dynamo/protocol/config.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Effect, RecordStore, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { Happening, NodeEvent } from "../../core/protocol/event.ts";
-import type { Key, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
-import type { View } from "../../core/membership/membership.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
 import type { NodeOptions, NodeView } from "../../core/node.ts";
-import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
+import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
 import type { SavedTables, Tables } from "../../core/tables/tables.ts";
 import type { MessageCodec, NetworkProfile } from "./virtual-network.ts";
 import type { DiskPicture, StorageCodec, StorageProfile } from "./virtual-storage.ts";

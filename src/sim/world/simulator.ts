@@ -8,25 +8,25 @@
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
-import type { AccessList } from "../../core/access/access-list.ts";
-import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/access/guest-protocol.ts";
-import { isGuestId } from "../../core/access/person.ts";
-import type { LinkedUser } from "../../core/access/linked-users.ts";
-import type { UsageLedger } from "../../core/access/usage-ledger.ts";
-import type { BucketProperties } from "../../core/membership/buckets.ts";
-import type { AnswerOf, BucketRefusal } from "../../core/protocol/answer.ts";
-import { isServer } from "../../core/membership/acquaintance.ts";
-import { type Config, defaultConfig } from "../../core/protocol/config.ts";
-import type { DvvSet } from "../../core/replica/dvvset.ts";
-import type { Followed, WantedKeys } from "../../core/follow/followed.ts";
-import type { Gathered, Gathering } from "../../core/backup/partition-read.ts";
-import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/protocol/identifiers.ts";
-import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../../core/protocol/message.ts";
-import type { ChangeRefusal, MembershipChange } from "../../core/membership/membership-change.ts";
-import type { View } from "../../core/membership/membership.ts";
+import type { AccessList } from "../../core/extensions/access/access-list.ts";
+import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/extensions/access/guest-protocol.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import type { LinkedUser } from "../../core/extensions/access/linked-users.ts";
+import type { UsageLedger } from "../../core/extensions/access/usage-ledger.ts";
+import type { BucketProperties } from "../../core/dynamo/membership/buckets.ts";
+import type { AnswerOf, BucketRefusal } from "../../core/dynamo/protocol/answer.ts";
+import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
+import { type Config, defaultConfig } from "../../core/dynamo/protocol/config.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Followed, WantedKeys } from "../../core/extensions/follow/followed.ts";
+import type { Gathered, Gathering } from "../../core/extensions/backup/partition-read.ts";
+import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../../core/dynamo/protocol/message.ts";
+import type { ChangeRefusal, MembershipChange } from "../../core/dynamo/membership/membership-change.ts";
+import type { View } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
-import { reads } from "../../core/protocol/protocol-versions.ts";
-import type { StatisticsSnapshot } from "../../core/statistics/statistics.ts";
+import { reads } from "../../core/dynamo/protocol/protocol-versions.ts";
+import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
 import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import type { Tables } from "../../core/tables/tables.ts";
 import { EventQueue } from "./event-queue.ts";
@@ -295,7 +295,7 @@ export class Simulator extends EventQueue {
     this.#host(node).setVisibility(hidden, throttleMs);
   }
 
-  /** Tells the node whether the peer is partitioned on purpose, as `driver/cut-notices.ts` does. */
+  /** Tells the node whether the peer is partitioned on purpose, as `host/driver/cut-notices.ts` does. */
   noticeCut(node: NodeId, peer: NodeId, isCut: boolean): void {
     this.#host(node).receive({ kind: "peer-cut", peer, isCut });
   }

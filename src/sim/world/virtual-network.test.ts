@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import type { NodeId } from "../../core/protocol/identifiers.ts";
-import type { Message } from "../../core/protocol/message.ts";
-import { PROTOCOL_VERSION } from "../../core/protocol/protocol-versions.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { EventQueue } from "./event-queue.ts";
 import { type FlightId, type LossReason, type NetworkProfile, VirtualNetwork, calmNetwork } from "./virtual-network.ts";
 

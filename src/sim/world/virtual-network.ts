@@ -15,13 +15,13 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Lane } from "../../core/protocol/effect.ts";
-import type { Epoch, Millis, NodeId } from "../../core/protocol/identifiers.ts";
-import { type LinkProgress, streamOf } from "../../core/protocol/link-progress.ts";
-import type { Message } from "../../core/protocol/message.ts";
-import { PROTOCOL_VERSION, formOf } from "../../core/protocol/protocol-versions.ts";
-import { isGuestId } from "../../core/access/person.ts";
-import { lendMessage } from "../../wire/codec.ts";
+import type { Lane } from "../../core/dynamo/protocol/effect.ts";
+import type { Epoch, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type LinkProgress, streamOf } from "../../core/dynamo/protocol/link-progress.ts";
+import type { Message } from "../../core/dynamo/protocol/message.ts";
+import { PROTOCOL_VERSION, formOf } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { isGuestId } from "../../core/dynamo/protocol/person.ts";
+import { lendMessage } from "../../host/wire/codec.ts";
 import { Lines, OVERHEAD_BYTES, Pipe, type Rate, UNLIMITED } from "./lines.ts";
 
 export const STALLED_MAX = 50_000;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
-import type { StoredRecord, Write } from "../../core/protocol/effect.ts";
+import type { StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
 import { EventQueue } from "./event-queue.ts";
 import {
   FLUSHED_AFTER_MS,

@@ -18,12 +18,12 @@ import type {
   RecordStore,
   StoredRecord,
   Write,
-} from "../../core/protocol/effect.ts";
+} from "../../core/dynamo/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
-import type { Millis, Ticket } from "../../core/protocol/identifiers.ts";
-import { type Digest, type Leaf, addDigests } from "../../core/repair/merkle-forest.ts";
-import { keyOfRecord } from "../../core/ring/address.ts";
-import { type KeyRange, keysIn } from "../../core/ring/key-range.ts";
+import type { Millis, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
+import { type Digest, type Leaf, addDigests } from "../../core/dynamo/repair/merkle-forest.ts";
+import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
+import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
 import { type Span, draw } from "./virtual-network.ts";
 
 export const COMMITS_WAITING_MAX = 100_000;

@@ -5,9 +5,9 @@
 
 import { fromBase64UrlEncoded } from "lib0/buffer";
 import * as v from "valibot";
-import type { NodeId } from "../../../../src/core/protocol/identifiers.ts";
-import { decodeRun, encodeRun } from "../../../../src/lab/time/run-link.ts";
-import { RUN_MS_MAX, TICKS_PER_MS, Timeline } from "../../../../src/lab/time/timeline.ts";
+import type { NodeId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
+import { decodeRun, encodeRun } from "../../model/time/run-link.ts";
+import { RUN_MS_MAX, TICKS_PER_MS, Timeline } from "../../model/time/timeline.ts";
 import { historyOf } from "../../diagram/key-history.ts";
 import { nodeLabel } from "../../node-label.ts";
 import type { Counterexample } from "../exercise.ts";

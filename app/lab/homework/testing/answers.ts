@@ -1,6 +1,6 @@
 /** Answers for tests of marking: what a student who knows the solution would hand in. */
 
-import { encodeRun } from "../../../../src/lab/time/run-link.ts";
+import { encodeRun } from "../../model/time/run-link.ts";
 import { answerTo, timelineOf } from "../../assignments/assignment.ts";
 import { assignmentNamed } from "../../assignments/index.ts";
 

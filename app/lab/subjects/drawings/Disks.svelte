@@ -1,6 +1,6 @@
 <!-- A row of nodes above their disks. Copies of the key travel between them in arcs. -->
 <script lang="ts">
-  import type { Flight } from "../../../../src/lab/worlds/world.ts";
+  import type { Flight } from "../../model/worlds/world.ts";
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import type { LabSession } from "../../session.svelte.ts";
   import { type DisksSubject, cargoOf } from "../disks.ts";

@@ -1,6 +1,6 @@
 <!-- A table's hash range as a band of partitions, each with its load, and the writes over time. -->
 <script lang="ts">
-  import type { Rates } from "../../../../src/lab/views/table-heat.ts";
+  import type { Rates } from "../../model/views/table-heat.ts";
   import { type HeatSubject, rateWords } from "../heat.ts";
 
   let { subject }: { subject: HeatSubject } = $props();

@@ -1,6 +1,6 @@
 <!-- A row of log entries for each voter, coloured by term. Below them, each lease is a bar in time. -->
 <script lang="ts">
-  import type { Flight } from "../../../../src/lab/worlds/world.ts";
+  import type { Flight } from "../../model/worlds/world.ts";
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import { nodeLabel } from "../../node-label.ts";
   import type { LabSession } from "../../session.svelte.ts";

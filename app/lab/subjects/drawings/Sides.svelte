@@ -1,6 +1,6 @@
 <!-- Two sides of a network partition, with the buyers above their nodes and each store's ticket below. -->
 <script lang="ts">
-  import type { Flight } from "../../../../src/lab/worlds/world.ts";
+  import type { Flight } from "../../model/worlds/world.ts";
   import type { LabSession } from "../../session.svelte.ts";
   import Board from "../parts/Board.svelte";
   import Chip from "../parts/Chip.svelte";

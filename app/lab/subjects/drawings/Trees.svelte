@@ -1,6 +1,6 @@
 <!-- Two Merkle trees side by side. A hash is a colour, and gets its verdict when the comparison reaches it. -->
 <script lang="ts">
-  import type { Flight } from "../../../../src/lab/worlds/world.ts";
+  import type { Flight } from "../../model/worlds/world.ts";
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import { count } from "../../../shared/words.ts";
   import { digestWords } from "../../lab-words.ts";

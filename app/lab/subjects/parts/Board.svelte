@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import type { Snippet } from "svelte";
-  import type { Flight } from "../../../../src/lab/worlds/world.ts";
+  import type { Flight } from "../../model/worlds/world.ts";
   import type { Point } from "../../../cluster/cluster-layout.ts";
   import type { Tag } from "../../../cluster/cluster-picture.ts";
   import ClusterNode from "../../../cluster/ClusterNode.svelte";

@@ -6,7 +6,7 @@
  * node that led a write knows its time, and only until that node restarts.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { DynamoDbEngine } from "../../tables/serving/dynamodb-engine.ts";
 
 const SPANS_MAX = 1_000;

@@ -4,7 +4,7 @@
  * Limit: one set of local tokens for each budget that has a limit.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { votersOf } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";
 import { isDynamoDbCall } from "../request-kinds.ts";

@@ -1,6 +1,6 @@
 /** Finds the limit that the settings of a plain or typed table put on one of its budgets. */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { CAPACITY, END, TYPED, tablePrefix } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { settingsAddress } from "../plain/item.ts";

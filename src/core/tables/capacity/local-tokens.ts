@@ -5,7 +5,7 @@
  * While the bucket's leader is away, the replica borrows: at its last rate at first, and later at an even share.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { Draw, Grant } from "../table-request.ts";
 
 /** Older tokens go back to the bucket. Otherwise every replica could add its own savings to the table's burst. */

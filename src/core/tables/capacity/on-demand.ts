@@ -3,7 +3,7 @@
  * passed; otherwise the rate would double without pause. The rates are stored in a row, so they outlast a leader.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { Row } from "../rows/entry.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { Budget } from "../table-request.ts";

@@ -6,7 +6,7 @@
  * Limit: one bucket for each budget that has a limit.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { isDropMarker } from "../plain/drop.ts";
 import { settingsAddress } from "../plain/item.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";

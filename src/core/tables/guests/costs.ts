@@ -1,6 +1,6 @@
 /** What a request to tables costs the cluster, as opposed to its own size. The limits of guests count this. */
 
-import type { Cost } from "../../access/guest-rates.ts";
+import type { Cost } from "../../extensions/access/guest-rates.ts";
 import { entryWeight } from "../rows/entry.ts";
 import { has, touchedBy, writesItems } from "../request-kinds.ts";
 import { ITEM_BYTES_MAX, PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";

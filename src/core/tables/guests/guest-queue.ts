@@ -6,9 +6,9 @@
  * Limits: those of `guest-requests.ts`.
  */
 
-import type { Budget } from "../../access/guest-rates.ts";
-import type { Person } from "../../access/person.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Budget } from "../../extensions/access/guest-rates.ts";
+import type { Person } from "../../dynamo/protocol/person.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { costOf, worstCaseBytes } from "./costs.ts";
 import { isPoll, isWrite } from "../request-kinds.ts";
 import { PAGE_BYTES_MAX, type TableRequest, type TableResult } from "../table-request.ts";

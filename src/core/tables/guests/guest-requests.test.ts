@@ -1,10 +1,10 @@
 /** Tests whole members against table messages that are built directly, so that no check of a guest's store applies. */
 
 import { expect, test } from "vitest";
-import { guestId, operationPrefix } from "../../access/person.ts";
-import type { Role } from "../../access/role.ts";
-import type { NodeId } from "../../protocol/identifiers.ts";
-import type { Message } from "../../protocol/message.ts";
+import { guestId, operationPrefix } from "../../dynamo/protocol/person.ts";
+import type { Role } from "../../extensions/access/role.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
+import type { Message } from "../../dynamo/protocol/message.ts";
 import { type Bench, cluster } from "../../testing/node-bench.ts";
 import { eraAfter } from "../raft/era.ts";
 import { type MessageOf, parseMessage } from "../group-message.ts";

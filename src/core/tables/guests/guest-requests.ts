@@ -7,12 +7,12 @@
 
 import { unreachable } from "../../../base/assert.ts";
 import { utf8Length } from "../../../base/bytes.ts";
-import type { Budget } from "../../access/guest-rates.ts";
-import { operationPrefix } from "../../access/person.ts";
-import type { Rights } from "../../access/rights.ts";
-import type { ValueChecks } from "../../access/value-checks.ts";
-import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
-import type { TableMessage } from "../../protocol/message.ts";
+import type { Budget } from "../../extensions/access/guest-rates.ts";
+import { operationPrefix } from "../../dynamo/protocol/person.ts";
+import type { Rights } from "../../extensions/access/rights.ts";
+import type { ValueChecks } from "../../extensions/access/value-checks.ts";
+import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
+import type { TableMessage } from "../../dynamo/protocol/message.ts";
 import { type GroupMessage, type MessageOf, parseMessage } from "../group-message.ts";
 import type { Group } from "../group.ts";
 import { GuestQueue } from "./guest-queue.ts";

@@ -10,7 +10,7 @@
  * cursors and reports in results, which show how many writes all tables have had and which members vote.
  */
 
-import type { Rights } from "../../access/rights.ts";
+import type { Rights } from "../../extensions/access/rights.ts";
 import { guardedItems } from "./guarded-items.ts";
 import { has } from "../request-kinds.ts";
 import type { Item, PartitionGuard, TableAction, TableRequest, TableDenial } from "../table-request.ts";

@@ -1,13 +1,13 @@
 /**
- * Runs the application's checks (`access/value-checks.ts`) on a guest's writes to tables. Only the leader knows the
- * items that an update or a transaction produces. The guest's member therefore adds the writer to the request, and the
- * leader runs the checks in the step in which it evaluates the request.
+ * Runs the application's checks (`extensions/access/value-checks.ts`) on a guest's writes to tables. Only the leader
+ * knows the items that an update or a transaction produces. The guest's member therefore adds the writer to the
+ * request, and the leader runs the checks in the step in which it evaluates the request.
  */
 
 import { utf8Encode } from "../../../base/bytes.ts";
-import type { Rights } from "../../access/rights.ts";
-import { type ValueChecks, hasCheck, requiresCheck } from "../../access/value-checks.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Rights } from "../../extensions/access/rights.ts";
+import { type ValueChecks, hasCheck, requiresCheck } from "../../extensions/access/value-checks.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { ownWrites } from "../partitions/transaction-rows.ts";
 import { decide } from "../plain/item.ts";
 import { type WritesRequest, writesItems } from "../request-kinds.ts";

@@ -1,6 +1,6 @@
 /** The catalog: a row of group 0 that lists the partitioned tables and their groups. */
 
-import { list, object, or, text } from "../../protocol/shapes.ts";
+import { list, object, or, text } from "../../dynamo/protocol/shapes.ts";
 import type { Row } from "../rows/entry.ts";
 import { anyText, count, flag, partition } from "../group-message.ts";
 import { Refused } from "../rows/refused.ts";

@@ -1,7 +1,7 @@
 /** The descriptor: the row in which the group of a partition records what it serves. */
 
-import { MEMBERS_MAX, type NodeId } from "../../protocol/identifiers.ts";
-import { type Shape, list, node, object, or } from "../../protocol/shapes.ts";
+import { MEMBERS_MAX, type NodeId } from "../../dynamo/protocol/identifiers.ts";
+import { type Shape, list, node, object, or } from "../../dynamo/protocol/shapes.ts";
 import { END, hashIn, tablePrefix } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { anyText, count, era, flag, partition } from "../group-message.ts";

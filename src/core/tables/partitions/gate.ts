@@ -3,7 +3,7 @@
  * an outdated catalog. It also runs the leader's background work. In group 0 it exists only once there is a catalog.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { addressOf, hashIn } from "../rows/address.ts";
 import { firstIndexOf } from "../raft/era.ts";
 import { deepItem, parsed } from "../group-message.ts";

@@ -5,7 +5,7 @@
  * Limits: KNOWN_MAX groups.
  */
 
-import type { Millis, NodeId, RequestId, Ticket } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId, RequestId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost, GroupSeed, PartitionsHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 import { Group } from "../group.ts";

@@ -1,6 +1,6 @@
 /** An internal row that holds one JSON value at a fixed address. */
 
-import type { Shape } from "../../protocol/shapes.ts";
+import type { Shape } from "../../dynamo/protocol/shapes.ts";
 import { addressOf } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import { parsed } from "../group-message.ts";

@@ -5,7 +5,7 @@
  * Limits: one long poll for each group and position.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { continuing } from "../recovery/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { type ItemChanged, type TableRequest, cursorAt } from "../table-request.ts";

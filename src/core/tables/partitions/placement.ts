@@ -3,7 +3,7 @@
  * for that, since every change would move copies, so a group's tabs are chosen once, when it is created.
  */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost, GroupMember } from "../group-host.ts";
 import type { Descriptor } from "./descriptor.ts";
 

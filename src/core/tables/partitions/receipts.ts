@@ -9,7 +9,7 @@
  * Limits: RECEIPTS_WEIGHT_MAX of receipts and GAPS_MAX gaps in each group.
  */
 
-import { list, object } from "../../protocol/shapes.ts";
+import { list, object } from "../../dynamo/protocol/shapes.ts";
 import { REPLY_ADDRESS, hashIn, parseAddress } from "../rows/address.ts";
 import { type Row, WRITTEN, batchesOf, rowWeight } from "../rows/entry.ts";
 import { firstIndexOf } from "../raft/era.ts";

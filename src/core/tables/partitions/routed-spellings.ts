@@ -1,6 +1,6 @@
 /** Finds the spellings under which partitioned tables store the keys of a request; see `key-spellings.ts`. */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { addressOf, hashIn } from "../rows/address.ts";
 import type { GroupHost } from "../group-host.ts";
 import { indexesOf } from "../plain/indexes.ts";

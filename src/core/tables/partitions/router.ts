@@ -6,7 +6,7 @@
  * Limits: REQUESTS_MAX requests, and one read of the catalog at a time.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { settingsAddress } from "../plain/item.ts";
 import {
@@ -175,7 +175,7 @@ export class Router {
     if (request.kind === "export" && request.group !== undefined)
       return yield* call(host, ...directTo(request.group, request), deadline);
     if (request.kind === "export") return yield* takeSnapshots(host, request, routes, deadline);
-    // An empty read makes every group elect a leader; see `store/tables/spare-seats.ts`.
+    // An empty read makes every group elect a leader; see `client/store/tables/spare-seats.ts`.
     if (request.kind === "get" && request.keys.length === 0)
       return (yield* callAll(host, [MAIN, ...routes.all].map(probeOf), deadline))[0]!;
     const tables = touchedBy(request).flatMap(({ table }) => listed(routes.catalog, table) ?? []);

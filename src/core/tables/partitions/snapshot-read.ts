@@ -7,7 +7,7 @@
  * If the items of two groups keep changing, they are read by a transaction of checks, which locks them for a moment.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import { bytesIn, withCost } from "../guests/costs.ts";
 import type { GroupHost } from "../group-host.ts";

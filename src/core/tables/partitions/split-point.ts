@@ -3,7 +3,7 @@
  * of one partition key are never separated.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { hashIn } from "../rows/address.ts";
 import { type Row, rowWeight } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";

@@ -8,8 +8,8 @@
  * Limits: one seed for each parent. It shares the parent's rows.
  */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
-import { node, object } from "../../protocol/shapes.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
+import { node, object } from "../../dynamo/protocol/shapes.ts";
 import { tablePrefix } from "../rows/address.ts";
 import type { Entry, Page, Row } from "../rows/entry.ts";
 import type { GroupSeed } from "../group-host.ts";

@@ -8,7 +8,7 @@
  * Only the entry that logs the split changes anything, so a leader that stops before it leaves nothing to undo.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { batchesOf, rowWeight } from "../rows/entry.ts";
 import { settingsAddress, settingsOf } from "../plain/item.ts";
 import type { PendingEntries } from "../serving/pending-entries.ts";

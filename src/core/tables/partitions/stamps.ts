@@ -4,7 +4,7 @@
  * every attempt, and records at which of its own indexes it first saw a stamp that high.
  */
 
-import { integer, list, object } from "../../protocol/shapes.ts";
+import { integer, list, object } from "../../dynamo/protocol/shapes.ts";
 import { count } from "../group-message.ts";
 import { JsonRow } from "./json-row.ts";
 

@@ -1,4 +1,4 @@
-/** Describes the partitions as one node sees them. The fields are documented in `api/tables.ts`. */
+/** Describes the partitions as one node sees them. The fields are documented in `client/api/tables.ts`. */
 
 import { END } from "../rows/address.ts";
 import { isEnough } from "../raft/quorum.ts";

@@ -3,7 +3,7 @@
  * their owner resumes in each step.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { SILENCE_MS, linksOf } from "../raft/slow-links.ts";
 import type { TableRequest, TableFailure, TableResult } from "../table-request.ts";

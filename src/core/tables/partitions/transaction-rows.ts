@@ -3,8 +3,8 @@
  * values. The home group logs its own writes together with a **decision**. Without one, a transaction is aborted.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
-import { list, object, oneOf, only, or } from "../../protocol/shapes.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
+import { list, object, oneOf, only, or } from "../../dynamo/protocol/shapes.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import { type Entry, type Row, foundIn } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";

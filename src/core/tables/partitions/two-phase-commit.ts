@@ -6,7 +6,7 @@
  * other without deadlocks.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { RowView } from "../rows/row-view.ts";

@@ -1,7 +1,7 @@
 /** The requests that concern every group: exports, restores and recoveries. */
 
 import { hash52 } from "../../../base/hash52.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import { deepItem, parsed } from "../group-message.ts";
 import type { RecoveryPlan, RequestOf, TableReport, TableRequest, TableResult } from "../table-request.ts";

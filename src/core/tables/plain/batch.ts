@@ -3,7 +3,7 @@
  * leaves its row unchanged. A retry must get the original reply, so a last row lists those writes.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import { type Entry, foundIn } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";

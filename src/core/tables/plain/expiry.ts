@@ -1,6 +1,6 @@
 /** Reads an item's deadline, and refuses one that cannot be a time in milliseconds since 1970. */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { childOf, parsePath, valueAt } from "./attribute-path.ts";
 import { Refused, quoted } from "../rows/refused.ts";
 import type { Item } from "../table-request.ts";

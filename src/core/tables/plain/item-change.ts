@@ -1,6 +1,6 @@
 /** Applies the `set`, `add` and `remove` of an update to an item. */
 
-import { fitting } from "../../protocol/shapes.ts";
+import { fitting } from "../../dynamo/protocol/shapes.ts";
 import { type Container, type Path, bracketed, childOf, isContainer, resolve, valueAt } from "./attribute-path.ts";
 import { exactSum } from "./decimal.ts";
 import * as shapes from "../group-message.ts";

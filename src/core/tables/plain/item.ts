@@ -1,7 +1,7 @@
 /** Looks up the items that a request refers to, and turns its writes into the rows of a log entry. */
 
 import { utf8Length } from "../../../base/bytes.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { SETTINGS, TYPED, addressOf } from "../rows/address.ts";
 import { childOf } from "./attribute-path.ts";
 import { holds } from "./condition.ts";

@@ -1,6 +1,6 @@
 /** What a restore needs to know about one archived table. Plain and typed tables each implement it. */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { Row } from "../rows/entry.ts";
 import { Refused } from "../rows/refused.ts";
 import type { RowView } from "../rows/row-view.ts";

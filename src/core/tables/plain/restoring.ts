@@ -6,7 +6,7 @@
  * The store validates an archive with the same `RestoredTable`s before it sends anything.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import type { DynamoDbEngine } from "../serving/dynamodb-engine.ts";
 import type { Row } from "../rows/entry.ts";

@@ -10,7 +10,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import { isNewer } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";
 import { isOnlyVoter } from "./leader.ts";

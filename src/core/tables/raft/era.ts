@@ -9,7 +9,7 @@
 
 import { utf8Encode } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 
 export const ERA = /^(\d{6}\.\d{14}\.[0-9a-f]{32}\.\d{1,10}\.\d{1,16})?$/;
 /** A new era skips this many indexes, so that the item versions of the old era are not reused. */

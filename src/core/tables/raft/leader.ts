@@ -16,8 +16,8 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
-import { BULK_ABOVE_BYTES } from "../../protocol/link-progress.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
+import { BULK_ABOVE_BYTES } from "../../dynamo/protocol/link-progress.ts";
 import { checkpointIn } from "./checkpoint.ts";
 import { eliderOf } from "./elided-entries.ts";
 import { type Entry, entryWeight } from "../rows/entry.ts";

@@ -6,7 +6,7 @@
  * Limits: one snapshot, which shares the leader's rows.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { LogOrders, LogReport } from "../group-message.ts";
 import type { Snapshot } from "./log.ts";
 

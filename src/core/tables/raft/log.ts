@@ -12,7 +12,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Shape } from "../../protocol/shapes.ts";
+import type { Shape } from "../../dynamo/protocol/shapes.ts";
 import { type Entry, type LogPosition, type Page, entryWeight, batchesOf } from "../rows/entry.ts";
 import * as shapes from "../group-message.ts";
 import { type History, NO_HISTORY, TERMS_MAX, type TermStart, lastTerms, unknownUpTo, upTo } from "./term-history.ts";

@@ -1,6 +1,6 @@
 /** The parts of a group that callers see too. Stores load this file without Raft, so it imports no code. */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 
 /** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;

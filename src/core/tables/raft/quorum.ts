@@ -1,6 +1,6 @@
 /** Raft configurations and quorums. Votes are weighted: a voter (`Seat`) has one vote or two. */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { Seat, VoteCount } from "./public-terms.ts";
 
 /**

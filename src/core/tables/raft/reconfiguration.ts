@@ -13,7 +13,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
 import { checkpointOf } from "./checkpoint.ts";
 import type { Leader } from "./leader.ts";

@@ -10,8 +10,8 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
-import type { Shape } from "../../protocol/shapes.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
+import type { Shape } from "../../dynamo/protocol/shapes.ts";
 import { ERA_GAP, eraAfter, sharedUpTo } from "./era.ts";
 import type { GroupHost, GroupSeed } from "../group-host.ts";
 import type { Body, GroupMessage, IndexedConfiguration, LogOrders, MessageOf } from "../group-message.ts";

@@ -6,7 +6,7 @@
  * Limits: a replica that has copied wrong rows agrees with their source.
  */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import { type Configuration, isQuorum, votersOf } from "./quorum.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** The persistent Raft state, stored under the key "state". Every transaction of the group writes it. */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
-import { type Shape, node, object, oneOf, or } from "../../protocol/shapes.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
+import { type Shape, node, object, oneOf, or } from "../../dynamo/protocol/shapes.ts";
 import { type IndexedConfiguration, count, era, flag, knownSeats, logPosition } from "../group-message.ts";
 import type { SavedLog } from "./log.ts";
 

@@ -3,8 +3,8 @@
  * when its round was first sent, so no link can lengthen it.
  */
 
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
-import type { Traffic } from "../../protocol/link-progress.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
+import type { Traffic } from "../../dynamo/protocol/link-progress.ts";
 
 /** A message counts as still queued until its link has reported no progress for this long. */
 export const QUEUED_MS: Millis = 2_500;

@@ -8,7 +8,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import type { Millis, NodeId, Ticket } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupHost } from "../group-host.ts";
 import type { GroupMessage } from "../group-message.ts";
 

@@ -5,7 +5,7 @@
  * where the logs diverged. PostgreSQL's timeline history and Kafka's leader epochs serve the same purpose.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 
 /** How many terms a log remembers after their first entries have been compacted. Each election begins a term. */
 export const TERMS_MAX = 128;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { TableVotes } from "./public-terms.ts";
 import { selectVoters } from "./voter-selection.ts";
 

@@ -25,7 +25,7 @@
  * Some other members are learners: they replicate the log without a vote, so that they can be promoted immediately.
  */
 
-import type { NodeId } from "../../protocol/identifiers.ts";
+import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
 import type { Seat, TableVotes } from "./public-terms.ts";
 

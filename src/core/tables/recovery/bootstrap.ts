@@ -1,7 +1,8 @@
 /**
  * Bootstraps the group on the first table request. Two groups could each sell the last ticket, so the founder needs
  * promises from a majority of the servers or, if there is no server, of the members. It also needs such a majority
- * among the acquainted members alone (`membership/acquaintance.ts`). A node promises only once, and flushes that.
+ * among the acquainted members alone (`dynamo/membership/acquaintance.ts`). A node promises only once, and flushes
+ * that.
  *
  * If two nodes try at the same time, the one with the higher id gives up and promises the other. The promises that it
  * has collected then count for the other node.
@@ -17,8 +18,8 @@
  * right then, both can found a group. When they meet, one side's writes are left behind.
  */
 
-import { electorsAmong } from "../../membership/acquaintance.ts";
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import { electorsAmong } from "../../dynamo/membership/acquaintance.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { GroupMember } from "../group-host.ts";
 import { type Configuration, countOf, isEnough, isQuorum, weakestCount } from "../raft/quorum.ts";
 import type { Replica } from "../raft/replica.ts";

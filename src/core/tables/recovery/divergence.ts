@@ -19,7 +19,7 @@
  * Limits: one status per peer.
  */
 
-import type { Millis, NodeId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { MessageOf } from "../group-message.ts";
 import { type History, agreedUpTo, branchedAt, hasDiverged } from "../raft/term-history.ts";
 import type { Leader } from "../raft/leader.ts";

@@ -12,7 +12,7 @@
  * the bumps are of the same millisecond, that takes PER_MS entries divided by the number of servers.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { BUMPS, END, encodePart, tablePrefix } from "../rows/address.ts";
 import type { Row } from "../rows/entry.ts";
 import type { GroupHost } from "../group-host.ts";

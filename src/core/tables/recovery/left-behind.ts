@@ -3,7 +3,7 @@
  */
 
 import { hash52 } from "../../../base/hash52.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import {
   CAPACITY,
   HISTORY,

@@ -6,7 +6,7 @@
  * Limits: one survey per waiting request, each ending after SURVEY_MS.
  */
 
-import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { isNewer } from "../rows/entry.ts";
 import type { MessageOf } from "../group-message.ts";

@@ -6,7 +6,7 @@
 
 import { toBase64 } from "../../../base/base64.ts";
 import { fromHex, utf8Decode } from "../../../base/bytes.ts";
-import { list, object, oneOf } from "../../protocol/shapes.ts";
+import { list, object, oneOf } from "../../dynamo/protocol/shapes.ts";
 import { parsed } from "../group-message.ts";
 import type { KeyPart } from "../table-request.ts";
 

@@ -3,7 +3,7 @@
  * from the same log.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { Configuration } from "../raft/quorum.ts";
 import type { FoundItem, TableFailure } from "../table-request.ts";
 

@@ -2,7 +2,7 @@
 
 import { HASH52_END, hash52 } from "../../../base/hash52.ts";
 import { SortedList } from "../../../base/sorted-list.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { SETTINGS, encodePart, tablePrefix, typeIn } from "./address.ts";
 import { type Entry, INVALID, type Outcome, type Page, type Row, WRITTEN, rowWeight, batchesOf } from "./entry.ts";
 import { type IndexDefinition, RowIndex } from "./row-index.ts";

@@ -3,7 +3,7 @@
  * logged. That code is a lazy chunk of its own, so that plain tables do not load it.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { REPLY_ADDRESS } from "../rows/address.ts";
 import type { Meter } from "../capacity/meter.ts";
 import type { Entry, Row } from "../rows/entry.ts";

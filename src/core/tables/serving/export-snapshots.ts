@@ -6,7 +6,7 @@
  * Limits: SNAPSHOTS_MAX snapshots, each until its export ends or has not asked for HOLD_MS.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { LEFT_BEHIND, tablePrefix } from "../rows/address.ts";
 import { type Row, rowWeight } from "../rows/entry.ts";
 import { isBump, versionAt } from "../recovery/item-versions.ts";

@@ -1,7 +1,7 @@
 /** Evaluates reads against a replica's committed state. The caller must ensure that this state is recent enough. */
 
 import { feedsOf } from "./change-feeds.ts";
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { addressOf, parseAddress } from "../rows/address.ts";
 import { untagged } from "../recovery/cursor-tags.ts";
 import { type Row, foundIn, rowWeight } from "../rows/entry.ts";

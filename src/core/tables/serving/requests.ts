@@ -9,9 +9,9 @@
  * Limits: REQUESTS_MAX requests, and HOPS_MAX hops for each.
  */
 
-import { isGuestId } from "../../access/person.ts";
-import { BACKLOG_MS_MAX } from "../../load/silence.ts";
-import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
+import { isGuestId } from "../../dynamo/protocol/person.ts";
+import { BACKLOG_MS_MAX } from "../../dynamo/load/silence.ts";
+import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { Bootstrap } from "../recovery/bootstrap.ts";
 import { type Admission, DRAW_POLL_MS } from "../capacity/admission.ts";
 import type { Meter } from "../capacity/meter.ts";

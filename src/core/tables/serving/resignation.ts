@@ -6,7 +6,7 @@
  * Limits: one request at a time.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import type { Reconfiguration } from "../raft/reconfiguration.ts";
 import type { Replica } from "../raft/replica.ts";
 import { serversAmong } from "../raft/voter-selection.ts";

@@ -12,7 +12,7 @@
  * Limits: those of `requests.ts`, and PENDING_WEIGHT_MAX of uncommitted entries.
  */
 
-import type { Millis, NodeId, RequestId } from "../../protocol/identifiers.ts";
+import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import { type Admission, DRAW_POLL_MS } from "../capacity/admission.ts";
 import type { Meter, Refusal } from "../capacity/meter.ts";
 import { TokenBuckets } from "../capacity/token-buckets.ts";

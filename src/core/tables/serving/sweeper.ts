@@ -6,7 +6,7 @@
  * bring them back.
  */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { parseAddress } from "../rows/address.ts";
 import { isDropMarker, remainsOfDropped } from "../plain/drop.ts";
 import { type Row, batchesOf, rowWeight } from "../rows/entry.ts";

@@ -1,6 +1,6 @@
 /** Evaluates every kind of write into a log entry, and turns that entry into the reply once it is committed. */
 
-import type { Millis } from "../../protocol/identifiers.ts";
+import type { Millis } from "../../dynamo/protocol/identifiers.ts";
 import { batchEntry, batchResult } from "../plain/batch.ts";
 import type { Meter } from "../capacity/meter.ts";
 import { chargeWrite } from "../capacity/plain-units.ts";

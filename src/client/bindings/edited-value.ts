@@ -1,0 +1,155 @@
+/**
+ * A key that is edited in a form. Each edit is shown and handed to the bucket immediately. The store combines rapid
+ * edits, and the bucket's live value shows a function's result on top of what others have written.
+ */
+
+import type { Bucket, BucketPutResult, Live, Store } from "../../api.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { repeatedChange } from "../store/buckets/repeated-change.ts";
+import { CHANGE_INTENT, extensionHost } from "../store/extension-host.ts";
+import { exactJson } from "../store/json.ts";
+import { LiveSource } from "../values/live.ts";
+
+type Change<Value> = (value: Value | undefined) => Value;
+
+/** A function, or else a complete value, which is undefined for a delete. */
+interface Write<Value> {
+  readonly change: Change<Value> | undefined;
+  readonly value: Value | undefined;
+}
+
+/** A new value, a function that computes it from the current value, or undefined to delete the key. */
+export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
+
+export class EditedValue<Value> {
+  readonly shown: LiveSource<Value | undefined>;
+  readonly #bucket: Bucket<Value>;
+  readonly #key: string;
+  readonly #stored: Live<Value | undefined>;
+  readonly #writes: Set<Promise<void>>;
+  /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
+  #text: string | undefined;
+  /**
+   * The results of the edits since `#pins` was last 0, without those that were rejected or that precede a saved one.
+   * The last is shown in place of the live value.
+   */
+  #edits: { value: Value | undefined }[] = [];
+  #pins = 0;
+  readonly #lacksOutbox: () => boolean;
+  /** The unsettled edits of a store without an outbox, whose live values do not show waiting functions. */
+  readonly #waiting: Write<Value>[] = [];
+  #runs = 0;
+
+  /** Each write stays in `writes` until it has settled. */
+  constructor(store: Store, bucket: string, key: string, writes: Set<Promise<void>>) {
+    this.#bucket = store.bucket(bucket);
+    this.#key = key;
+    this.#writes = writes;
+    const stored = (this.#stored = this.#bucket.live(key));
+    this.#text = JSON.stringify(stored.current);
+    this.shown = new LiveSource(this.#copyOfShown(), stored.state, () => stored.subscribe(() => this.#show()));
+    const host = extensionHost(store, "useValue");
+    this.shown.emptyOnSignOut(host.over, undefined);
+    this.#lacksOutbox = () => {
+      const { device } = host.files();
+      return !device.isOpen || (device.isUsable && !device.serves(`${bucket}/${key}` as Key, {}));
+    };
+  }
+
+  readonly edit = async (edit: Edit<Value>): Promise<BucketPutResult> => {
+    const isQueued = this.#lacksOutbox();
+    const given = typeof edit === "function" ? (edit as Change<Value>) : undefined;
+    const change = given && isQueued ? repeatable(given) : given;
+    // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
+    const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
+    const value = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value));
+    const own = { value };
+    this.#edits.push(own);
+    const { current } = this.#stored;
+    const saved = isQueued ? this.#writeQueued({ change, value }) : this.#write({ change, value });
+    // A complete value stays until it is saved, because a concurrent put could outrank it in the middle of a word.
+    // So does a function's result that the live value does not show, for example because it is still loading.
+    const isMissing = this.#stored.current === current && JSON.stringify(current) !== JSON.stringify(value);
+    const isPinned = isQueued || change === undefined || isMissing;
+    if (isPinned) this.#pins++;
+    const end = (isSaved: boolean): void => {
+      this.#writes.delete(ended);
+      if (isPinned) this.#pins--;
+      // A rejected edit must leave the screen even while an earlier one is still being saved.
+      const at = this.#edits.indexOf(own);
+      if (this.#pins === 0) this.#edits = [];
+      else if (at >= 0) this.#edits.splice(isSaved ? 0 : at, isSaved ? at : 1);
+      this.#show();
+    };
+    const ended = saved.then(
+      () => end(true),
+      () => end(false),
+    );
+    this.#writes.add(ended);
+    this.#show();
+    return saved;
+  };
+
+  async #write({ change, value }: Write<Value>): Promise<BucketPutResult> {
+    if (change !== undefined) return (await this.#bucket.update(this.#key, change)).result;
+    return value === undefined ? this.#bucket.delete(this.#key) : this.#bucket.put(this.#key, value);
+  }
+
+  /** When the store runs the function, shows the later edits on top of its result, which has others' changes. */
+  #writeQueued(write: Write<Value>): Promise<BucketPutResult> {
+    const waiting = this.#waiting;
+    const run = (stored: Value | undefined): Value => {
+      const [result, runs] = [write.change!(stored), ++this.#runs];
+      // The store runs the functions of one request in a row, and only the last result matters.
+      queueMicrotask(() => {
+        if (runs !== this.#runs) return;
+        try {
+          const latest = waiting
+            .slice(waiting.indexOf(write) + 1)
+            .reduce<Value | undefined>((before, { change, value }) => (change ? change(before) : value), result);
+          if (this.#edits.length > 0) this.#edits.at(-1)!.value = latest;
+          this.#show();
+        } catch {
+          // A later function has thrown, which its own write will report.
+        }
+      });
+      return result;
+    };
+    waiting.push(write);
+    const change = write.change && Object.assign(run, { [CHANGE_INTENT]: [] });
+    return this.#write({ ...write, change }).finally(() => waiting.splice(waiting.indexOf(write), 1));
+  }
+
+  #copyOfShown(): Value | undefined {
+    return this.#text === undefined ? undefined : (JSON.parse(this.#text) as Value);
+  }
+
+  #show(): void {
+    const value = this.#pins > 0 ? this.#edits.at(-1)!.value : this.#stored.current;
+    const [{ current }, text] = [this.shown, JSON.stringify(value)];
+    // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
+    const isSame = text === this.#text && isUnchanged(current, text);
+    this.#text = text;
+    this.shown.set(isSame ? current : this.#copyOfShown(), this.#stored.state);
+  }
+}
+
+/** A queued function runs again later, when the form that it reads may have changed. */
+function repeatable<Value>(change: Change<Value>): Change<Value> {
+  const repeated = repeatedChange<Value>(() => true);
+  return (value) => repeated(() => (value === undefined ? undefined : copyOf(value)), change);
+}
+
+function isUnchanged(shown: unknown, text: string | undefined): boolean {
+  try {
+    return JSON.stringify(shown) === text;
+  } catch {
+    // The page has added a cycle or a BigInt.
+    return false;
+  }
+}
+
+function copyOf<Value>(value: Value): Value {
+  const codec = exactJson<Value>();
+  return codec.decode(codec.encode(value));
+}

@@ -1,0 +1,79 @@
+/** Converts between a bucket's entries and the rows of a TanStack DB collection. */
+
+import type { Entry, Person, Schema } from "../../../api.ts";
+import { SchemaError } from "../../../base/errors.ts";
+import { composed } from "../../../base/spellings.ts";
+import { isPlain } from "../../../host/driver/arguments.ts";
+import { historyOf } from "../records/record-values.ts";
+import { conflictsOf } from "../records/record.ts";
+
+/**
+ * The fields that a collection adds to each row. Queries can use them, and they are never stored. They are absent from
+ * a new row until its transaction has settled.
+ */
+export interface RowState {
+  /** The guest who wrote the row; see `Entry.author`. */
+  readonly $author?: Person | undefined;
+  /** True if concurrent writes have left several values: of one field in a record, or else of the whole row. */
+  readonly $conflict?: boolean | undefined;
+  /** True if the row comes from this device's cache or outbox, and no node has confirmed it. */
+  readonly $local?: boolean | undefined;
+}
+
+export type Fields = Record<string, unknown>;
+export type RowKey = string | number;
+
+export interface Row {
+  readonly key: RowKey;
+  readonly fields: Fields;
+  readonly entry: Entry<Fields>;
+}
+
+/** TanStack DB adds the last five. It trusts a row that already has them, so a writer could forge them. */
+const ADDED = new Set([
+  ...["$author", "$conflict", "$local"],
+  ...["$hasPendingWrites", "$synced", "$origin", "$key", "$collectionId"],
+]);
+
+export function storedFields(row: object): Fields {
+  return Object.fromEntries(Object.entries(row).filter(([name]) => !ADDED.has(name)));
+}
+
+/**
+ * Throws a `SchemaError` unless the value is an object that belongs under the entry's key. Members check keys, so a
+ * guest could otherwise pass its value off as a row of another group.
+ */
+export function rowOf(bucket: string, entry: Entry<Fields>, getKey: (row: Fields) => RowKey, isExact: boolean): Row {
+  const { value, author, conflict, local = false } = entry;
+  const invalid = (message: string) => new SchemaError(`${bucket}/${entry.key}`, [{ message }], "read", value);
+  if (!isPlain(value)) throw invalid("A row of a collection must be an object");
+  const fields = storedFields(value);
+  const key = getKey(fields);
+  const isKey = typeof key === "string" || typeof key === "number";
+  if (!isKey || (isExact ? String(key) !== entry.key : composed(String(key)) !== composed(entry.key)))
+    throw invalid(`\`getKey\` returns ${JSON.stringify(key)}, but must return the row's whole key in the bucket`);
+  // The siblings of a record may have merged without a conflict, and a conflict outlasts them.
+  const $conflict = historyOf(value) ? Object.keys(conflictsOf(value)).length > 0 : conflict;
+  return { key, entry, fields: { ...fields, ...(author && { $author: author }), $conflict, $local: local } };
+}
+
+/** Whether two values are equal as far as JSON can tell. */
+export function areAlike(a: unknown, b: unknown): boolean {
+  const [first, second] = [a, b].map((value) =>
+    JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? `${part}n` : part)),
+  );
+  return first === second;
+}
+
+/** The schema for TanStack DB, which validates whole rows. A strict schema would reject the added fields. */
+export function rowSchema(schema: Schema): Schema & { readonly "~standard": { readonly vendor: string } } {
+  const validate: Schema["~standard"]["validate"] = (row) => {
+    const result = schema["~standard"].validate(isPlain(row) ? storedFields(row) : row);
+    if (result instanceof Promise || result.issues) return result;
+    // The bucket gets only this output, and validates it again. A second transform would store a wrong value.
+    const again = schema["~standard"].validate(result.value);
+    if (again instanceof Promise || (!again.issues && areAlike(again.value, result.value))) return result;
+    return { issues: [{ message: "The schema of a collection must accept its own output and leave it unchanged" }] };
+  };
+  return { "~standard": { version: 1, vendor: "tabring", validate } };
+}

@@ -1,0 +1,176 @@
+/** A write of this page, from its call until a node has it or the page can no longer change it. */
+
+import type { BucketPutResult, PutOptions } from "../../api.ts";
+import { fail } from "../../base/assert.ts";
+import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
+import type { Clock, Dot, DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { Deadline } from "../../host/driver/time-limit.ts";
+import type { Conditions, Row } from "./outbox-row.ts";
+import type { Outbox } from "./outbox.ts";
+
+/** What nodes have replied to a read, merged with the device's cache. */
+export interface Read {
+  readonly stored: DvvSet;
+  readonly reached: boolean;
+  readonly report: RequestReport;
+}
+
+/** What a write is computed from. */
+export interface Base {
+  /** The record with the device's earlier writes, and without them. */
+  readonly set: DvvSet;
+  readonly stored: DvvSet;
+  /**
+   * - "known": the record comes from nodes, the cache or an earlier write, or the key is known not to exist.
+   * - "unknown": the device has nothing, which does not mean that the key is new.
+   * - "guessed": the record consists of earlier guesses (`stale-rows.ts`).
+   */
+  readonly standing: "known" | "unknown" | "guessed";
+  /** Set if the key has just been read. */
+  readonly read?: Read | undefined;
+  /** See `Draft.isLate`. */
+  readonly isLate?: boolean | undefined;
+}
+
+export interface PlanOptions extends PutOptions {
+  /** The time when the value expires, in place of `expiresMs`. */
+  readonly deadline?: Millis | undefined;
+  /** The write must be dated later than this, to outrank the versions that it leaves in place. */
+  readonly laterThan?: Millis | undefined;
+  readonly conditions?: Conditions | undefined;
+}
+
+/**
+ * Plans a call's write on this base. Returns undefined, or throws, if the call would not write. The value is null for a
+ * delete. A plan with the same operation id as the last one is the same write.
+ */
+export type Planner = (base: Base) => { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+
+/** Thrown by a planner whose first result has to stand, as a conflict. Any other error fails a call that waits. */
+export class Unrepeatable extends Error {}
+
+/** What the sender has to know about a call. */
+export interface Terms {
+  /** A delete counts as a put. */
+  readonly kind: "put" | "update" | "create";
+  /**
+   * Whether the key is read first. With "if-unsure", the write is sent conditionally instead if the page follows the
+   * key, and with "if-rejected" in any case.
+   */
+  readonly reads: "never" | "if-rejected" | "if-unsure" | "always";
+  /** The call removes or replaces items or fields that the page has shown; see `Device.baseOf`. */
+  readonly replacesShown?: boolean | undefined;
+  /** The first plan does not depend on anything that the device may still learn. */
+  readonly isFinal?: boolean;
+  /** The put replaces the page's earlier writes of the key. */
+  readonly replacesEarlier?: boolean;
+  /** The call needs an answer of its own, so a later write is not sent in its place. */
+  readonly isAlone?: boolean;
+  readonly isCallersId?: boolean | undefined;
+  /** Called with the versions that the page knows through this write. */
+  readonly saw?: ((clock: Clock) => void) | undefined;
+  /** Returns a function that makes the call's present result its result again, after further plans. */
+  readonly checkpoint?: () => () => void;
+}
+
+/** A result of an update that one node has rejected, although another may have stored it. */
+export interface Doubt {
+  /** The dot of the request, which is that of a later entry if the result was sent in a batch. */
+  readonly dot: Dot;
+  readonly row: Row;
+  readonly plan: Draft["plan"];
+  readonly restore: (() => void) | undefined;
+}
+
+/** How long a caller waits. */
+export interface Wait {
+  readonly endsAt?: Deadline | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** A bulk call limits its own requests, so they do not queue again. */
+  readonly isBulk?: boolean | undefined;
+  readonly retryMs?: (() => Millis) | undefined;
+}
+
+export interface Caller extends Wait {
+  resolve(result: BucketPutResult): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * - "paused": saved and shown, but not handed to the sender.
+ * - "ready": the sender may send it, and may plan it again first.
+ * - "sent": a request with it is unanswered. It must not change, because that request may still take effect.
+ * - "ended": the page no longer needs it. Its entry may remain.
+ */
+type DraftState = "paused" | "ready" | "sent" | "ended";
+
+const NEXT: Readonly<Record<DraftState, readonly DraftState[]>> = {
+  paused: ["ready", "ended"],
+  ready: ["sent", "ended"],
+  sent: ["sent", "ready", "ended"],
+  ended: [],
+};
+
+export class Draft {
+  readonly key: Key;
+  readonly terms: Terms;
+  readonly at: Millis;
+  order: number;
+  /** Undefined once the write has become a conflict. */
+  planner: Planner | undefined;
+  /** Set while the call waits. */
+  caller: Caller | undefined;
+  /** What the last plan was made from. */
+  base: Base | undefined;
+  /** The planned write, with its context before it got a dot. Undefined if the call would not write. */
+  plan: (Pick<ClientWrite, "context" | "policy"> & { operation: OperationId; prefer?: NodeId | undefined }) | undefined;
+  /** Set if the planner has thrown. The call counts in `unspread` until `uncount` is called. */
+  failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
+  /** True once nodes have shown the key's record since the call. */
+  isRead = false;
+  /** True once a request for the key has met silence, so that a reply may show writes from long after the call. */
+  isLate = false;
+  /** True if a node has rejected the write although another may have stored it. */
+  isInDoubt = false;
+  /** The results that this applies to, oldest first. Only updates of plain values have them. */
+  doubts: readonly Doubt[] = [];
+  /** True if an earlier plan was withdrawn, which the disk may still have. */
+  wasWithdrawn = false;
+  /** The entry of an earlier call with the same operation id. It is put back if this call fails. */
+  displaced: Row | undefined;
+  readonly #outbox: Outbox;
+  #state: DraftState = "paused";
+  #row: Row | undefined;
+
+  constructor(outbox: Outbox, key: Key, planner: Planner, terms: Terms, at: Millis) {
+    this.#outbox = outbox;
+    this.key = key;
+    this.planner = planner;
+    this.terms = terms;
+    this.at = at;
+    this.order = outbox.nextOrder();
+  }
+
+  get state(): DraftState {
+    return this.#state;
+  }
+
+  /** The entry of the planned write, as long as the outbox has it. */
+  get row(): Row | undefined {
+    const [outbox, operation] = [this.#outbox, this.plan?.operation];
+    // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
+    if (this.#row?.operation === operation && outbox.holds.isOwn(this.#row!)) return this.#row;
+    return (this.#row = operation && outbox.find(this.key, operation));
+  }
+
+  /** Whether another tab has sent, replaced or taken over the entry, or the store has closed. */
+  get isTaken(): boolean {
+    return this.plan !== undefined && !this.#outbox.holds.isOwn(this.row!);
+  }
+
+  become(next: DraftState): void {
+    if (!NEXT[this.#state].includes(next)) fail(`a ${this.#state} draft cannot become ${next}`);
+    this.#state = next;
+  }
+}

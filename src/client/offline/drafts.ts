@@ -1,0 +1,466 @@
+/**
+ * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
+ * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
+ *
+ * A second result takes the next dot of the first one's actor, so it supersedes the first wherever that has got to.
+ * Therefore, a record whose clock covers the dot of an entry includes that entry's change.
+ *
+ * Without a single server, one node can reject a result that another has stored. Two rules keep that from losing or
+ * repeating a change. A second result does not supersede a first one that may hold the only copy of a hidden value
+ * (`#superseding`). And once a record shows that an earlier result was stored, the draft returns to it (`#restore`).
+ */
+
+import { OperationReusedError } from "../../base/errors.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
+import { isSameValue } from "../../core/dynamo/replica/deadline.ts";
+import {
+  type Clock,
+  type DvvSet,
+  EMPTY,
+  counterOf,
+  covers,
+  descends,
+  joinClocks,
+  sync,
+} from "../../core/dynamo/replica/dvvset.ts";
+import { dotOfWrite } from "../../core/dynamo/replica/operation-dots.ts";
+import { unseenBy } from "../values/version-order.ts";
+import { hasOldActors, inherit } from "./dated-rows.ts";
+import type { Device } from "./device.ts";
+import { type Base, type Doubt, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
+import { HELD_MS_MAX } from "./holds.ts";
+import {
+  CLEARS_NOTHING,
+  type Conditions,
+  type Row,
+  UNSENT,
+  dotOf,
+  includes,
+  isConditional,
+  needsRead,
+  recordOf,
+  released,
+  rowOf,
+  stampOf,
+  widened,
+} from "./outbox-row.ts";
+import { type ReportingHost, StaleRows } from "./stale-rows.ts";
+
+export interface DraftsHost extends ReportingHost {
+  /** The key's record in a list or live value. `isLive` means that the members are pushing its changes. */
+  followed(key: Key): { readonly set: DvvSet; readonly isLive: boolean } | undefined;
+}
+
+/** The drafts of one key, oldest first. */
+interface Chain {
+  drafts: Draft[];
+  /** The last record from nodes. It outlasts an eviction from the cache. */
+  stored: DvvSet;
+  /** A quorum has shown that the key does not exist. */
+  isAbsent?: boolean;
+  /** An entry has been superseded, and the disk may not have its successor yet. */
+  isUnsaved?: boolean;
+}
+
+/**
+ * A result that merges runs again only without an earlier edit that a check has refused, and only guests are checked.
+ * One that includes a blind removal is released, because `StaleRows` settles no entry that is held.
+ */
+const mayRunAgain = (row: Row): boolean => isConditional(row) || (row.origin !== undefined && !needsRead(row));
+
+export class Drafts {
+  readonly stale: StaleRows;
+  readonly #host: DraftsHost;
+  readonly #device: Device;
+  readonly #chains = new Map<Key, Chain>();
+
+  /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
+  constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
+    this.stale = new StaleRows(host, device.outbox, onConflict);
+    this.#host = host;
+    this.#device = device;
+  }
+
+  of(key: Key): readonly Draft[] {
+    return this.#chains.get(key)?.drafts ?? [];
+  }
+
+  /** Plans and saves a call's write. `end` must follow, unless the draft is handed to the sender. */
+  begin(key: Key, planner: Planner, terms: Terms = { kind: "put", reads: "never", isFinal: true }): Draft {
+    const { outbox } = this.#device;
+    const draft = new Draft(outbox, key, planner, terms, this.#host.wall());
+    const chain = this.#chains.get(key) ?? { drafts: [], stored: EMPTY };
+    const previous = chain.drafts.at(-1);
+    this.#chains.set(key, chain);
+    chain.drafts = [...chain.drafts, draft];
+    this.#learn(key, chain);
+    outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
+    // The draft must not wait for the disk, so it is planned without a record that is unread, and again with it.
+    void this.#device.loading(key, true)?.then(() => this.rebase(key));
+    return draft;
+  }
+
+  /** Forgets a draft. If its entry is still a draft, the write is withdrawn. */
+  end(draft: Draft): void {
+    if (draft.state === "ended") return;
+    const { key, row, displaced } = draft;
+    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)!];
+    draft.become("ended");
+    chain.drafts = chain.drafts.filter((other) => other !== draft);
+    if (chain.drafts.length === 0) this.#chains.delete(key);
+    draft.failure?.uncount();
+    if (row?.state !== "draft" || draft.isTaken) return;
+    outbox.together(() => {
+      outbox.withdraw(row);
+      if (displaced !== undefined) outbox.amend(displaced, displaced);
+      this.rebase(key);
+    });
+  }
+
+  /** Leaves the write in the outbox, and resolves when the disk has it. The tab holds what it may compute again. */
+  async queue(draft: Draft): Promise<void> {
+    const { outbox, stamps } = this.#device;
+    const [{ key }, row] = [draft, draft.row!];
+    const wasSent = draft.state === "sent" || stamps.isInDoubt(key, row.operation) || draft.displaced !== undefined;
+    // The entry stands for those that it includes, so it has to report their removals too.
+    const removes = outbox.rowsOf(key).some((old) => old.clearsUntil !== undefined && includes(row, old));
+    const queued = {
+      ...released(row),
+      ...(removes && { clearsUntil: CLEARS_NOTHING }),
+      ...(!wasSent && { since: UNSENT }),
+    };
+    if (draft.terms.kind === "update" && mayRunAgain(queued)) queued.holder = row.holder;
+    // A result that merges is right whatever a read would find.
+    draft.isRead ||= !isConditional(row);
+    try {
+      await outbox.queue(queued, wasSent);
+    } catch (error) {
+      if (draft.row?.state === "queued" && this.#device.isOpen) outbox.withdraw(draft.row);
+      throw error;
+    }
+  }
+
+  /** Brings the key's entries up to date after a read. `waiting` has the drafts from before its start. */
+  onRead(key: Key, read: Read, waiting: readonly Draft[]): void {
+    for (const draft of waiting) draft.isRead = true;
+    this.#device.outbox.together(() => {
+      if (this.isAnswer(read)) this.stale.settle(key, read.stored, read.report);
+      this.rebase(key, read);
+    });
+  }
+
+  /** A node has rejected `sent`, which includes these drafts, but another node may have stored it. */
+  onDoubt(included: readonly Draft[], sent: Row): void {
+    const members = new Set(included);
+    for (const draft of this.of(sent.key)) {
+      const { row, plan, terms, doubts } = draft;
+      draft.isInDoubt ||= members.has(draft);
+      // The request supersedes the earlier results of later drafts without including their changes.
+      if (!members.has(draft)) draft.doubts = doubts.filter(({ dot }) => !covers(sent.clock, dot));
+      else if (row?.spared !== undefined)
+        draft.doubts = [...doubts, { dot: dotOf(sent), row, plan, restore: terms.checkpoint?.() }];
+    }
+  }
+
+  /** A device that hears only itself has learned nothing about a key that it does not know. */
+  isAnswer({ reached, report }: Read): boolean {
+    const { contact } = this.#device;
+    if (!contact.speaksForCluster(report)) return false;
+    return report.answered.some((node) => node !== this.#host.self()) || (reached && !contact.missesServer);
+  }
+
+  /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */
+  rebase(key: Key, read?: Read, isOffline = false): void {
+    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)];
+    if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
+    this.#learn(key, chain, read);
+    outbox.together(() => {
+      const open = this.#openDrafts(key, chain);
+      for (const draft of open) if (this.#restore(draft, chain.stored)) open.delete(draft);
+      this.#yieldToQueued(key, open);
+      const guesses = [...open].flatMap(({ row }) =>
+        row?.state === "queued" && row.guess === "change" && !row.spared ? row : [],
+      );
+      const conflicts = new Map<Row, Row>();
+      // An unanswered update keeps its old base. Planning on it would take the newer edits off the page again.
+      const isStuck = chain.drafts.some(({ state, row }) => state === "sent" && row?.spared !== undefined);
+      let previous: Draft | undefined;
+      for (const draft of chain.drafts) {
+        // Queued writes are planned again before they are sent.
+        const isFutile = (isOffline && draft.base?.stored === chain.stored) || (isStuck && !!draft.row?.spared);
+        const canWait = isFutile && draft.row?.state === "queued";
+        if (!canWait && open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
+          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read, isLate: draft.isLate };
+          if (!this.#plan(draft, base)) this.#giveUp(draft, guesses, conflicts);
+        }
+        if (draft.row !== undefined && draft.planner !== undefined) previous = draft;
+      }
+      // A guess that has run on the real value now merges with any other, so any tab may send it.
+      for (const { row } of guesses.length > 0 ? open : [])
+        if (row?.state === "queued" && row.holder !== undefined && !mayRunAgain(row)) outbox.amend(row, released(row));
+    });
+  }
+
+  /** Whether entries of the key have been superseded since the last call of this method. */
+  takeUnsaved(key: Key): boolean {
+    const chain = this.#chains.get(key);
+    return chain?.isUnsaved === true && delete chain.isUnsaved;
+  }
+
+  /** Returns the entry for a write that belongs to no call. */
+  finalRow(key: Key, write: ClientWrite): Row {
+    const order = this.#device.outbox.nextOrder();
+    return { ...released(this.#rowOf(key, this.#withDot(key, write, order), order, {})), since: UNSENT };
+  }
+
+  #learn(key: Key, chain: Chain, read?: Read): void {
+    const { cache, contact } = this.#device;
+    // This must precede the plans, during which a second result covers later entries without including them.
+    this.#device.redate(key);
+    const followed = read === undefined ? this.#host.followed(key) : undefined;
+    const stored = read?.stored ?? followed?.set ?? cache.get(key);
+    if (stored !== EMPTY || read?.reached === true || followed?.isLive === true) chain.stored = stored;
+    if (read?.reached === true) chain.isAbsent = contact.trustsAbsence;
+  }
+
+  /** The drafts that may be planned again. */
+  #openDrafts(key: Key, { drafts, stored }: Chain): Set<Draft> {
+    const { outbox } = this.#device;
+    const unsent = drafts.slice(drafts.findLastIndex(({ state }) => state === "sent") + 1);
+    const isSettled = (row: Row) => row.state === "queued" && !isConditional(row) && !outbox.builtOnRefused.has(row);
+    const updates = new Set(drafts.flatMap((draft) => (draft.terms.kind === "put" || draft.isTaken ? [] : draft.row)));
+    const finals = outbox.rowsOf(key).filter((row) => (updates.has(row) ? isSettled(row) : !isConditional(row)));
+    const isOpen = ({ row, planner, terms }: Draft): boolean => {
+      if (row === undefined) return true;
+      if (planner === undefined || terms.isFinal === true || isSettled(row)) return false;
+      if (covers(stored.clock, dotOf(row))) return false;
+      if (this.#host.guest()?.outbox.refusalOf(row) !== undefined) return false;
+      // A second result would escape the put that has replaced the first.
+      const binds = (later: Row) => row.spared !== undefined || outbox.holds.heldElsewhereMs(later) === 0;
+      return terms.kind !== "update" || !finals.some((later) => covers(later.clock, dotOf(row)) && binds(later));
+    };
+    return new Set(unsent.filter(isOpen));
+  }
+
+  /** Gives the draft back an earlier result, if the record includes that. Sending it again gets the missing answer. */
+  #restore(draft: Draft, { clock }: DvvSet): boolean {
+    // A higher counter may belong to the second result of an earlier draft, which lacks this draft's change.
+    const doubt = draft.doubts.findLast(({ dot }) => counterOf(clock, dot.actor) === dot.counter);
+    if (doubt === undefined || draft.isTaken) return false;
+    const [{ outbox }, former] = [this.#device, draft.row];
+    const row = { ...doubt.row, order: draft.order };
+    if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued", heldUntil: undefined });
+    else outbox.hold({ ...row, state: "draft", heldUntil: this.#host.wall() + HELD_MS_MAX }, former);
+    draft.failure?.uncount();
+    draft.failure = undefined;
+    draft.plan = doubt.plan;
+    doubt.restore?.();
+    return true;
+  }
+
+  /** Moves waiting updates behind those that another tab has queued meanwhile, so that they build on each other. */
+  #yieldToQueued(key: Key, open: ReadonlySet<Draft>): void {
+    const { outbox } = this.#device;
+    const last = outbox.rowsOf(key).findLast(({ state }) => state !== "draft");
+    const waiting = this.of(key).filter(({ row }) => (row?.state ?? "draft") === "draft");
+    if (last === undefined || waiting.length === 0 || last.order < waiting[0]!.order) return;
+    if (!waiting.every((draft) => open.has(draft) && !draft.isTaken && draft.terms.kind !== "put")) return;
+    // Another tab may have missed this tab's lease, and built on a draft, whose change would then be applied twice.
+    const isBuiltOn = ({ row }: Draft) =>
+      row && outbox.rowsOf(key).some((other) => other.state !== "draft" && covers(other.clock, dotOf(row)));
+    if (waiting.some(isBuiltOn)) return;
+    for (const draft of waiting) {
+      draft.order = outbox.nextOrder();
+      if (draft.row !== undefined) outbox.hold({ ...draft.row, order: draft.order }, draft.row);
+    }
+  }
+
+  /** `isCurrent` means that `previous` has just been planned on the chain's record. */
+  #baseOf(draft: Draft, previous: Draft | undefined, isCurrent: boolean): Base {
+    const { key, order, terms } = draft;
+    const { stored, isAbsent, drafts } = this.#chains.get(key)!;
+    // A write that the sender has must not build on one that may never be handed to it.
+    const skipped =
+      draft.state === "paused" ? [] : drafts.filter((each) => each.state === "paused" && each.order < order);
+    const row = previous?.terms.kind === "put" || skipped.length > 0 || terms.replacesShown ? undefined : previous?.row;
+    const isBetween = (other: Row) =>
+      other.order > row!.order && other.order < order && !this.#device.outbox.holds.isInCall(other);
+    const isChained = row !== undefined && (isCurrent || isConditional(row)) && !covers(stored.clock, dotOf(row));
+    if (isChained && !previous!.isTaken && !this.#device.outbox.rowsOf(key).some(isBetween))
+      return { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" };
+    const earlier = (own: Row) => skipped.every((each) => each.row !== own);
+    const base = this.#device.baseOf(key, stored, { before: order, earlier, replacesShown: terms.replacesShown });
+    return isAbsent === true && base.standing === "unknown" ? { ...base, standing: "known" } : base;
+  }
+
+  /** Returns false if the draft's last result has to stand although it does not fit this base. */
+  #plan(draft: Draft, base: Base): boolean {
+    const { outbox } = this.#device;
+    const former = draft.row;
+    draft.failure?.uncount();
+    draft.failure = undefined;
+    try {
+      const plan = draft.planner!(base);
+      // The function may have aborted its own call.
+      if (draft.state === "ended") return true;
+      if (plan !== undefined && this.#apply(draft, base, plan)) return true;
+    } catch (error) {
+      if (former !== undefined && (former.state === "queued" || error instanceof Unrepeatable)) return false;
+      // The error may come from an unknown or outdated value, so the call fails only after a read.
+      draft.failure = { error, uncount: outbox.countCall() };
+    } finally {
+      draft.base = base;
+    }
+    draft.plan = undefined;
+    draft.wasWithdrawn ||= former !== undefined;
+    if (former !== undefined) outbox.withdraw(former);
+    return true;
+  }
+
+  /** Gives the draft an entry for this plan. Returns false if it needs none. */
+  #apply(draft: Draft, base: Base, { value, options }: NonNullable<ReturnType<Planner>>): boolean {
+    const [device, { outbox, stamps }] = [this.#device, this.#device];
+    const { key, order, terms, row: former } = draft;
+    const { expiresMs, conditions = {}, laterThan = 0, ...rest } = options;
+    if (draft.base === undefined && !device.serves(key, options)) return false;
+    // A second result is dated now, because it includes what others have written since the call.
+    const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
+    const deadline = expiresMs === undefined ? rest.deadline : draft.at + expiresMs;
+    const { write, prefer } = this.#host.prepare(key, value, { ...rest, deadline }, { at });
+    const { operation, context } = write;
+    if (former?.operation === operation) {
+      this.#widen(draft, context, conditions);
+      return true;
+    }
+    // The change of an entry that was sent long ago may have been applied without leaving a trace.
+    if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
+    // A result that has already expired would delete what others have written since the call.
+    if (former?.state === "queued" && expiresMs !== undefined && deadline! <= at) throw new Unrepeatable();
+    const twin = outbox.named(key, operation);
+    if (twin !== undefined || base.set.siblings.some((one) => one.operation === operation)) {
+      // The call is a retry, or reuses an id. It finds out which after the key's earlier calls.
+      if (draft.state === "paused") return false;
+      if (twin?.write && !twin.refusal && !isSameValue(twin.write.value, write.value))
+        throw new OperationReusedError(operation);
+      if (twin?.state === "queued") return false;
+      if (twin?.state !== "draft") draft.displaced = twin;
+    }
+    const isRepeat = twin?.write !== undefined && twin.state !== "refused";
+    const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
+    const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
+    // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
+    // the same ones. Before the first link, any actor may turn out to be old.
+    const era = stamps.era ?? { generation: Infinity, floor: Infinity };
+    inherit(
+      row,
+      outbox
+        .rowsOf(key)
+        .filter(
+          (old) => old.order < order && (old.since === UNSENT || old.state === "draft") && hasOldActors(old, era),
+        ),
+    );
+    if (former !== undefined) this.#chains.get(key)!.isUnsaved = true;
+    if (twin !== undefined) outbox.remove(twin);
+    if (former?.state !== "queued") outbox.hold(row, former);
+    else {
+      outbox.amend(former, { ...row, state: "queued", heldUntil: undefined, since: UNSENT, madeAt: draft.at });
+      if (isSameValue(former.write!.value, write.value)) terms.saw?.(row.clock);
+    }
+    draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
+    if (former === undefined && draft.base !== undefined)
+      for (const later of this.of(key))
+        if (later.order > order && later.terms.replacesEarlier) this.#widen(later, row.clock);
+    return true;
+  }
+
+  /** Makes a write replace more versions, and with it the later puts that replace it. */
+  #widen(draft: Draft, clock: Clock, conditions?: Conditions): void {
+    const [{ outbox }, { row }] = [this.#device, draft];
+    if (row === undefined || draft.isTaken) return;
+    const { guess, clearsUntil } = row.state === "draft" ? (conditions ?? row) : row;
+    const others = clock.filter(({ actor }) => actor !== row.write!.actor);
+    if (guess === row.guess && clearsUntil === row.clearsUntil && descends(row.clock, others)) return;
+    const next = { ...widened(row, others), guess, clearsUntil };
+    if (row.state === "draft") outbox.hold(next, row);
+    else outbox.amend(row, next);
+    for (const later of conditions === undefined ? [] : this.of(draft.key))
+      if (later.order > draft.order && later.row !== undefined && includes(later.row, row)) this.#widen(later, others);
+  }
+
+  /** Turns a result that cannot be computed again into a conflict. `conflicts` has the earlier ones, by result. */
+  #giveUp(draft: Draft, guesses: readonly Row[], conflicts: Map<Row, Row>): void {
+    const { outbox } = this.#device;
+    const { stored, drafts } = this.#chains.get(draft.key)!;
+    if (!guesses.includes(draft.row!)) {
+      const row = draft.row!;
+      for (const [result, conflict] of conflicts)
+        if (includes(row, result) && conflicts.delete(result)) outbox.remove(conflict);
+      conflicts.set(row, this.stale.toConflict(row, stored));
+      draft.plan = { operation: conflicts.get(row)!.operation, context: [], policy: "siblings" };
+      draft.planner = undefined;
+      return;
+    }
+    // In a value that merges, a second result also supersedes the later changes, so either all run again or none does.
+    for (const { row, order } of drafts) if (guesses.some((old) => old.order === order)) outbox.remove(row!);
+    const last = released(guesses.at(-1)!);
+    inherit(last, guesses);
+    this.stale.toConflict(last, stored);
+  }
+
+  /** Returns the held entry for a write that has its dot. */
+  #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions): Row {
+    const origin = this.#host.guest()?.outbox.origin;
+    const { reapAfterMs, isLight, isLinked } = this.#device.contact;
+    return {
+      ...rowOf(key, write, order),
+      ...conditions,
+      state: "draft",
+      // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
+      since: isLinked ? this.#device.stamps.generation : UNSENT,
+      holder: this.#device.outbox.holds.name,
+      heldUntil: this.#host.wall() + HELD_MS_MAX,
+      ...(origin && { origin }),
+      ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
+    };
+  }
+
+  /** Returns a result of the draft with a dot that supersedes the earlier results. */
+  #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
+    const { key, order, doubts } = draft;
+    const context = this.#superseding(draft, write.context, base);
+    const next = this.#withDot(key, { ...write, context }, order);
+    if (context === write.context || !doubts.some(({ dot }) => dot.actor === next.actor)) return next;
+    // Another tab that leaves this result in place lowers its context to the dot before. That dot stays unused, because
+    // `#restore` would take an earlier result's dot in the record for proof that the result was stored.
+    return this.#withDot(key, { ...write, context: joinClocks(context, [dotOfWrite(next)]) }, order);
+  }
+
+  /** Returns the write with a dot from this store's actors. */
+  #withDot(key: Key, write: ClientWrite, order: number): ClientWrite {
+    const { contact } = this.#device;
+    const policy = contact.lastWinsPolicy(key, write);
+    // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
+    const replaced = policy === undefined ? [] : this.#device.rowsToRead(key).filter((row) => row.order < order);
+    const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
+    return contact.dots().assign(key, { ...write, context }, policy);
+  }
+
+  /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */
+  #superseding({ key, row, plan, order, doubts }: Draft, context: Clock, { set }: Base): Clock {
+    if (row === undefined || covers(context, dotOf(row))) return context;
+    const { actor } = dotOf(row);
+    // A dot covers all earlier dots of its actor. If the write no longer includes the one that the draft was built on,
+    // it must take a new actor instead.
+    if (counterOf(context, actor) < counterOf(plan!.context, actor)) return context;
+    // A concurrent put has hidden the value that an earlier result was built on. Where that result was stored, it has
+    // replaced the value, so superseding it would erase the value too.
+    const hidden = unseenBy(context, set.siblings);
+    const hasReplacedHidden = ({ dot, row: sent }: Doubt) =>
+      dot.actor === actor && unseenBy(sent.clock, hidden).length < hidden.length;
+    if (doubts.some(hasReplacedHidden)) return context;
+    const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
+    if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
+    return later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Tells which outbox entries are held by a tab that is still open. A tab holds an entry while it may still replace or
+ * withdraw it, and no other tab sends the entry meanwhile.
+ *
+ * A held entry names its page, and that page renews one lease for all its entries. Closing the store ends the
+ * lease. If the tab crashes or freezes, the lease runs out and the other tabs take the entries over.
+ *
+ * The timers of a hidden tab may fire only once a minute, but it still receives messages. So before a tab takes over a
+ * queued update, whose function would be lost, it asks the holders to renew their leases.
+ */
+
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DeviceEntry } from "../../host/driver/device-disk.ts";
+import type { Clock } from "../../host/driver/ports.ts";
+import type { DeviceWriter } from "./device-writer.ts";
+import type { Row } from "./outbox-row.ts";
+
+/** The length of a lease. A longer remainder means that the wall clock was set back, and counts as none. */
+export const HELD_MS_MAX: Millis = 5_000;
+const RENEW_MS: Millis = 2_000;
+export const LEASE = "lease/";
+/** Announced like the end of a lease, so that older tabs ignore it. */
+const ROLL_CALL = `${LEASE}roll-call`;
+const ROLL_CALL_MS: Millis = 500;
+
+export interface HoldsHost extends Pick<Clock, "wall" | "after"> {
+  self(): NodeId;
+}
+
+export class Holds {
+  readonly #host: HoldsHost;
+  readonly #writer: DeviceWriter;
+  readonly #own = new Set<Row>();
+  /** The end of each other tab's lease, by its name. */
+  readonly #leases = new Map<string, Millis>();
+  /** For each holder that has not answered a roll call yet, the end of its time to do so. */
+  readonly #asked = new Map<string, Millis>();
+  #name: string | undefined;
+  #cancelRenewal: (() => void) | undefined;
+
+  constructor(host: HoldsHost, writer: DeviceWriter) {
+    this.#host = host;
+    this.#writer = writer;
+  }
+
+  /**
+   * A member keeps its node id across a reload. If the id alone named the lease, the new page would seem to hold
+   * entries of the old one that it does not know, and other tabs would wait behind them for ever.
+   */
+  get name(): string {
+    return (this.#name ??= `${this.#host.self()}@${this.#host.wall()}`);
+  }
+
+  isOwn(row: Row): boolean {
+    return this.#own.has(row);
+  }
+
+  isHeld(row: Row): boolean {
+    return this.#own.has(row) || this.heldElsewhereMs(row) > 0;
+  }
+
+  /** Whether the call that made the entry is still in flight, in this tab or another. */
+  isInCall(row: Row): boolean {
+    return row.state === "draft" && this.isHeld(row);
+  }
+
+  /** How much longer another tab holds the entry. */
+  heldElsewhereMs(row: Row): Millis {
+    if (this.#own.has(row)) return 0;
+    // Entries of 0.3.0 have a time of their own instead of a lease.
+    const until = row.holder === undefined ? row.heldUntil : this.#leases.get(row.holder);
+    const wall = this.#host.wall();
+    const mayBeHidden = until !== undefined && until <= wall && row.state === "queued" && row.spared !== undefined;
+    const leftMs = (mayBeHidden ? this.#ask(row.holder!) : (until ?? 0)) - wall;
+    return leftMs > HELD_MS_MAX ? 0 : Math.max(0, leftMs);
+  }
+
+  add(row: Row): void {
+    this.#own.add(row);
+    if (this.#cancelRenewal !== undefined) return;
+    this.#renew();
+    // Another tab may read the entry from the disk before the commit is announced, and take it for a closed page's.
+    this.#announceLease();
+  }
+
+  delete(row: Row): void {
+    this.#own.delete(row);
+  }
+
+  /** Leaves this tab's entries to the other tabs, and to the next visit. */
+  end(): void {
+    this.#own.clear();
+    this.#cancelRenewal?.();
+    this.#endLease();
+    this.#name = undefined;
+  }
+
+  /** Reads the leases among entries from the disk or from another tab. Returns the names of those that have ended. */
+  load(entries: readonly DeviceEntry[]): string[] {
+    const ended: string[] = [];
+    for (const [name, until] of entries) {
+      if (!name.startsWith(LEASE)) continue;
+      if (name === ROLL_CALL) this.#announceLease();
+      const holder = name.slice(LEASE.length);
+      if (holder === this.#name && this.#cancelRenewal !== undefined) continue;
+      const isFormerPage = holder.startsWith(this.#host.self());
+      this.#asked.delete(holder);
+      if (until === undefined) ended.push(holder);
+      else if (!isFormerPage) this.#leases.set(holder, until as Millis);
+      // If the tab has crashed, nobody else would delete its lease.
+      if (until !== undefined && (isFormerPage || (until as Millis) <= this.#host.wall())) this.#writer.set(name, {});
+    }
+    for (const holder of ended) this.#leases.delete(holder);
+    return ended;
+  }
+
+  /** Returns the time by which the holder has to answer. */
+  #ask(holder: string): Millis {
+    if (!this.#asked.has(holder)) {
+      this.#asked.set(holder, this.#host.wall() + ROLL_CALL_MS);
+      this.#writer.announce([[ROLL_CALL, undefined]]);
+    }
+    return this.#asked.get(holder)!;
+  }
+
+  #announceLease(): void {
+    if (this.#own.size > 0) this.#writer.announce([[LEASE + this.name, this.#host.wall() + HELD_MS_MAX]]);
+  }
+
+  #renew(): void {
+    if (this.#own.size === 0) return this.#endLease();
+    const until = this.#host.wall() + HELD_MS_MAX;
+    this.#writer.set(LEASE + this.name, { value: () => until, isAnnounced: true, isOptional: true });
+    this.#cancelRenewal = this.#host.after(RENEW_MS, () => this.#renew());
+  }
+
+  #endLease(): void {
+    if (this.#cancelRenewal !== undefined) this.#writer.set(LEASE + this.name, { isAnnounced: true });
+    this.#cancelRenewal = undefined;
+  }
+}

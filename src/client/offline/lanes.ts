@@ -1,0 +1,242 @@
+/**
+ * Decides when each key gets its next turn at the sender. This is the write path's retry loop: after every turn, and
+ * whenever the outbox or the links change, a key is reviewed, and runs again if it has a call or a batch that is due.
+ *
+ * A few calls start at once, so that a person's edit does not queue behind an import. Further calls, and the entries
+ * that nobody waits for, each go through a window. The tabs of a browser take turns with the latter.
+ */
+
+import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import { UNPACED_MAX } from "./guest-support.ts";
+import { pause } from "./kept-requests.ts";
+import type { Answers, Batches } from "./batches.ts";
+import type { Contact } from "./departure.ts";
+import type { Device } from "./device.ts";
+import type { DraftsHost } from "./drafts.ts";
+import { type Row, UNSENT, includes, isConditional, isStored } from "./outbox-row.ts";
+import type { RowRequests } from "./row-requests.ts";
+import { SendWindow } from "./send-window.ts";
+import { unseenBy } from "../values/version-order.ts";
+import type { WaitingCalls } from "./waiting-calls.ts";
+
+const SOON_MS: Millis = 50;
+/** An update yields to other writers only after a round trip of this length, and for no longer than the maximum. */
+const YIELD_MS = { min: 20, max: 1_000 };
+
+export interface LanesHost extends DraftsHost {
+  inTurnOfTabs(name: string, work: () => Promise<void>): Promise<void>;
+}
+
+/** What the sender remembers about a key that has entries or calls. */
+export interface Lane extends Answers {
+  readonly key: Key;
+  state: "idle" | "sending";
+  /** Cancels the turn's request, which is for the entry `sending`. */
+  request: AbortController;
+  sending?: Row | undefined;
+  isConditional?: boolean;
+  /** The last request got no answer, so calls do not wait for the next one. */
+  isStalled: boolean;
+  /** The races lost since the last acknowledgement, and how many of them the entry `rejected` has lost. */
+  losses: number;
+  rejections: number;
+  resumesAt: Millis;
+  /** The update that was acknowledged last; see `onAnswer`. */
+  won?: { readonly row: Row; readonly at: Millis; readonly yieldMs: Millis } | undefined;
+  /** Another page has written during the last yield. */
+  hasRival?: boolean;
+  cancelTimer?: (() => void) | undefined;
+}
+
+interface Parts {
+  readonly device: Device;
+  readonly calls: WaitingCalls;
+  readonly requests: RowRequests;
+  readonly batches: Batches;
+  readonly turn: (lane: Lane) => Promise<void>;
+}
+
+const newLane = (key: Key): Lane => ({
+  ...{ key, state: "idle", request: new AbortController() },
+  ...{ isStalled: false, losses: 0, rejections: 0, resumesAt: 0 },
+});
+
+export class Lanes {
+  readonly #host: LanesHost;
+  readonly #parts: Parts;
+  readonly #lanes = new Map<Key, Lane>();
+  readonly #running = new Set<Lane>();
+  readonly #woken = new Set<Key>();
+  readonly #burst: SendWindow<Lane>;
+  readonly #backlog: SendWindow<Lane>;
+  #unpaced = 0;
+  #reachable = 0;
+  #present = 0;
+  #changedAt: Millis = 0;
+  #contact: Contact | undefined;
+
+  constructor(host: LanesHost, parts: Parts) {
+    this.#host = host;
+    this.#parts = parts;
+    const { device } = parts;
+    const work = {
+      bytesOf: ({ key }: Lane) => device.outbox.rowsOf(key).at(-1)?.write?.value?.length ?? 0,
+      run: (lane: Lane) => this.#run(lane),
+    };
+    this.#burst = new SendWindow(host, work);
+    this.#backlog = new SendWindow(host, {
+      ...work,
+      async around(drain) {
+        await pause(host, SOON_MS, host.closed);
+        // The next tab to take a turn must see which entries have been removed.
+        await host.inTurnOfTabs("outbox", () => drain().then(() => device.flush()));
+      },
+    });
+    device.watch((keys) => this.#wake(keys));
+    parts.batches.order.onFree = (keys) => this.#wake(keys);
+    host.closed.addEventListener("abort", () => this.#wake(this.#lanes.keys()));
+  }
+
+  onCall(key: Key): Lane {
+    const lane = this.#laneOf(key);
+    // Gathering the quorum of an earlier write can take long, and the new write usually replaces it.
+    if (lane.sending !== undefined && isStored(lane.sending)) lane.request.abort();
+    // A program that awaits each update in a loop would lose half of its speed by yielding.
+    const isPrompt = lane.won !== undefined && this.#host.now() - lane.won.at < lane.won.yieldMs / 20;
+    if (isPrompt && this.#parts.calls.of(key).length === 0) lane.won = undefined;
+    this.#wake([key]);
+    return lane;
+  }
+
+  /** Cancels a request whose entry is gone, or has been replaced by a queued put. */
+  onAbort({ sending, request }: Lane): void {
+    if (sending === undefined) return;
+    const { outbox } = this.#parts.device;
+    const replaces = (row: Row) =>
+      row.order > sending.order && row.state === "queued" && !isConditional(row) && includes(row, sending);
+    if (!outbox.has(sending) || outbox.rowsOf(sending.key).some(replaces)) request.abort();
+  }
+
+  /**
+   * Another page needs a round trip to see an update and send its own, so it would lose every race against updates that
+   * follow each other at once. The winner therefore waits that long, or until it sees the other's write.
+   */
+  onAnswer(lane: Lane, row: Row, tookMs: Millis): void {
+    const yields = row.spared !== undefined && tookMs >= YIELD_MS.min && row.order > (lane.stepsUntil ?? 0);
+    // A rival first has to wait for the rejection of its request in flight, which takes up to one more round trip.
+    const yieldMs = Math.min((lane.losses > 0 || lane.hasRival ? 2.1 : 1.1) * tookMs, YIELD_MS.max);
+    lane.won = yields ? { row, at: this.#host.now(), yieldMs } : undefined;
+    Object.assign(lane, { isStalled: false, losses: 0, rejected: undefined });
+  }
+
+  /** The members have reported the key's record. */
+  onPushed(key: Key): void {
+    if (this.#lanes.get(key)?.won !== undefined) this.#wake([key]);
+  }
+
+  /** After silence, the calls that have not even started would wait for many times as long. */
+  onStall(lane: Lane, isSilence: boolean): void {
+    lane.isStalled = true;
+    if (isSilence) for (const waiting of this.#burst.waiting) void this.#parts.calls.release(waiting.key);
+  }
+
+  onStatus(): void {
+    const { contact, outbox } = this.#parts.device;
+    const [reachable, present] = [contact.links.reachable.size, contact.presentHolders];
+    // A link may have gone and returned since the last status.
+    const isSame = reachable === this.#reachable && contact.changedAt === this.#changedAt;
+    if (isSame && present === this.#present && contact.state === this.#contact) return;
+    if (reachable >= this.#reachable || present !== this.#present) this.retryAll();
+    [this.#reachable, this.#present, this.#changedAt] = [reachable, present, contact.changedAt];
+    this.#contact = contact.state;
+    // Hints and repair now spread the writes that only this device's nodes have.
+    // Saving another tab's draft with a stamp would bring it back if that tab has just withdrawn it.
+    const isOwnDraft = (row: Row) => row.state === "draft" && outbox.holds.isOwn(row);
+    const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || isOwnDraft(row));
+    const hasReplicas = !contact.isLight || contact.links.membersHere > 0;
+    const rows = !hasReplicas ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));
+    if (rows.length > 0) void this.#parts.requests.stamp(rows);
+    this.#wake([...outbox.keys(), ...this.#lanes.keys()]);
+  }
+
+  /** The links or a guest's rights have changed, so earlier failures say nothing. */
+  retryAll(): void {
+    this.#parts.batches.forgetFailures();
+    for (const lane of this.#lanes.values()) lane.isStalled = false;
+    this.#wake(this.#parts.device.outbox.keys());
+  }
+
+  /** Runs a request that its caller schedules and retries. */
+  aside(key: Key, work: (lane: Lane) => Promise<void>): Promise<void> {
+    const lane = { ...newLane(key), isStalled: true };
+    this.#running.add(lane);
+    return work(lane).finally(() => this.#running.delete(lane));
+  }
+
+  #laneOf(key: Key): Lane {
+    return this.#lanes.get(key) ?? this.#lanes.set(key, newLane(key)).get(key)!;
+  }
+
+  /** The review waits for a microtask, so that the calls of one task share a request. */
+  #wake(keys: Iterable<Key>): void {
+    const { contact, outbox } = this.#parts.device;
+    const isScheduled = this.#woken.size > 0;
+    for (const key of keys) if (this.#lanes.has(key) || outbox.rowsOf(key).length > 0) this.#woken.add(key);
+    if (isScheduled || this.#woken.size === 0) return;
+    void Promise.resolve().then(() => {
+      // A replaced write must not wait for the next link: if it arrived after its successor, it would come back.
+      if (contact.isCutOff) for (const lane of this.#running) this.onAbort(lane);
+      const woken = [...this.#woken];
+      this.#woken.clear();
+      for (const key of woken) this.#review(this.#laneOf(key));
+    });
+  }
+
+  #review(lane: Lane): void {
+    const [host, { calls }, { key }] = [this.#host, this.#parts, lane];
+    if (lane.state === "sending") return;
+    lane.cancelTimer?.();
+    calls.endTaken(key);
+    const waitMs = this.#waitOf(lane);
+    const [first] = calls.of(key);
+    if (waitMs > 0 || first === undefined) this.#burst.waiting.delete(lane);
+    if (waitMs > 0 || first !== undefined) this.#backlog.waiting.delete(lane);
+    if (waitMs === Infinity) this.#lanes.delete(key);
+    else if (waitMs > 0) lane.cancelTimer = host.after(Math.ceil(waitMs), () => this.#wake([key]));
+    else if (first === undefined) this.#backlog.add(lane);
+    else if (this.#burst.waiting.has(lane)) return;
+    else if (first.caller!.isBulk === true || this.#parts.device.contact.isCutOff) void this.#run(lane);
+    else if (this.#unpaced >= UNPACED_MAX) this.#burst.add(lane);
+    else {
+      this.#unpaced++;
+      void this.#run(lane).finally(() => this.#unpaced--);
+    }
+  }
+
+  #waitOf(lane: Lane): Millis {
+    const [host, { calls, batches, device }, { key, won }] = [this.#host, this.#parts, lane];
+    const hasCalls = calls.of(key).length > 0;
+    if (host.closed.aborted) return hasCalls ? 0 : Infinity;
+    if (won !== undefined) {
+      const others = unseenBy(won.row.clock, host.followed(key)?.set.siblings ?? []);
+      const next = device.outbox.rowsOf(key).findLast((row) => !isStored(row));
+      const leftMs = won.at + won.yieldMs - host.now();
+      if (leftMs > 0 && others.length <= won.row.spared!.length && (next ?? won.row).spared) return leftMs;
+      lane.hasRival = others.length > won.row.spared!.length;
+      lane.won = undefined;
+    }
+    return Math.max(lane.resumesAt - host.now(), hasCalls ? 0 : (batches.next(key, lane)?.waitMs ?? Infinity));
+  }
+
+  async #run(lane: Lane): Promise<void> {
+    lane.state = "sending";
+    if (lane.request.signal.aborted) lane.request = new AbortController();
+    this.#running.add(lane);
+    // Another tab may have sent the entries while this key waited in a window.
+    if (this.#waitOf(lane) <= 0) await this.#parts.turn(lane);
+    this.#running.delete(lane);
+    lane.state = "idle";
+    lane.sending = undefined;
+    this.#wake([lane.key]);
+  }
+}

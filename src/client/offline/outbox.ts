@@ -1,0 +1,512 @@
+/**
+ * This browser's writes that have not reached their quorum; `outbox-row.ts` describes the entries.
+ *
+ * A queued write replaces the entries that it includes, unless they may have to be sent or computed one by one. Such
+ * steps of a key count as one write. A draft replaces no entry yet, because its call may fail.
+ *
+ * A refused entry keeps its name on disk, so that one atomic write marks it. It counts toward the limits, but
+ * is neither shown nor sent.
+ *
+ * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
+ * node has stored give up their values or are evicted, and steps are merged. A draft that does not fit stays in memory.
+ */
+
+import { fail } from "../../base/assert.ts";
+import { OutboxFullError, StorageError } from "../../base/errors.ts";
+import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
+import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../../core/dynamo/replica/dvvset.ts";
+import { type DeviceEntry, LostDatabaseError, adviceAfter } from "../../host/driver/device-disk.ts";
+import { LiveSource } from "../values/live.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
+import { inherit, isApart } from "./dated-rows.ts";
+import { DeferredDrafts } from "./deferred-drafts.ts";
+import type { DeviceWriter } from "./device-writer.ts";
+import { Holds, type HoldsHost } from "./holds.ts";
+import {
+  NEXT_STATES,
+  ROW,
+  type Row,
+  type SavedRow,
+  UNSENT,
+  asStored,
+  belowRival,
+  fileRowsPrefix,
+  fromDisk,
+  includes,
+  isConditional,
+  isStored,
+  rowsPrefix,
+  nameOf,
+  recordOf,
+  released,
+  toDisk,
+} from "./outbox-row.ts";
+
+export { type Origin, ROW, type Row } from "./outbox-row.ts";
+
+export const OUTBOX_ROWS_MAX = 10_000;
+export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
+const STEPS_MAX = 1_000;
+/** Other tabs are told of a call's entry after this delay. Most calls end sooner, and need not disturb them. */
+const ANNOUNCE_MS: Millis = 100;
+
+const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.length ?? 0);
+
+export class Outbox {
+  readonly count = new LiveSource(0, "live");
+  readonly refused = new Set<Row>();
+  /** The entries that include a change which a check has refused. */
+  readonly builtOnRefused = new WeakSet<Row>();
+  readonly holds: Holds;
+  readonly deferred: DeferredDrafts;
+  readonly #host: HoldsHost;
+  readonly #writer: DeviceWriter;
+  readonly #changed: (keys: readonly Key[]) => void;
+  /** The entries by name, oldest first. */
+  readonly #rows = new Map<string, Row>();
+  readonly #byKey = new Map<Key, readonly Row[]>();
+  /** The held entries that other tabs have not been told of. */
+  readonly #unannounced = new Set<Row>();
+  /** The names of held entries that neither the disk nor another tab has been given, so that no delete is needed. */
+  readonly #unwritten = new Set<string>();
+  /** The drafts for which there is no room. They do not count toward the limits. */
+  readonly #overflow = new Set<Row>();
+  #cancelAnnouncing: (() => void) | undefined;
+  /** The keys that have changed during `together`. */
+  #changing: Set<Key> | undefined;
+  #lastOrder = 0;
+  /** The number of new entries that are being written to disk. They already count toward the limits. */
+  #saving = 0;
+  #bytes = 0;
+  #calls = 0;
+  #counted = 0;
+  #stored = 0;
+
+  constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
+    this.holds = new Holds(host, writer);
+    this.deferred = new DeferredDrafts(host, (row) => this.#saveDraft(row, false));
+    this.#host = host;
+    this.#writer = writer;
+    this.#changed = changed;
+  }
+
+  keys(): Iterable<Key> {
+    return this.#byKey.keys();
+  }
+
+  /** Returns the key's entries, oldest first, without the refused ones. */
+  rowsOf(key: Key): readonly Row[] {
+    return this.#byKey.get(key) ?? [];
+  }
+
+  find(key: Key, operation: OperationId): Row | undefined {
+    const row = this.named(key, operation);
+    return row?.state === "refused" ? undefined : row;
+  }
+
+  /** Like `find`, but also returns a refused entry. */
+  named(key: Key, operation: OperationId): Row | undefined {
+    return this.#rows.get(rowsPrefix(key) + operation) ?? this.#rows.get(fileRowsPrefix(key) + operation);
+  }
+
+  /** The `order` of a call that is made now. */
+  nextOrder(): number {
+    return (this.#lastOrder = Math.max(this.#host.wall(), this.#lastOrder + 1 / 64));
+  }
+
+  /** Makes several changes, and tells the watchers only of their result. */
+  together(change: () => void): void {
+    if (this.#changing !== undefined) return change();
+    const keys = (this.#changing = new Set<Key>());
+    try {
+      change();
+    } finally {
+      this.#changing = undefined;
+      this.#recount();
+      if (keys.size > 0) this.#changed([...keys]);
+    }
+  }
+
+  /** Whether there is an entry for this write, even a refused one. */
+  has(row: Row): boolean {
+    return this.#rows.has(nameOf(row));
+  }
+
+  /** Whether other tabs may be showing this entry. */
+  isAnnounced(row: Row): boolean {
+    return !this.#unannounced.has(row) && !this.deferred.has(row) && !this.#overflow.has(row);
+  }
+
+  /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
+  over(key: Key, set: DvvSet, rows = this.rowsOf(key)): DvvSet {
+    if (rows.length === 0) return set;
+    // Successive drafts cover each other, so going backwards skips nearly all of them.
+    const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
+    const shownAs = (row: Row) => recordOf(row.spared && !this.holds.isHeld(row) ? belowRival(row, set) : row);
+    return sync(
+      set,
+      rows.reduceRight((merged, row) => (isIn(merged, row) ? merged : sync(merged, shownAs(row))), EMPTY),
+    );
+  }
+
+  /** Adds an entry that this tab holds in place of `former`, and starts to save it. */
+  hold(row: Row, former?: Row): void {
+    const replaced = former === undefined ? [] : [former];
+    const name = nameOf(row);
+    const isAnnounced = former !== undefined && this.isAnnounced(former);
+    if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
+    if (!this.#makeRoom(row, () => replaced)) this.#overflow.add(row);
+    else if (!this.#unwritten.has(name) || !this.deferred.defer(row, former)) this.#saveDraft(row, isAnnounced);
+    this.holds.add(row);
+    this.#replace(row.key, replaced, row);
+  }
+
+  /**
+   * Adds a write that no node is known to have, or turns its draft into one. Resolves once the write would survive
+   * closing this tab.
+   */
+  async queue(row: Row, wasSent: boolean): Promise<void> {
+    const { key } = row;
+    if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
+      throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
+    // Older members do not tell a guest which buckets have a check, which may need the writes one by one.
+    const keepsSteps = row.origin !== undefined && row.file === undefined;
+    const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
+    const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));
+    const replacedBy = () => this.#replacedBy(row).filter((old) => old.operation !== row.operation && !isNeeded(old));
+    inherit(row, replacedBy());
+    const draft = this.find(key, row.operation);
+    const isDraft = draft?.state === "draft";
+    const [count, bytes] = this.has(row) ? [0, 0] : [1, bytesOf(row)];
+    this.#saving += count;
+    this.#bytes += bytes;
+    // A draft changes at once, because the sender may have it. Any other entry must not be sent before it is saved.
+    if (isDraft) this.amend(draft, row);
+    else this.#save(row);
+    try {
+      await this.#writer.flush(true);
+    } catch (error) {
+      const isInDoubt = wasSent || (error instanceof LostDatabaseError && error.mayTakeEffect);
+      throw new StorageError(
+        `No node is reachable, and this device could not save the write (${String(error)}). ` +
+          `${isInDoubt ? "The write may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
+          adviceAfter(error),
+      );
+    } finally {
+      this.#saving -= count;
+      this.#bytes -= bytes;
+    }
+    this.together(() => {
+      if (!isDraft) this.#move(row, [row]);
+      if (this.find(key, row.operation) === row) this.#replace(key, replacedBy());
+      if (this.rowsOf(key).length > STEPS_MAX || this.#excess(0, 0) !== undefined) this.#mergeSteps(key);
+    });
+  }
+
+  /** Adds or updates an entry whose write a node has stored. Nothing is lost if the device cannot save the entry. */
+  track(row: Row): void {
+    if (!this.#makeRoom(row)) return this.settle(row);
+    const replaced = this.#replacedBy(row).filter((old) => !isApart(old, row));
+    inherit(row, replaced);
+    const draft = this.#rows.get(nameOf(row));
+    // The call is about to resolve. If this page then crashed, the other tabs would not count the write.
+    if (draft !== undefined && !this.isAnnounced(draft) && row.state !== "kept")
+      this.#writer.announce([[nameOf(row), toDisk(row)]]);
+    this.#save(row, true);
+    this.#move(row, replaced);
+    // The disk must not keep the value of an entry that may no longer be sent.
+    if (row.write === undefined) this.#writer.flushSoon();
+  }
+
+  /** Puts `row` in the place of an entry, as a different form of the same write. */
+  amend(former: Row, row: Row): void {
+    if (row.holder !== undefined && this.holds.isOwn(former)) this.holds.add(row);
+    this.#save(row);
+    this.#move(row, [former]);
+    this.#writer.flushSoon();
+  }
+
+  /** Notes that the write may be sent from now on. Resolves when the disk has stored or rejected the stamp. */
+  stamp(row: Row, since: Generation): Promise<void> {
+    row.since = since;
+    if (this.#rows.get(nameOf(row)) !== row) return Promise.resolve();
+    this.#save(row);
+    // A disk that is full must not keep the outbox from being delivered, which is what makes room on it.
+    return this.#writer.flush(true).catch(() => undefined);
+  }
+
+  /** A `Restamped` for this entry, whose only attempt was refused. */
+  restamp(row: Row, since: Generation): boolean {
+    // The entry counts as unsent again, so that its own old actors are replaced, and its context is checked.
+    const isOld = hasBirthBelow(row.write, since);
+    void this.stamp(row, isOld ? UNSENT : since);
+    return !isOld;
+  }
+
+  /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
+  settle(row: Row): void {
+    this.deferred.onAcknowledged(row);
+    if (this.#byKey.has(row.key) || this.has(row)) this.#replace(row.key, this.#replacedBy(row));
+  }
+
+  /** The unsent entries that this one includes. */
+  stepsOf(row: Row, among = this.rowsOf(row.key)): Row[] {
+    const isStep = (old: Row) =>
+      old.key === row.key &&
+      !isStored(old) &&
+      old.file === undefined &&
+      !this.holds.isInCall(old) &&
+      includes(row, old);
+    return among.filter(isStep);
+  }
+
+  /** One refused entry replaces the earlier steps that it includes, unless `restore-retries.ts` needs them. */
+  refuse(row: Row, error: NonNullable<Row["refusal"]>, followsRestore = false): void {
+    const { message, reason, role, action, target, allowed, issues } = error;
+    const refusal = { message, reason, role, action, target, allowed, followsRestore, ...(issues && { issues }) };
+    const refused: Row = { ...released(row), state: "refused", refusal };
+    const steps = followsRestore ? [] : this.stepsOf(row, [...this.rowsOf(row.key), ...this.refused]);
+    inherit(refused, steps);
+    if (reason === "invalid")
+      for (const later of this.rowsOf(row.key)) if (includes(later, row)) this.builtOnRefused.add(later);
+    this.#save(refused);
+    // If the disk fails, it still has the unmarked entry, which the next visit sends again.
+    this.#writer.flush(true).catch(() => undefined);
+    this.#move(refused, [row, ...steps]);
+  }
+
+  remove(row: Row): void {
+    this.#replace(row.key, [row]);
+  }
+
+  /** Removes the entry of a call that has failed. The disk follows at once, or the next visit would send the write. */
+  withdraw(row: Row): void {
+    this.remove(row);
+    // A deferred draft may be the successor of this one.
+    this.deferred.saveAll();
+    this.#writer.flushSoon();
+  }
+
+  /** Leaves the entries that this tab holds to the other tabs, and to the next visit. */
+  close(): void {
+    this.deferred.saveAll();
+    this.#announce();
+    this.holds.end();
+  }
+
+  /** Counts a write that has no entry, such as a file that is still being read, until the result is called. */
+  countCall(): () => void {
+    let isCounted = true;
+    this.#calls++;
+    this.#recount();
+    return () => {
+      if (isCounted) this.#calls--;
+      isCounted = false;
+      this.#recount();
+    };
+  }
+
+  /** Returns the device entries that would delete the whole outbox. */
+  deletions(): DeviceEntry[] {
+    return [...this.#rows.keys()].map((name) => [name, undefined]);
+  }
+
+  /** Loads entries from the disk or from another tab. */
+  load(entries: readonly DeviceEntry[]): void {
+    // The entries of a tab whose lease has ended can be sent now.
+    const keys = new Set<Key>();
+    for (const ended of this.holds.load(entries))
+      for (const { key, holder } of this.#rows.values()) if (holder === ended) keys.add(key);
+    const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, SavedRow | undefined][];
+    const rows = saved.map(([name, row]) => [name, row && fromDisk(row)] as const);
+    for (const [name, row] of rows.sort((a, b) => (a[1]?.order ?? 0) - (b[1]?.order ?? 0))) {
+      const before = this.#rows.get(name);
+      // Another tab has sent the entry, or has stamped its only attempt again.
+      if (before !== undefined && row?.since !== undefined && row.since !== UNSENT && isSame(before, row))
+        before.since = before.since === UNSENT ? row.since : Math.max(before.since ?? 0, row.since);
+      // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
+      if (isSame(before, row) || this.#writer.isPending(name)) continue;
+      // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
+      if (before !== undefined && row?.holder !== undefined && this.holds.isOwn(before)) continue;
+      if (before !== undefined) this.#drop(before);
+      if (row !== undefined) this.#add(row);
+      const key = (row ?? before)?.key;
+      if (key !== undefined) keys.add(key);
+    }
+    this.#recount();
+    if (keys.size > 0) this.#changed([...keys]);
+  }
+
+  #recount(): void {
+    if (this.#changing === undefined) this.count.set(this.#counted + this.#calls);
+  }
+
+  #replacedBy(row: Row): Row[] {
+    const same = this.#rows.get(nameOf(row));
+    const rows = same?.refusal ? [same, ...this.rowsOf(row.key)] : this.rowsOf(row.key);
+    // Among the writes that nodes stored under their own dots, only the latest for each key is tracked.
+    return rows.filter((old) => old.operation === row.operation || !old.write || includes(row, old));
+  }
+
+  #replace(key: Key, old: readonly Row[], row?: Row): void {
+    if (old.length === 0 && row === undefined) return;
+    const wasAnnounced = old.some((each) => each.operation !== row?.operation && this.isAnnounced(each));
+    for (const each of old) {
+      const name = nameOf(each);
+      this.#drop(each);
+      if (each.operation === row?.operation) continue;
+      if (this.#unwritten.delete(name)) this.#writer.cancel(name);
+      else this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued" });
+    }
+    if (row !== undefined) this.#add(row);
+    // Other tabs must hear of the entries that remain before they hear of the removal, or they would count none.
+    if (wasAnnounced && this.#unannounced.size > 0) this.#announce();
+    this.#recount();
+    if (this.#changing === undefined) this.#changed([key]);
+    else this.#changing.add(key);
+  }
+
+  /** Adds an entry whose write may have had another state until now. */
+  #move(row: Row, old: readonly Row[]): void {
+    const from = this.#rows.get(nameOf(row))?.state ?? row.state;
+    if (from !== row.state && !NEXT_STATES[from].includes(row.state))
+      fail(`a ${from} entry cannot become ${row.state}`);
+    this.#replace(row.key, old, row);
+  }
+
+  #excess(rows: number, bytes: number): "entries" | "bytes" | undefined {
+    if (this.#rows.size - this.#overflow.size + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
+    return this.#bytes + bytes > OUTBOX_BYTES_MAX ? "bytes" : undefined;
+  }
+
+  #makeRoom(row: Row, replacedBy = () => this.#replacedBy(row)): boolean {
+    if (this.#excess(1, bytesOf(row)) === undefined) return true;
+    const excess = () => {
+      const replaced = replacedBy().filter((old) => !this.#overflow.has(old));
+      return this.#excess(
+        1 - replaced.length,
+        replaced.reduce((sum, old) => sum - bytesOf(old), bytesOf(row)),
+      );
+    };
+    let over = excess();
+    for (const old of over === undefined || this.#stored === 0 ? [] : this.#rows.values()) {
+      if (!isStored(old) || old.operation === row.operation) continue;
+      if (over === "entries") this.remove(old);
+      else if (old.write !== undefined) this.amend(old, asStored(old, false));
+      over = excess();
+      if (over === undefined) break;
+    }
+    return over === undefined;
+  }
+
+  /** Returns false if there is nothing to merge. */
+  #mergeAllSteps(): boolean {
+    if (this.#rows.size === this.#byKey.size) return false;
+    this.together(() => [...this.keys()].forEach((key) => this.#mergeSteps(key)));
+    return true;
+  }
+
+  /** A merged entry is released, because running its own function again would drop the changes of the other steps. */
+  #mergeSteps(key: Key): void {
+    const rows = this.rowsOf(key).filter(({ state, file }) => state === "queued" && file === undefined);
+    const steps: Row[] = [];
+    for (const [at, row] of rows.entries()) {
+      if (rows[at + 1] !== undefined && includes(rows[at + 1]!, row)) steps.push(row);
+      else if (steps.length > 0) {
+        const merged = released(row);
+        inherit(merged, steps);
+        this.#save(merged);
+        this.#replace(key, [...steps.splice(0), row], merged);
+      }
+    }
+  }
+
+  #saveDraft(row: Row, isAnnounced: boolean): void {
+    const name = nameOf(row);
+    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
+    if (!isAnnounced) this.#unannounced.add(row);
+    this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
+    this.#writer.flushSoon();
+  }
+
+  #save(row: Row, isOptional = false): void {
+    const name = nameOf(row);
+    this.deferred.delete(this.#rows.get(name)!);
+    this.#unwritten.delete(name);
+    // The earlier form of the entry must not be announced after this one.
+    this.#unannounced.delete(this.#rows.get(name)!);
+    this.#writer.set(name, { value: () => toDisk(row), isAnnounced: true, isOptional });
+  }
+
+  #announce(): void {
+    this.#cancelAnnouncing?.();
+    this.#cancelAnnouncing = undefined;
+    const entries = [...this.#unannounced].map((row): DeviceEntry => [nameOf(row), toDisk(row)]);
+    this.#unannounced.clear();
+    for (const [name] of entries) this.#unwritten.delete(name);
+    this.#writer.announce(entries);
+  }
+
+  #add(row: Row): void {
+    this.#rows.set(nameOf(row), row);
+    this.#lastOrder = Math.max(this.#lastOrder, row.order);
+    if (!this.#overflow.has(row)) this.#bytes += bytesOf(row);
+    if (row.state === "refused") return void this.refused.add(row);
+    const rows = [...this.rowsOf(row.key)];
+    let at = rows.length;
+    while (at > 0 && isBefore(row, rows[at - 1]!)) at--;
+    rows.splice(at, 0, row);
+    this.#byKey.set(row.key, rows);
+    this.#tally(rows, at, 1);
+  }
+
+  #drop(named: Row): void {
+    const row = this.#rows.get(nameOf(named));
+    if (row === undefined) return;
+    this.holds.delete(row);
+    this.deferred.delete(row);
+    this.#unannounced.delete(row);
+    this.#rows.delete(nameOf(row));
+    if (!this.#overflow.delete(row)) this.#bytes -= bytesOf(row);
+    if (this.refused.delete(row)) return;
+    const rows = [...this.rowsOf(row.key)];
+    const at = rows.indexOf(row);
+    this.#tally(rows, at, -1);
+    rows.splice(at, 1);
+    if (rows.length === 0) this.#byKey.delete(row.key);
+    else this.#byKey.set(row.key, rows);
+  }
+
+  /** Adds or subtracts what the entry at this place contributes to the counts. */
+  #tally(rows: readonly Row[], at: number, sign: number): void {
+    const [before, row, after] = [rows[at - 1], rows[at]!, rows[at + 1]];
+    this.#counted += sign * (countOf(before, row) + countOf(row, after) - countOf(before, after));
+    if (isStored(row)) this.#stored += sign;
+  }
+}
+
+function countOf(row: Row | undefined, next: Row | undefined): number {
+  return row === undefined || row.state === "kept" || (next?.state === "queued" && includes(next, row)) ? 0 : 1;
+}
+
+/** All tabs must agree on the order, or two of them could wait for each other. */
+function isBefore(a: Row, b: Row): boolean {
+  if (a.order !== b.order) return a.order < b.order;
+  return includes(b, a) || (!includes(a, b) && (a.holder ?? "") < (b.holder ?? ""));
+}
+
+function isSame(a: Row | undefined, b: Row | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const fields = ["state", "order", "holder", "guess", "clearsUntil", "sentAt"] as const;
+  return (
+    fields.every((field) => a[field] === b[field]) &&
+    a.refusal?.message === b.refusal?.message &&
+    a.refusal?.followsRestore === b.refusal?.followsRestore &&
+    String(a.spared) === String(b.spared) &&
+    a.write?.actor === b.write?.actor &&
+    String(a.steps?.map(({ actor }) => actor)) === String(b.steps?.map(({ actor }) => actor)) &&
+    a.file?.isUncut === b.file?.isUncut &&
+    clocksEqual(a.clock, b.clock)
+  );
+}

@@ -1,0 +1,430 @@
+/**
+ * The only code that sends outbox entries, whether their calls are waiting or have long resolved. A turn of a key reads
+ * it if necessary, plans the page's writes again (`drafts.ts`), sends the next batch (`batches.ts`), and acts on the
+ * answer. `lanes.ts` decides when a key gets a turn.
+ *
+ * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
+ * same entry, which is harmless.
+ *
+ * Invariants, which `#turn` and `#send` assert:
+ *
+ * 1. A key has one turn at a time, and so at most one request in flight.
+ * 2. An entry is sent only if `departure.ts` has given it a route.
+ * 3. An update is sent with its condition, so that it either builds on the key's latest value or runs again.
+ * 4. A write counts as reached, and leaves the outbox, only once another device has it. The exceptions are a cluster of
+ *    one device, and a quorum that the application has chosen.
+ */
+
+import type { BucketPutResult } from "../../api.ts";
+import { AssertionError, assert } from "../../base/assert.ts";
+import {
+  AccessError,
+  OperationReusedError,
+  OverloadedError,
+  TimedOutError,
+  TooManySiblingsError,
+  WriteTooOldError,
+} from "../../base/errors.ts";
+import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
+import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import { EMPTY, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { loanIn } from "../../host/driver/request-errors.ts";
+import { isAbsence, isComplete, keptGet, pause, pauseWhile } from "./kept-requests.ts";
+import { type Batch, Batches } from "./batches.ts";
+import { hasBirthBelow } from "./dated-bases.ts";
+import { hasOldActors } from "./dated-rows.ts";
+import type { Device } from "./device.ts";
+import type { Draft, Read, Wait } from "./draft.ts";
+import type { Drafts } from "./drafts.ts";
+import { HELD_MS_MAX } from "./holds.ts";
+import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
+import {
+  CLEARS_NOTHING,
+  type Row,
+  UNSENT,
+  asSolitary,
+  dotOf,
+  includes,
+  isConditional,
+  isStored,
+  needsRead,
+} from "./outbox-row.ts";
+import type { ReadOptions, Timed } from "./request-host.ts";
+import { RowRequests } from "./row-requests.ts";
+import { isCrowded } from "./stale-rows.ts";
+import { WaitingCalls } from "./waiting-calls.ts";
+
+/** A write that is rejected this often, although reads show no other version, does not fit into the key. */
+const REJECTIONS_MAX = 12;
+/** The random pause after a lost race grows by this much with each further loss, up to BACKOFF_MS_MAX. */
+const BACKOFF_MS: Millis = 25;
+const BACKOFF_MS_MAX: Millis = 750;
+
+export interface SenderHost extends LanesHost {
+  /** A random whole number from 0 to `bound` - 1. */
+  below(bound: number): number;
+}
+
+export class Sender {
+  readonly calls: WaitingCalls;
+  readonly requests: RowRequests;
+  readonly lanes: Lanes;
+  readonly #host: SenderHost;
+  readonly #device: Device;
+  readonly #drafts: Drafts;
+  readonly #batches: Batches;
+  readonly #inTurn = new Set<Key>();
+
+  constructor(host: SenderHost, device: Device, drafts: Drafts) {
+    this.#host = host;
+    this.#device = device;
+    this.#drafts = drafts;
+    this.#batches = new Batches(host, device, drafts);
+    this.calls = new WaitingCalls(host, device, drafts);
+    this.requests = new RowRequests(host, device);
+    const { calls, requests } = this;
+    this.lanes = new Lanes(host, { device, calls, requests, batches: this.#batches, turn: (lane) => this.#turn(lane) });
+  }
+
+  /** Hands a call's draft to the sender, and waits for its outcome. */
+  submit(draft: Draft, wait: Wait): Promise<BucketPutResult> {
+    const { key } = draft;
+    wait.signal?.throwIfAborted();
+    draft.become("ready");
+    const lane = this.lanes.onCall(key);
+    const outcome = this.calls.add(draft, wait, () => this.lanes.onAbort(lane));
+    // The request in flight is a retry after silence, so the call would only wait in vain.
+    if (lane.isStalled && lane.state === "sending") void this.#inTurnOfTabs(key, () => this.#release(key));
+    return outcome;
+  }
+
+  /** Makes one attempt to send a file's manifest, which `file-sending.ts` holds back until its chunks have left. */
+  async sendManifest(row: Row): Promise<void> {
+    const { outbox } = this.#device;
+    // An interrupted delete must read its key first. It spares later versions by their time, but members lower that of
+    // a guest whose clock is ahead.
+    const isInterrupted = (each: Row) =>
+      (each.clearsUntil ?? CLEARS_NOTHING) > CLEARS_NOTHING && !outbox.holds.isOwn(each);
+    for (const removal of outbox.rowsOf(row.key).filter(isInterrupted)) {
+      await pause(this.#host, outbox.holds.heldElsewhereMs(removal), this.#host.closed);
+      await this.#read(row.key, true);
+    }
+    const batch = { rows: [row], last: row, drafts: [], draft: undefined, departure: "any-node", waitMs: 0 } as const;
+    await this.lanes.aside(row.key, (lane) =>
+      this.#send(lane, batch).catch(async (error: unknown) => {
+        if (error instanceof TooManySiblingsError && row.lost) {
+          await this.#read(row.key, true);
+          if (outbox.find(row.key, row.operation) !== row) return;
+        }
+        if (error instanceof WriteTooOldError) this.requests.onTooOld(row, error);
+        if (!lane.request.signal.aborted) throw error;
+      }),
+    );
+  }
+
+  async #turn(lane: Lane): Promise<void> {
+    const [device, { key }] = [this.#device, lane];
+    if (device.cache.unread.has(key)) await device.loading(key, true);
+    if (this.calls.of(key).length > 0) await this.#awaitOthers(key);
+    if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
+      await this.requests.briefly(device.receipts.reviewer!.check(key));
+    await this.#inTurnOfTabs(key, async () => {
+      assert(!this.#inTurn.has(key), "a key has two turns at once");
+      this.#inTurn.add(key);
+      let batch: Batch | undefined;
+      try {
+        batch = await this.#plan(lane);
+        if (batch !== undefined) await this.#send(lane, batch);
+      } catch (error) {
+        if (error instanceof AssertionError) throw error;
+        if (!lane.request.signal.aborted) await this.#onFailure(lane, batch, error);
+      } finally {
+        this.#inTurn.delete(key);
+      }
+    });
+  }
+
+  /** Returns the batch to send. If the calls cannot get an answer now, ends their wait instead. */
+  async #plan(lane: Lane): Promise<Batch | undefined> {
+    const [device, drafts, { key }] = [this.#device, this.#drafts, lane];
+    const { contact, stamps } = device;
+    const isLive = this.#host.followed(key)?.isLive === true && !contact.missesServer;
+    this.calls.endTaken(key);
+    if (this.calls.of(key).length > 0) {
+      this.#host.guest()?.assertAllowed("write", key);
+      if (lane.isStalled || (contact.isCutOff && device.isUsable)) return this.#release(key);
+    }
+    drafts.rebase(key);
+    const isUnplanned = (draft: Draft) => draft.failure !== undefined && draft.base!.standing === "unknown";
+    const update = device.outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
+    const departure = update && this.#batches.departureOf(update);
+    // A read of the usual quorum can miss the version for which another replica keeps rejecting the update.
+    const readsAll = departure === "read-all" || (lane.rejected !== undefined && lane.rejections > 1);
+    const read =
+      departure === "read-all" || departure === "read-peers" || this.#needsRead(lane, isLive)
+        ? await this.#read(key, lane.isStalled || drafts.of(key).some(isUnplanned), readsAll)
+        : undefined;
+    const [first] = drafts.of(key).filter(({ state }) => state !== "paused");
+    if (first !== undefined && first.plan === undefined) return void (read && this.calls.endUnwritten(first));
+    const batch = this.#batches.next(key, lane);
+    if (batch === undefined || batch.waitMs > 0) return this.#release(key);
+    const { last, draft } = batch;
+    if (isStored(last)) return this.calls.of(key).length > 0 ? this.#release(key) : batch;
+    const replaces = (row: Row) => !isConditional(row) && includes(row, batch.rows[0]!);
+    const isRejected = last.operation === lane.rejected?.operation && isConditional(last);
+    const put = isRejected ? device.outbox.rowsOf(key).find(replaces) : undefined;
+    if (put !== undefined) return this.#giveWay(batch, put);
+    const isChecked = read === undefined ? isLive || draft?.state === "sent" : drafts.isAnswer(read);
+    // Only a queued entry gets new actors and a check of its context; see `dated-bases.ts`.
+    const hasOldBase = () =>
+      !(read?.reached ?? isLive) &&
+      !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
+      hasBirthBelow(last.write, stamps.floor);
+    const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
+    const hasPeers = read !== undefined && (read.report.answered.length > 1 || (read.reached && !contact.missesServer));
+    const mustWait = isOld || (batch.departure === "read-peers" && !hasPeers);
+    if (!mustWait && (isChecked || !(needsRead(last) || this.#mayOverfill(last))))
+      return batch.departure === "own-device" ? this.#lowerRank(batch) : batch;
+    this.#batches.backOff(last);
+    return this.#release(key);
+  }
+
+  /** The function of this update is about to be dropped, although devices that are closed may have a newer value. */
+  async #lowerRank(batch: Batch): Promise<Batch> {
+    const [{ outbox }, { rows, draft }] = [this.#device, batch];
+    const last = draft?.state === "sent" ? undefined : asSolitary(batch.last);
+    if (last === undefined) return batch;
+    if (draft !== undefined) draft.plan = { ...draft.plan!, operation: last.operation };
+    outbox.amend(batch.last, last);
+    // After a crash, the disk must not have the same dot under the former id.
+    await this.requests.briefly(this.#device.flush());
+    return { ...batch, rows: [...rows.slice(0, -1), last], last };
+  }
+
+  /** Updates that a put has replaced cannot run again. They are dropped once that put can no longer be withdrawn. */
+  #giveWay({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
+    const { outbox } = this.#device;
+    const replaced = rows.filter((row) => includes(put, row));
+    if (!outbox.holds.isInCall(put)) return void outbox.together(() => replaced.forEach((row) => outbox.remove(row)));
+    // The put may itself be waiting for their calls to end.
+    this.#batches.backOff(last);
+    return this.#release(last.key);
+  }
+
+  #needsRead(lane: Lane, isLive: boolean): boolean {
+    const [{ outbox }, { key, rejected }] = [this.#device, lane];
+    const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
+    // A call that would write nothing, or has thrown, may only have an outdated value.
+    if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
+    // An unanswered request is repeated as it is.
+    if (drafts.some(({ state }) => state === "sent")) return false;
+    if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
+    const isUnsure = (row: Row) => (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row));
+    if (outbox.rowsOf(key).some((row) => (needsRead(row) && isUnsure(row)) || this.#mayOverfill(row))) return true;
+    return drafts.some(
+      ({ isRead, terms: { reads } }) => !isRead && (reads === "always" || (reads === "if-unsure" && !isLive)),
+    );
+  }
+
+  /** A member on a silent link would accept its own update, so it must first hear from another node. */
+  #mayOverfill(row: Row): boolean {
+    return isCrowded(row) && !this.#device.contact.isLight;
+  }
+
+  /** Reads the key, and brings its entries up to date. */
+  async #read(key: Key, isPatient: boolean, readsAll = false): Promise<Read> {
+    const [device, drafts] = [this.#device, this.#drafts];
+    const [since, waiting] = [device.cache.tick, drafts.of(key)];
+    const get = (quorum: ReadOptions | undefined) =>
+      keptGet(this.#host, key, { ...this.#retriesOf(key), ...quorum }, !isPatient);
+    let got = await get(readsAll ? device.contact.readersAsked(key, true) : undefined);
+    // A larger quorum from the start would wait for a tab of this browser that has frozen.
+    const larger =
+      got.reached && !device.contact.speaksForCluster(got.report) && device.contact.readersAsked(key, false);
+    if (larger) got = await get(larger);
+    const [{ set }, report] = [got, device.reportOf(key, got)];
+    const reached = got.reached && device.contact.speaksForCluster(report);
+    const { stored } = device.over(key, set, isComplete({ reached, report }) ? since : undefined);
+    const read = { stored, reached, report };
+    drafts.onRead(key, read, waiting);
+    this.calls.endTaken(key);
+    return read;
+  }
+
+  async #send(lane: Lane, batch: Batch): Promise<void> {
+    const [host, device, { requests }] = [this.#host, this.#device, this];
+    const [{ outbox }, { key, request }, { last, draft }] = [device, lane, batch];
+    assert(batch.departure !== "wait", "an entry is sent although it has to wait");
+    lane.sending = last;
+    if (last.write === undefined) return requests.confirm(last, request.signal).then(() => this.#batches.backOff(last));
+    await requests.prepare(batch);
+    // The write supersedes the first results of later calls, which a crash would lose without their successors.
+    if (this.#drafts.takeUnsaved(key) && outbox.rowsOf(key).at(-1) !== last) await requests.briefly(device.flush());
+    if (batch.rows.some((row) => outbox.find(key, row.operation) !== row)) return;
+    // A call that has skipped its read relies on the condition instead.
+    const skipsRead = ({ isRead, terms, planner }: Draft) =>
+      !isRead && terms.reads !== "never" && planner !== undefined;
+    const isCreation = draft?.terms.kind === "create";
+    const presumes = batch.drafts.some((each) => each.terms.kind === draft?.terms.kind && skipsRead(each));
+    lane.isConditional = isConditional(last) || needsRead(last) || isCreation || presumes;
+    assert(lane.isConditional || batch.departure === "any-node", "an update is sent without its condition");
+    const clocks = batch.drafts.map(({ row }) => row!.clock);
+    for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
+    const sentAt = host.now();
+    const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
+    const answer = await requests.send(batch, { ...attempt, ...this.#retriesOf(key) });
+    // After a crash, `unspread` must still count a write that only this device's nodes have.
+    const { answered } = answer.report;
+    if (!device.contact.isReached(key, last.w, answered)) await requests.briefly(device.draftsSaved());
+    outbox.together(() => {
+      const result = requests.acknowledged(last, last.write!, answer);
+      const hasLeft = device.contact.hasOtherDevice(answered) || device.contact.countsNodes(key, last.w);
+      assert(hasLeft || !result.reached, "a write counts as reached although only this device has it");
+      for (const [at, each] of batch.drafts.entries())
+        this.calls.succeed(each, each === draft ? result : { ...result, clock: clocks[at]! });
+    });
+    // The entry remains if it was stored before, and still lacks its quorum.
+    if (isStored(last)) this.#batches.backOff(last);
+    this.lanes.onAnswer(lane, last, host.now() - sentAt);
+    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#skipReads(key);
+  }
+
+  #retriesOf(key: Key): Timed {
+    const onSilence = () => this.#drafts.of(key).forEach((draft) => (draft.isLate = true));
+    return { retryMs: this.#drafts.of(key)[0]?.caller?.retryMs, onSilence };
+  }
+
+  /** An answer has shown the waiting updates as much as a read would. */
+  #skipReads(key: Key): void {
+    for (const draft of this.#drafts.of(key))
+      if (draft.terms.kind === "update" && draft.terms.reads !== "always") draft.isRead = true;
+  }
+
+  /** `sent` is undefined if the turn has failed before it had a batch. */
+  async #onFailure(lane: Lane, sent: Batch | undefined, error: unknown): Promise<void> {
+    const [host, { outbox }, { key }] = [this.#host, this.#device, lane];
+    this.calls.endTaken(key);
+    const last = (sent ?? this.#batches.next(key, lane))?.last;
+    const row = last && outbox.find(key, last.operation);
+    // Without an answer, the drafts stay "sent", and the next turn repeats their request.
+    const isSilence = isAbsence(error) || error instanceof TimedOutError;
+    if ((isSilence || error instanceof OverloadedError) && this.#device.isUsable) {
+      if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
+      if (sent !== undefined && isStored(sent.last)) return;
+      this.lanes.onStall(lane, isSilence);
+      return this.#release(key);
+    }
+    // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
+    const { stamps, contact } = this.#device;
+    if (sent !== undefined && (stamps.isInDoubt(key, sent.last.operation) || contact.state !== "server"))
+      this.#drafts.onDoubt(sent.drafts, sent.last);
+    // A node has said no, so the drafts may change again.
+    for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
+    if (sent === undefined) {
+      for (const draft of this.calls.of(key).reverse()) this.calls.fail(draft, error);
+      // The entries go out unread, so that the members say whether the guest may write them.
+      if (error instanceof AccessError && this.#sendUnread(lane)) return;
+    } else if (error instanceof TooManySiblingsError && lane.isConditional && this.#onLostRace(lane, sent.last)) return;
+    else if (loanIn(error) === undefined) {
+      const isInvalid = error instanceof AccessError && error.reason === "invalid";
+      const isWaiting = sent.draft?.caller !== undefined;
+      // Tabs keep rejecting an update that fits only while this device's reads miss the version that they have, or
+      // while they have reserved the key for a write that is stuck on a link.
+      const isUninformed =
+        error instanceof TooManySiblingsError && this.#isUpdateThatFits(sent.last) && contact.state !== "server";
+      if (isUninformed || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
+        this.#batches.backOff(sent.last);
+        return this.#release(key);
+      }
+      // `Outbox.restamp` has found that the write needs new actors.
+      if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT) return this.#release(key);
+      // Single steps would be refused on this device, with an error that says that nothing was changed.
+      if (isWaiting && error instanceof AccessError && error.mayTakeEffect === true)
+        return sent.drafts.forEach((draft) => draft.caller && this.calls.fail(draft, error));
+      // Only single steps show which call is at fault, and a check may accept each of them.
+      if (sent.rows.length > 1 && (isWaiting || isInvalid) && lane.stepsUntil !== sent.last.order)
+        return void (lane.stepsUntil = sent.last.order);
+      if (isWaiting) return this.calls.fail(sent.draft, error);
+    }
+    if (row !== undefined && outbox.has(row)) await this.#onRefusal(row, error);
+  }
+
+  /** An update adds no sibling, so only the size of those that it leaves can keep it out of its key. */
+  #isUpdateThatFits({ key, spared, write }: Row): boolean {
+    if (spared === undefined) return false;
+    const bytes = [...this.#device.cache.get(key).siblings, write].reduce(
+      (sum, one) => sum + (one?.value?.length ?? 0),
+      0,
+    );
+    return spared.length === 0 || bytes <= SIBLING_BYTES_MAX[this.#host.guest() === undefined ? "member" : "guest"];
+  }
+
+  /** Returns false if the rejection cannot be due to a race. */
+  #onLostRace(lane: Lane, row: Row): boolean {
+    lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
+    lane.rejected = row;
+    lane.isStalled = false;
+    lane.resumesAt = this.#host.now() + this.#host.below(1 + Math.min(BACKOFF_MS * lane.losses++, BACKOFF_MS_MAX));
+    this.#skipReads(lane.key);
+    return lane.rejections < REJECTIONS_MAX;
+  }
+
+  /** Returns false if that has been tried. */
+  #sendUnread({ key, rejected }: Lane): boolean {
+    const { outbox } = this.#device;
+    const rows = outbox.rowsOf(key).filter((row) => row.state === "queued" && outbox.holds.isOwn(row));
+    for (const row of rows) outbox.amend(row, { ...row, holder: undefined });
+    const isDue = rows.length > 0 || outbox.rowsOf(key).some((row) => needsRead(row) && !outbox.holds.isHeld(row));
+    if (isDue) this.#drafts.stale.settle(key, EMPTY);
+    return isDue && rejected === undefined;
+  }
+
+  /** No caller waits for this entry. It becomes a refused write, or is reported once and retried. */
+  async #onRefusal(row: Row, error: unknown): Promise<void> {
+    const host = this.#host;
+    if (error instanceof WriteTooOldError)
+      return this.requests.onTooOld(row, error) ? host.undeliverable(row.key, error) : undefined;
+    // A restored profile has given the write other actors than the copy that has arrived.
+    if (error instanceof OperationReusedError && row.steps !== undefined) return this.#device.outbox.settle(row);
+    if (await host.guest()?.outbox.onFailure(row, error)) return;
+    const isPassing = isAbsence(error) || error instanceof AccessError || row.write === undefined;
+    if (!isPassing && this.#batches.setAside(row)) host.undeliverable(row.key, error as Error);
+    this.#batches.backOff(row);
+  }
+
+  /** Ends the wait of the key's calls. They first build on what other tabs have saved. */
+  async #release(key: Key): Promise<undefined> {
+    const waiting = this.calls.of(key);
+    if (waiting.length === 0) return;
+    if (waiting.some(({ terms }) => terms.reads !== "never")) await this.requests.briefly(this.#device.refresh(key));
+    this.#drafts.rebase(key, undefined, true);
+    await this.calls.release(key);
+  }
+
+  async #awaitOthers(key: Key): Promise<void> {
+    const [host, device] = [this.#host, this.#device];
+    if (device.contact.isCutOff) {
+      const isGuess = ({ row }: Draft) => row === undefined || needsRead(row);
+      const patienceMs = device.patienceMs(!this.calls.of(key).some(isGuess));
+      return pauseWhile(host, () => device.isOpen && device.contact.isCutOff, patienceMs);
+    }
+    if (device.linkingMs > 0) await pauseWhile(host, () => device.linkingMs > 0, device.linkingMs);
+    // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
+    const isReplaced = (old: Row) =>
+      !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));
+    // The call would otherwise resolve with `local`, and its caller would miss the check's answer.
+    const isBehind = (row = device.outbox.rowsOf(key).find((each) => !isStored(each))) =>
+      row !== undefined && this.#batches.order.mustWait(row);
+    const mustWait = () => device.isOpen && (isBehind() || device.callsElsewhere(key).some(isReplaced));
+    if (host.guest()) await pauseWhile(host, mustWait, HELD_MS_MAX);
+  }
+
+  /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */
+  #inTurnOfTabs(key: Key, work: () => Promise<void>): Promise<void> {
+    // While the tab has a link, the condition of an update does the same without a wait.
+    const needsTurn = ({ terms, caller, row }: Draft) =>
+      terms.kind === "update" && !caller!.isBulk && !(row?.spared && this.#device.contact.isLinked);
+    const hasUpdate = this.calls.of(key).some(needsTurn);
+    return hasUpdate ? this.#host.inTurnOfTabs(`update/${key}`, work) : work();
+  }
+}

@@ -1,0 +1,90 @@
+/** Tests updates of tabs that share an outbox with a hidden, a busy or an older tab. */
+
+import { expect, onTestFinished, test } from "vitest";
+import { MemoryDevice } from "../../host/driver/device-disk.ts";
+import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import * as version6 from "../../sim/older-builds/version-6.js";
+import { append, lists, sharedList } from "./testing/shared-list.ts";
+
+/** Nodes 1 and 2 are the tabs of a laptop, and 3 and 4 are other devices. */
+async function laptopAndOthers(old: readonly number[] = []) {
+  const [cluster, device, timers] = [new MemoryCluster("test"), new MemoryDevice(), { isThrottled: false }];
+  onTestFinished(() => cluster.close());
+  const { clock, hub } = cluster;
+  const hiddenClock = {
+    ...{ now: () => clock.now(), wall: () => clock.wall() },
+    after: (ms: number, work: () => void) => clock.after(timers.isThrottled && ms >= 2_000 ? 60_000 : ms, work),
+  };
+  cluster.buildOf = (n) => (old.includes(n) ? (version6 as never) : undefined);
+  cluster.partsOf = (n) =>
+    n > 2 ? {} : { zone: "laptop", device: device.disk(), clock: n === 2 ? hiddenClock : clock };
+  for (const n of [1, 2, 3, 4]) await cluster.open(n);
+  const add = (n: number, item: string) => clock.during(append(cluster.stores[n - 1]!, item));
+  await add(1, "start");
+  const cut = (tabs: readonly number[]) => {
+    hub.heal();
+    for (const tab of tabs) for (const other of [3, 4]) hub.cut(nodeId(tab), nodeId(other));
+    return clock.pass(15_000);
+  };
+  return {
+    timers,
+    clock,
+    add,
+    cut,
+    stored: async () => (await clock.during(lists(cluster.stores[2]!).get("a"))).values,
+  };
+}
+
+test("a hidden tab whose timers are too late to renew its lease still runs its update again", async () => {
+  const { timers, clock, add, cut, stored } = await laptopAndOthers();
+  await cut([1, 2]);
+  await add(3, "bob");
+  timers.isThrottled = true;
+  await add(2, "ada");
+  timers.isThrottled = false;
+  await cut([2]);
+  await cut([]);
+  await clock.pass(60_000);
+  expect(await stored()).toEqual([["start", "bob", "ada"]]);
+});
+
+test.each([[[3, 4]], [[1, 3]]])("an offline update runs again if the nodes %j are of 0.5.0", async (old) => {
+  const { add, cut, stored } = await laptopAndOthers(old);
+  await add(2, "online");
+  await cut([1, 2]);
+  await add(3, "bob");
+  await add(2, "ada");
+  await cut([]);
+  expect(await stored()).toEqual([["start", "online", "bob", "ada"]]);
+});
+
+test("a put keeps all updates of another tab that its live value has hidden", async () => {
+  const { cluster, ada, bob, stored, heal } = await sharedList({ role: "member", follows: false });
+  const second = await cluster.add({ sameBrowserAs: 1 });
+  await lists(second).get("a");
+  cluster.cut([1, 4]);
+  await cluster.pass(10_000);
+  await append(bob, "bob");
+  await Promise.all([append(second, "one"), append(second, "two")]);
+  await cluster.pass(1_000);
+  await lists(ada).put("a", ["put"]);
+  const live = lists(ada).live("a");
+  live.subscribe(() => undefined);
+  await cluster.pass(1_000);
+  expect(live.current).toEqual(["put"]);
+  await lists(ada).put("a", ["again"]);
+  await heal();
+  expect((await stored()).values.flat()).toEqual(expect.arrayContaining(["one", "two"]));
+});
+
+test("a closed tab's stale update does not hide a newer value in another tab", async () => {
+  const { cluster, ada, bob } = await sharedList({ role: "member" });
+  const second = await cluster.add({ sameBrowserAs: 1 });
+  await lists(second).get("a");
+  await append(bob, "bob");
+  await cluster.pass(1_000);
+  cluster.cut([1, 4]);
+  await Promise.allSettled([append(second, "stale"), second.close()]);
+  await cluster.pass(100);
+  expect(lists(ada).live().current[0]).toMatchObject({ value: ["bread", "bob"], conflict: true });
+});

@@ -1,0 +1,148 @@
+/**
+ * Settles the conditional outbox entries that no page can compute again, once a node has shown the key's record. If the
+ * key is as the entry assumed, the entry is sent as it is. Otherwise it becomes a conflict: a sibling that replaces
+ * nothing and ranks below the key's value.
+ *
+ * A guess is the result of an `update` or `create` that found nothing on the device. It has a common operation id
+ * (`OperationIds.common`) from the start, so every other write outranks it even if an older build sends it.
+ *
+ * A delete of an unknown key cannot tell the versions that were written before it from later ones, because the clocks
+ * of devices can be hours apart. Once its call has resolved it therefore removes nothing, and is reported. Only a call
+ * that a reload has interrupted is finished, within RESUMED_MS: it is then no different from a slow delete.
+ *
+ * Limits: a key gets conflicts up to CONFLICTS_MAX siblings or CONFLICT_BYTES_MAX. Further ones become refused writes.
+ */
+
+import { AccessError, KeyExistsError, UnseenValueError } from "../../base/errors.ts";
+import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { RequestReport } from "../../core/dynamo/protocol/message.ts";
+import { type DvvSet, type Sibling, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
+import type { RequestHost } from "./request-host.ts";
+import { writtenAt } from "../values/call-order.ts";
+import { isLiveAt, readableAt } from "../values/expiry.ts";
+import { inherit } from "./dated-rows.ts";
+import {
+  type Row,
+  dotOf,
+  includes,
+  isConditional,
+  isStale,
+  needsRead,
+  released,
+  widened,
+  withNewDot,
+} from "./outbox-row.ts";
+import type { Outbox } from "./outbox.ts";
+import { clockWithout, isCommon, isExpiry, newestOf, unseenBy } from "../values/version-order.ts";
+
+export const CONFLICTS_MAX = 16;
+const CONFLICT_BYTES_MAX = 2 * 2 ** 20;
+const RESUMED_MS: Millis = 60_000;
+
+export interface ReportingHost extends RequestHost {
+  undeliverable(key: Key, error: Error): void;
+}
+
+/** Whether the entry is an update of a key that should get no further conflict. */
+export const isCrowded = ({ spared = [] }: Row): boolean => spared.length + 1 >= CONFLICTS_MAX;
+
+export class StaleRows {
+  readonly #host: ReportingHost;
+  readonly #outbox: Outbox;
+  readonly #onConflict: (key: Key, stored: DvvSet) => void;
+
+  constructor(host: ReportingHost, outbox: Outbox, onConflict: (key: Key, stored: DvvSet) => void) {
+    this.#onConflict = onConflict;
+    this.#host = host;
+    this.#outbox = outbox;
+  }
+
+  settle(key: Key, real: DvvSet, report?: RequestReport): void {
+    const outbox = this.#outbox;
+    // The last step comes first, because its conflict includes the earlier ones.
+    for (const row of [...outbox.rowsOf(key)].reverse())
+      if (
+        (needsRead(row) || (isConditional(row) && isStale(row, real))) &&
+        !outbox.holds.isHeld(row) &&
+        outbox.has(row)
+      )
+        this.#settleRow(row, real, report);
+  }
+
+  /** Turns the entry into a conflict, and returns that. Every tab derives the same version from the entry. */
+  toConflict(row: Row, stored: DvvSet): Row {
+    const { siblings } = stored;
+    this.#onConflict(row.key, stored);
+    const operation = isCommon(row) ? row.operation : (this.#host.ids().common(row.operation) as OperationId);
+    const conflict: Row = {
+      ...withNewDot({ ...row, write: { ...row.write!, context: [] } }),
+      ...{ operation, guess: "conflict", spared: undefined, clearsUntil: undefined, madeAt: row.madeAt ?? row.at },
+      // Among versions with common ids, such as that of a `create`, readers show the latest.
+      at: Math.max(0, Math.min(row.at, ...siblings.filter(isCommon).map(({ at }) => at - 1))),
+    };
+    this.#outbox.amend(row, conflict);
+    const values = [
+      ...siblings,
+      ...this.#outbox.rowsOf(row.key).flatMap((each) => (each.guess === "conflict" && each.write) || []),
+    ];
+    const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+    if (values.length > CONFLICTS_MAX || bytes > CONFLICT_BYTES_MAX) {
+      const error = new AccessError(
+        `An update of ${JSON.stringify(row.key)} conflicts with another write, and the key has no room for more ` +
+          "conflicts. Its result stays in `refusedWrites`. Merge it with the key's `values`, and put that.",
+        { reason: "limit", action: "write", target: row.key },
+      );
+      this.#outbox.refuse(conflict, error);
+      this.#host.undeliverable(row.key, error);
+    }
+    this.#reportRemoval(row);
+    return conflict;
+  }
+
+  #settleRow(row: Row, real: DvvSet, report: RequestReport | undefined): void {
+    const [outbox, wall] = [this.#outbox, this.#host.wall()];
+    const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
+    // An earlier attempt has arrived, so only its acknowledgement is missing.
+    if (covers(real.clock, dotOf(row)))
+      return outbox.amend(row, row.guess && real.siblings.length > 1 ? { ...plain, guess: "conflict" } : plain);
+    const unseen = unseenBy(row.clock, real.siblings);
+    const beside = { ...plain, spared: unseen.map(({ operation }) => operation) };
+    // A write that was acknowledged once keeps its rank, unless another device's returning write had replaced it.
+    if (row.lost) return isWitnessed(real.clock, dotOf(row)) ? outbox.remove(row) : outbox.amend(row, beside);
+    if (!isConditional(row)) {
+      const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
+      const isLater = (one: Sibling) => {
+        const [datedAt, calledAt] = [writtenAt(report, one), row.clearsUntil!];
+        // A call in the future shows that the clock has been set back, so nothing recent is known to precede it.
+        return datedAt === undefined ? one.at > calledAt : datedAt >= calledAt || wall < calledAt;
+      };
+      const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || isLater(one)));
+      outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));
+      return spared.length > 0 ? this.#reportRemoval(row) : undefined;
+    }
+    // Unlike an update, a `create` does not write a key that was deleted.
+    const counts = (one: Sibling) => (row.guess === "change" ? isLiveAt(wall, one) : !isExpiry(readableAt(wall, one)));
+    if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
+    // The key still shows the value that the update was given, and has only gained conflicts.
+    if (row.guess === undefined && !unseen.includes(newestOf(real.siblings))) return outbox.amend(row, beside);
+    const others = outbox.rowsOf(row.key).filter((other) => other !== row);
+    const later = others.filter((other) => includes(other, row));
+    // A put or delete of this device replaces the entry, and is sent in its place.
+    if (later.some((other) => !isConditional(other))) return;
+    if (row.guess === "initial-merged" || (row.guess === "initial" && later.length > 0)) {
+      outbox.withdraw(row);
+      if (later.length === 0 && !real.siblings.some(({ operation }) => operation === row.operation))
+        this.#host.undeliverable(row.key, new KeyExistsError(row.key));
+      return;
+    }
+    const steps = others.filter((old) => isConditional(old) && !outbox.holds.isHeld(old) && includes(row, old));
+    inherit(row, steps);
+    this.toConflict(released(row), real);
+    for (const step of steps) outbox.remove(step);
+  }
+
+  #reportRemoval({ key, clearsUntil }: Row): void {
+    if (clearsUntil !== undefined) this.#host.undeliverable(key, new UnseenValueError(key));
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Creates a member's parts in a page: claims an identity for this tab, and creates its IndexedDB storage and its links.
+ * This is a lazy chunk, which only members load.
+ */
+
+import type { OpenStoreOptions } from "../../api.ts";
+import { cacheLimits } from "../../host/browser/cache-limits.ts";
+import { DeviceDatabase } from "../../host/browser/device-database.ts";
+import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";
+import { IndexedDbStorage, SCHEMA_BEFORE } from "../../host/browser/indexeddb-storage.ts";
+import { pageClock } from "../../host/browser/page-clock.ts";
+import { profileZone } from "../../host/browser/slots.ts";
+import { claimSlotOf } from "../../host/browser/spare-slots.ts";
+import { inTurnOfTabs } from "../../host/browser/turn-of-tabs.ts";
+import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { cutKeeperOf } from "../../host/driver/cut-keeper.ts";
+import { ABSENCE_MS_MAX, GuardedClock } from "../../host/driver/guarded-clock.ts";
+import { Journal } from "../../host/driver/journal.ts";
+import { onDemand } from "../../host/driver/on-demand.ts";
+import type { StoreParts } from "../store/parts.ts";
+import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
+import { type CloseBecause, type Opening, PageStore } from "./page-store.ts";
+import { reopeners } from "./reopeners.ts";
+import { random } from "../store/access/secret.ts";
+
+const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
+
+export async function memberOpening(
+  options: OpenStoreOptions,
+  secret: Uint8Array,
+  parameters: ClusterParameters,
+  closeBecause: CloseBecause,
+  before: NodeId | undefined,
+  spare?: Identity,
+): Promise<Opening> {
+  // Builds before protocol version 3 cannot open a database with a journal.
+  const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
+  const mayClaim = (node: NodeId): boolean => cutKeeperOf(options)?.mayClaim(node, false) ?? true;
+  // The zone is in another database, which opens meanwhile. An error is thrown below, and releases the identity.
+  const zone = Promise.resolve(options.zone ?? profileZone());
+  zone.catch(() => undefined);
+  const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version, mayClaim }));
+  // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
+  const openSpare = (slot: Identity) =>
+    PageStore.open(
+      (close) =>
+        memberOpening({ ...options, found: false, persist: false }, secret, parameters, close, undefined, slot),
+      undefined,
+    );
+  if (spare === undefined)
+    reopeners.set(options.cluster, () => claimSlotOf(options.cluster, "any").then((slot) => slot && openSpare(slot)));
+  try {
+    const database = new IndexedDbStorage({
+      databaseName: identity.databaseName,
+      storeId: identity.storeId,
+      version,
+      onClosed: (why) =>
+        closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
+      onWiped: () =>
+        closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
+    });
+    const parts: StoreParts = {
+      ...options,
+      node: identity.node,
+      invite: inviteOf(options),
+      ...cacheLimits(),
+      storage: new Journal(database, pageClock),
+      device: options.cache === false || spare ? undefined : new DeviceDatabase(options.cluster),
+      transport: transportOf(identity.node, options, secret, identity.nodeKey),
+      // A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps.
+      clock: new GuardedClock(pageClock, { toleranceMs: ABSENCE_MS_MAX }),
+      random,
+      zone: await zone,
+      expects: options.quorum,
+      // Without seeds, nodes cannot meet, so each node creates its own cluster and needs no claim.
+      ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
+      inTurnOfTabs,
+      isSpare: spare !== undefined,
+      spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, openSpare),
+      discard: () => discardIdentity(identity),
+      abandon: () => {
+        database.abandon();
+        void identity.release();
+      },
+      onClosed: () => identity.release(),
+    };
+    if (options.persist !== false) void askToPersist();
+    // If another tab took this page's node while the page was away, the new node joins the existing cluster.
+    const mayCreate = options.found === true && (before === undefined || before === identity.node);
+    return { parts, found: mayCreate ? parameters : undefined };
+  } catch (error) {
+    await identity.release();
+    throw error;
+  }
+}

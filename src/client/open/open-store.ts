@@ -1,0 +1,207 @@
+/**
+ * Opens a store in a page: checks the options, loads the code of its role, and creates the parts on which
+ * `page-store.ts` runs a node. If a step fails, everything opened before it is closed again.
+ */
+
+import type { GuestStoreOptions, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../../api.ts";
+import { toHex } from "../../base/bytes.ts";
+import { DeviceDatabase } from "../../host/browser/device-database.ts";
+import { preconnect } from "../../host/browser/late-transport.ts";
+import { lightId } from "../../host/browser/light-ids.ts";
+import { assertCluster, assertPage } from "../../host/browser/page-checks.ts";
+import { SAME_BROWSER } from "../../host/browser/signaling.ts";
+import { localSecret } from "../../host/browser/profile.ts";
+import { LIGHT_CANARY, validateCanaryInterval } from "../store/canary.ts";
+import {
+  type ClusterParameters,
+  configFault,
+  defaultConfig,
+  graceFault,
+  profileFault,
+  parametersFault,
+  parametersFrom,
+} from "../../core/dynamo/protocol/config.ts";
+import { WrongSecretError } from "../../base/errors.ts";
+import { loadLightClient, loadMember } from "../../host/driver/driver.ts";
+import { onDemand } from "../../host/driver/on-demand.ts";
+import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
+import { type MakeOpening, type Opening, PageStore } from "./page-store.ts";
+import { WATCHED_LOGIN, loginListeners } from "../store/access/page-logins.ts";
+import { addCourier } from "./couriers.ts";
+import { lightParts } from "./light-parts.ts";
+import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
+import { newCluster, parseSecret, random } from "../store/access/secret.ts";
+import { SharedStores } from "./shared-stores.ts";
+import { untilAborted } from "../../host/driver/until-aborted.ts";
+import { announce, announceOpening } from "./store-observers.ts";
+import type { StoreParts } from "../store/parts.ts";
+import type { TabringStore } from "../../store.ts";
+
+export { newCluster, parseSecret };
+
+const guestCode = onDemand("guests", () => import("./open-guest.ts"));
+const memberCode = onDemand("members", () => import("./open-member.ts"));
+
+const stores = new SharedStores<TabringStore>();
+
+/**
+ * Opens this tab's node of a cluster.
+ *
+ * ```ts
+ * const store = await openStore({ cluster: "my-app" });
+ * const notes = store.bucket<string>("notes");
+ * await notes.put("today", "buy milk");
+ * ```
+ *
+ * Resolves when the storage is open and the node has started looking for its cluster. Use `ready()` to wait until the
+ * node can serve requests.
+ *
+ * In Node, it opens a light client or a guest that stores nothing, and resolves only when that is ready. It then also
+ * rejects like `ready()`, for example with a `NobodyThereError` if no server can be reached.
+ *
+ * Rejects with:
+ * - an `InvalidArgumentError`, `InvalidClusterOptionsError`, `InvalidClusterError` or `WrongSecretError` if an option
+ *   is invalid;
+ * - an `InsecureContextError` or `StorageError` if this page cannot run a node, for example over plain HTTP;
+ * - an `AccessError` if `grant` yields no grant, or the login's own error if this browser has no earlier grant;
+ * - a `NotReadyError` if the code for a member, a light client or a guest cannot be loaded;
+ * - the abort reason if `signal` aborts.
+ */
+export function openStore(
+  options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions | LoginStoreOptions,
+): Promise<TabringStore>;
+// Programs that use `Parameters<typeof openStore>` get the last signature, and rely on its `secret` and `seeds`.
+export function openStore(options: OpenStoreOptions): Promise<TabringStore>;
+export async function openStore(
+  options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions | LoginStoreOptions,
+): Promise<TabringStore> {
+  return await announceOpening(openAnyRole(options));
+}
+
+async function openAnyRole(
+  options: OpenStoreOptions | LocalStoreOptions | GuestStoreOptions | LoginStoreOptions,
+): Promise<TabringStore> {
+  const own = openOptions(options);
+  if ("grant" in own) return openGuest(own);
+  const { cluster, light = false, signal } = own;
+  const isLocal = own.secret === undefined && own.seeds === undefined;
+  const withDefaults = isLocal
+    ? { found: !light, shared: true, ...own, secret: newCluster().secret, seeds: [SAME_BROWSER] }
+    : own;
+  assertSecret(withDefaults.secret);
+  const parameters = parseParameters(withDefaults);
+  assertPage();
+  return whilePreparing(withDefaults, light ? [loadLightClient] : [memberCode, loadMember], async () => {
+    const full = isLocal
+      ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
+      : withDefaults;
+    const name = JSON.stringify([cluster, full.secret, light, full.seal]);
+    return stores.open(name, () => openOwn(full, parameters).then(announce), full.shared === true, signal);
+  });
+}
+
+async function openGuest(given: GuestStoreOptions | LoginStoreOptions): Promise<TabringStore> {
+  const { signal, shared = false } = given;
+  // Until the login has named the cluster, any valid id will do.
+  const provisional = { ...given, cluster: given.cluster ?? "-", seeds: given.seeds ?? [], light: true };
+  parseParameters(provisional);
+  assertPage();
+  const seeds = given.seeds ?? [`${location.origin.replace("http", "ws")}/signal`];
+  const options = { ...given, seeds };
+  signal?.throwIfAborted();
+  return whilePreparing({ ...provisional, seeds }, [guestCode, loadLightClient], async () => {
+    const identifying = guestCode().then((code) => code.identifyGuest(options, loginListeners));
+    const identified = untilAborted(identifying, signal);
+    if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
+      for (const listener of loginListeners) listener(options.cluster, identified);
+    const { name, open } = await identified;
+    // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
+    if (options.persist !== false) void askToPersist();
+    return stores.open(name, () => open().then(announce), shared, signal);
+  });
+}
+
+/**
+ * Starts everything that `open` needs from the network at once, so that it takes one step: the role's chunks, the code
+ * for links, and the connections to the servers. Whoever needs a chunk later reports its failure.
+ */
+async function whilePreparing(
+  { cluster, seeds, signal, light }: Pick<OpenStoreOptions, "cluster" | "seeds" | "signal" | "light">,
+  chunks: readonly (() => Promise<unknown>)[],
+  open: () => Promise<TabringStore>,
+): Promise<TabringStore> {
+  if (signal?.aborted === true) return open();
+  for (const load of chunks) load().catch(() => {});
+  const closers = preconnect(cluster, seeds, light !== true);
+  try {
+    return await open();
+  } finally {
+    for (const closeUnused of closers) closeUnused();
+  }
+}
+
+export function assertSecret(secret: string): void {
+  if (parseSecret(secret) === undefined)
+    throw new WrongSecretError(
+      "The cluster's secret is missing or is not 32 bytes in base64url. Nothing was opened or sent. " +
+        "Ask for the whole invite link again.",
+    );
+}
+
+/** Throws if an option is out of range or contradicts another. Returns the parameters for creating the cluster. */
+export function parseParameters(options: Omit<OpenStoreOptions, "secret">): ClusterParameters {
+  const { seeds } = options;
+  const parameters = parametersFrom(options.quorum ?? {});
+  const fault =
+    parametersFault(parameters) ??
+    configFault({ capacity: options.capacity ?? 1, zone: options.zone ?? "default" }) ??
+    profileFault(options) ??
+    graceFault({
+      removeAfterMs: options.removeAfterMs ?? defaultConfig.removeAfterMs,
+      reapAfterMs: options.reapAfterMs ?? defaultConfig.reapAfterMs,
+    });
+  if (fault !== undefined)
+    throw new InvalidClusterOptionsError(`The options cannot be used: ${fault}. Nothing was opened.`);
+  if (options.light === true && (options.found === true || options.canaryMs !== undefined))
+    throw new InvalidClusterOptionsError(
+      options.found === true
+        ? "A light client stores nothing and cannot create a cluster. Nothing was opened. Omit `light` or `found`."
+        : `${LIGHT_CANARY}, so it cannot have a canary. Nothing was opened. Omit \`light\` or \`canaryMs\`.`,
+    );
+  if (seeds.includes(SAME_BROWSER) && seeds.length > 1)
+    throw new InvalidClusterOptionsError(
+      `"${SAME_BROWSER}" means that no server is used, but \`seeds\` has other entries. Nothing was opened. ` +
+        "Use it alone, or list only server addresses.",
+    );
+  const canaryFault = options.canaryMs === undefined ? undefined : validateCanaryInterval(options.canaryMs);
+  if (canaryFault !== undefined) throw new InvalidClusterOptionsError(`${canaryFault}. Nothing was opened.`);
+  assertCluster(options.cluster);
+  return parameters;
+}
+
+function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
+  const secret = parseSecret(options.secret)!;
+  if (options.light === true && options.cache === true && options.persist !== false) void askToPersist();
+  if (options.cache ?? options.light !== true)
+    addCourier(options.cluster, "secret", {
+      open: () => PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
+    });
+  const make: MakeOpening = async (closeBecause, before) =>
+    options.light === true
+      ? lightOpening(options, secret)
+      : (await memberCode()).memberOpening(options, secret, parameters, closeBecause, before);
+  return PageStore.open(make, options.canaryMs);
+}
+
+/** A light client gets a new node id each time it opens. */
+async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
+  const node = lightId(toHex(random(16)));
+  const parts: StoreParts = {
+    ...(await lightParts(options)),
+    node,
+    invite: inviteOf(options),
+    [options.cache === true ? "device" : "unusedDevice"]: new DeviceDatabase(options.cluster),
+    transport: transportOf(node, options, secret),
+  };
+  return { parts, found: undefined };
+}

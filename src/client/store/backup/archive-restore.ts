@@ -1,0 +1,155 @@
+/**
+ * Restores an archive. It verifies the whole archive and then writes it with ordinary puts, so it can be undone like
+ * any other write. Each put's operation id is derived from the archive, key and version, so running a restore twice
+ * duplicates nothing. `restored-key.ts` decides what happens to each key.
+ *
+ * Before it writes, it settles which persons the users of another cluster's archive are (`restored-persons.ts`).
+ *
+ * Tables (`table-restore.ts`) are created first and filled last, so that a conflicting table stops the restore at once,
+ * and full tables do not hold back the buckets.
+ *
+ * Limits: one partition, and all Yjs documents, in memory.
+ */
+
+import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../../api.ts";
+import { ArchiveError, ChangedArchiveError, InvalidKeyError, NoTableError } from "../../../base/errors.ts";
+import { isInBucket } from "../../../base/spellings.ts";
+import { EMPTY_LIST } from "../../../core/extensions/access/access-list.ts";
+import type { Key, Partition } from "../../../core/dynamo/protocol/identifiers.ts";
+import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
+import { callAside } from "../../../host/driver/request-errors.ts";
+import { RECEIPTS } from "../../values/reaction-receipts.ts";
+import type { ArchiveRecord } from "../../../host/wire/archive.ts";
+import { CANARY_BUCKET } from "../canary.ts";
+import type { StoreHost } from "../parts.ts";
+import { piecesOf, tableCode, verify } from "./archive-source.ts";
+import { restoreRoles } from "./archived-roles.ts";
+import { mergedByKey } from "./bulk-work.ts";
+import { KeyRestore, isClientKey } from "./key-restore.ts";
+import { addToDocument } from "./restored-document.ts";
+import { hasPerson, mentionsPerson, planPersons } from "./restored-persons.ts";
+import { partway } from "./rewritten-versions.ts";
+
+export async function restoreArchive(
+  host: StoreHost,
+  store: Pick<Store, "bucket" | "table" | "tables">,
+  source: ArchiveSource,
+  options: RestoreOptions,
+): Promise<RestoreReport> {
+  const { bucket, table } = options;
+  if (table !== undefined && (bucket ?? options.tables) !== undefined)
+    throw new InvalidArgumentError(
+      "The option `table` cannot be combined with `bucket` or `tables`. Nothing was restored. Make two calls.",
+    );
+  const rename = renamer(options);
+  let hasPersons = false;
+  const {
+    info: archive,
+    access,
+    hasReceipts,
+    tables: all,
+  } = await verify(source, options.signal, (record) => {
+    hasPersons ||= table === undefined && rename(record.key) !== undefined && hasPerson(record);
+  });
+  const isWanted = ({ name }: { readonly name: string }): boolean =>
+    table === undefined ? (options.tables ?? bucket === undefined) : name === table;
+  const wanted = all.filter(({ archived }) => isWanted(archived));
+  if (table !== undefined && wanted.length === 0)
+    throw new NoTableError(`The archive has no table ${JSON.stringify(table)}. Nothing was restored. Check the name.`);
+  const tables = wanted.length === 0 ? undefined : new (await tableCode()).TableRestore(host, wanted, options);
+  const wantsRoles = options.roles ?? (bucket ?? table) === undefined;
+  const list = access ?? EMPTY_LIST;
+  hasPersons ||= (wantsRoles && list.persons.length > 0) || wanted.some(({ items }) => items.some(mentionsPerson));
+  const {
+    record: recordPersons,
+    translateTo,
+    ...persons
+  } = hasPersons ? await planPersons({ host, store }, { cluster: archive.cluster, list }, options) : {};
+  const totals = { of: table === undefined ? archive.records : 0, ofItems: tables?.itemCount ?? 0 };
+  const showProgress = (items = 0): void =>
+    callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));
+  const keys = new KeyRestore(host, store, archive, { ...options, ...(translateTo && { translateTo }) }, showProgress);
+  const { counts, skipped, unfit } = keys;
+  await tables?.createTables();
+  let roles: RestoreReport["roles"] = [];
+  try {
+    await recordPersons?.();
+    // Receipts go first, or a server's reactions would take each restored key for a new one.
+    for (const isReceipt of table !== undefined ? [] : hasReceipts ? [true, false] : [false]) {
+      const targetOf = (key: Key) => (key.startsWith(RECEIPTS) === isReceipt ? rename(key) : undefined);
+      await restoreBuckets(source, archive, keys, targetOf, options.signal);
+    }
+    if (access !== undefined && wantsRoles) {
+      keys.hasBegun = true;
+      roles = await restoreRoles(host, access, options);
+    }
+    const restored = (await tables?.restoreItems(showProgress)) ?? [];
+    return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, ...persons, archive };
+  } catch (error) {
+    // The errors of tables and of a changed archive already say how far the restore got.
+    const isTold = error instanceof ArchiveError || /The restore is incomplete/.test(String(error));
+    if (isTold || !(keys.hasBegun || tables !== undefined)) throw error;
+    const sofar = `at least ${counts.written} keys were written`;
+    throw partway(error, `The restore is incomplete: ${sofar}. It is safe to run again.`);
+  }
+}
+
+/**
+ * Writes new versions rather than the archived records themselves. The archive's clocks may be older than a tombstone
+ * that has since been reaped, and its writers may belong to a cluster that no longer exists.
+ */
+async function restoreBuckets(
+  source: ArchiveSource,
+  verified: ArchiveManifestInfo,
+  keys: KeyRestore,
+  rename: ReturnType<typeof renamer>,
+  stop: AbortSignal | undefined,
+): Promise<void> {
+  // All entries for a key are in the same partition. Merge them before writing, because a later page may supersede a
+  // version from an earlier page.
+  let partition: Partition | undefined;
+  let entries: ArchiveRecord[] = [];
+  const documents = new Map<string, ArchiveRecord[]>();
+  const flush = async (): Promise<void> => {
+    const records = mergedByKey(entries).flatMap((record) => {
+      const target = rename(record.key);
+      const isOfDocument = target === record.key && addToDocument(documents, record);
+      return target === undefined || isOfDocument ? [] : [{ ...record, target }];
+    });
+    entries = [];
+    await keys.restoreKeys(records);
+  };
+  try {
+    for await (const piece of piecesOf(source, stop)) {
+      if (piece.kind === "head" && piece.head.id !== verified.id) throw new ChangedArchiveError(0);
+      if (piece.kind !== "records") continue;
+      if (piece.partition !== partition) await flush();
+      partition = piece.partition;
+      entries.push(...piece.records);
+    }
+  } catch (error) {
+    throw error instanceof ArchiveError ? new ChangedArchiveError(keys.counts.written) : error;
+  }
+  await flush();
+  for (const [document, records] of documents) await keys.restoreDocument(document, records);
+}
+
+/** Returns a function that maps an archived key to its target key, or to undefined if the key is to be skipped. */
+function renamer({ bucket, table, into }: RestoreOptions): (key: Key) => string | undefined {
+  if (into !== undefined && (bucket ?? table) === undefined)
+    throw new InvalidKeyError(
+      "The option `into` requires `bucket` or `table`, which says what to restore. Nothing was restored. Pass both.",
+    );
+  if (bucket !== undefined && into !== undefined && !isClientKey(`${into}/`))
+    throw new InvalidKeyError(
+      "The option `into` is a reserved name, too long for a key, or not valid Unicode. Nothing was restored. " +
+        "Choose another name.",
+    );
+  return (key) => {
+    // Each node has its own canary key, and the archive's roles are restored separately.
+    if (key.startsWith(`${CANARY_BUCKET}/`)) return undefined;
+    if (bucket === undefined) return key;
+    if (!isInBucket(key, bucket)) return undefined;
+    return into === undefined ? key : [into, ...key.split("/").slice(bucket.split("/").length)].join("/");
+  };
+}

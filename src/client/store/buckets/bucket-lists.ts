@@ -1,0 +1,389 @@
+/** The lists and live values of one bucket, built from the keys that its store follows (`followed-keys.ts`). */
+
+import type {
+  BucketOptions,
+  Entry,
+  ListOptions,
+  Listing,
+  Live,
+  LiveList,
+  LiveValue,
+  UnreadableEntry,
+} from "../../../api.ts";
+import { FollowLimitError, IncompleteListError } from "../../../base/errors.ts";
+import { listOptions } from "../call-options.ts";
+import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
+import { rejectOptions } from "../../../host/driver/arguments.ts";
+import { within } from "../../../host/driver/time-limit.ts";
+import { expiring } from "../../values/expiry.ts";
+import { LiveSource, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
+import { clockWithout } from "../../values/version-order.ts";
+import type { BucketHost } from "./bucket-host.ts";
+import { BurstPacer } from "./burst-pacer.ts";
+import type { Shown } from "./followed-keys.ts";
+import { limitReporter } from "./followed-prefixes.ts";
+import { formsOf, keyWithin } from "./key-forms.ts";
+import { ListedKeys, listOrder } from "./listed-keys.ts";
+import { SealError } from "./seal-error.ts";
+import { type VersionReader, hasGuestValue } from "./versions.ts";
+import { WeakValues } from "./weak-values.ts";
+
+const LOAD_AGAIN_MS = 5_000;
+const NO_VALUES = Object.freeze([]);
+
+export class BucketLists<Value> {
+  readonly #host: BucketHost;
+  readonly #name: string;
+  readonly #options: BucketOptions<Value>;
+  readonly #versions: VersionReader<Value>;
+  readonly #live = new WeakValues<Live<unknown>>();
+  /** An unchanged entry keeps its object identity, so that frameworks need not re-render it. */
+  readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
+  /** The values of keys that have no entry, because a concurrent delete is newer. */
+  readonly #behindDelete = new WeakMap<Shown, readonly Value[]>();
+  readonly #failures = new WeakMap<Shown, UnreadableEntry>();
+  #lastLogged = "";
+
+  constructor(host: BucketHost, name: string, options: BucketOptions<Value>, versions: VersionReader<Value>) {
+    this.#host = host;
+    this.#name = name;
+    this.#options = options;
+    this.#versions = versions;
+  }
+
+  async list(given: unknown): Promise<Listing<Value>> {
+    return this.#list(listOptions("list", given), (shown, unreadable) => this.#listEntry(shown, unreadable));
+  }
+
+  /** Lists the keys that have a value in any sibling, without decoding it. */
+  stored(prefix: string, signal: AbortSignal | undefined): Promise<Listing<Shown>> {
+    return this.#list({ prefix, ...(signal && { signal }) }, (shown) =>
+      shown.versions.some(({ value }) => value !== null)
+        ? { key: keyWithin(this.#name, shown.address), value: shown, at: 0, conflict: false }
+        : undefined,
+    );
+  }
+
+  async #list<Listed>(
+    { signal, ...options }: ListOptions & { readonly signal?: AbortSignal },
+    entryOf: (shown: Shown, unreadable: UnreadableEntry[]) => Entry<Listed> | undefined,
+  ): Promise<Listing<Listed>> {
+    const { seal } = this.#versions;
+    // Wait in the same way as writes do, so that the list includes the writes that were started before it.
+    if (seal) await within(this.#host, undefined, seal.load(), "its code to load");
+    signal?.throwIfAborted();
+    let wake = (): void => undefined;
+    const changed = (): void => wake();
+    const keys = this.#keysOf(options, changed);
+    signal?.addEventListener("abort", changed);
+    try {
+      for (;;) {
+        while (!keys.isSettled) {
+          await new Promise<void>((resolve) => (wake = resolve));
+          signal?.throwIfAborted();
+        }
+        this.#host.assertOpen();
+        if (keys.watched.refusal !== undefined) throw keys.watched.refusal;
+        const { windows, state, unreached, cutShort } = keys;
+        const limited = windows.find(({ isLimited }) => isLimited);
+        if (limited !== undefined) throw new FollowLimitError(limited.prefix);
+        const hasSomething =
+          windows.every(({ hasAnswers }) => hasAnswers) ||
+          this.#host.device.serves(`${this.#name}/` as Key, this.#options);
+        const isKept = this.#options.offline === "keep" && hasSomething;
+        // A bucket that is not kept offline counts nodes, as its reads do, so this device's tabs can form its quorum.
+        const hasQuorum = windows.every((window) => window.state === "live");
+        if (!hasQuorum && !isKept) throw new IncompleteListError(this.#name, unreached);
+        for (const window of windows) window.expire();
+        const unreadable: UnreadableEntry[] = [];
+        const entries = this.#page(keys, options, (shown) => entryOf(shown, unreadable));
+        const isWhole = entries.length === options.limit || cutShort === undefined;
+        if (isWhole || cutShort.isStuck) {
+          const failure = sealFailure(entries, unreadable, options);
+          if (failure !== undefined) throw failure;
+          return listing(entries, isWhole && state === "live", unreached, unreadable);
+        }
+        cutShort.widen();
+      }
+    } finally {
+      keys.watched.stop();
+      signal?.removeEventListener("abort", changed);
+    }
+  }
+
+  live(given: unknown, further: unknown): Live<unknown> {
+    // `keys.map(bucket.live)` passes the index as a second argument. A number is not treated as options.
+    rejectOptions("live", further);
+    if (typeof given === "string" || typeof given === "number")
+      return this.#live.of(`key ${given}`, () => this.#liveValue(given));
+    const options = listOptions("live", given);
+    const { prefix = "", after, limit, reverse = false } = options;
+    return this.#live.of(JSON.stringify([prefix, after, limit, reverse]), () => this.#liveList(options));
+  }
+
+  #liveValue(given: string | number): LiveValue<Value> {
+    const forms = formsOf(this.#name, given, this.#options.keys);
+    let entry: Entry<Value> | undefined;
+    let values: readonly Value[] = NO_VALUES;
+    const source: LiveSource<Value | undefined> = this.#source<Value | undefined>(undefined, () => {
+      const show = (): void => {
+        const [shown, before] = [key.shown(), entry];
+        entry = shown && this.#liveEntry(shown);
+        const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
+        const hidden = shown && this.#behindDelete.get(shown);
+        if (hidden) this.#markSeen(shown);
+        const next = entry ? (entry.values ?? [entry.value]) : (hidden ?? NO_VALUES);
+        const isSame = areSame(next, values);
+        if (!isSame) values = next;
+        const hasChanged = !isSame || entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
+        source.set(entry?.value, key.state(), hasChanged, error);
+        if (this.#host.closed.aborted) source.end();
+      };
+      const key = this.#host.followed.watchKey(forms, () => source.refresh(show));
+      show();
+      return key.stop;
+    });
+    // Reading `current` or `state` brings `entry` and `values` up to date.
+    const field = (name: keyof Entry<Value>) => ({
+      get: () => (source.current === undefined ? undefined : entry?.[name]),
+    });
+    const get = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : values);
+    const fields = { expiresAt: field("expiresAt"), author: field("author"), values: { get } };
+    return Object.defineProperties(source, fields) as typeof source & LiveValue<Value>;
+  }
+
+  #liveList(options: ListOptions): LiveList<Value> {
+    // Throws immediately if the prefix is invalid.
+    formsOf(this.#name, options.prefix ?? "", this.#options.keys);
+    // Listeners get a copy, which they may sort.
+    let before: readonly Entry<Value>[] = [];
+    let unreadable: readonly UnreadableEntry[] = [];
+    const source: LiveSource<readonly Entry<Value>[]> = this.#source<readonly Entry<Value>[]>([], () => {
+      let changed: Set<Key> | undefined;
+      const show = (): void => {
+        const refusal = this.#logged(keys.watched.refusal);
+        const failures = new Set<UnreadableEntry>();
+        const entryOf = (shown: Shown) => this.#liveEntry(shown, failures);
+        // Patching does not visit unchanged keys, so it would lose track of the unreadable ones.
+        const addresses = keys.windows.length === 1 && unreadable.length === 0 ? changed : undefined;
+        changed = refusal ? undefined : new Set();
+        const entries = refusal
+          ? []
+          : ((addresses && this.#patched(before, addresses, keys, options, entryOf)) ??
+            this.#page(keys, options, entryOf));
+        const isSame = areSame(entries, before) && areSame([...failures], unreadable);
+        if (!isSame) [before, unreadable] = [entries, [...failures]];
+        const error = refusal ?? sealFailure(entries, unreadable, options);
+        source.set(isSame ? source.current : [...entries], keys.state, false, error);
+        if (this.#host.closed.aborted) source.end();
+        else if (!refusal && entries.length !== options.limit) keys.cutShort?.widen();
+        reportLimit();
+      };
+      const keys = this.#keysOf(options, (addresses) => {
+        for (const address of addresses) changed?.add(address);
+        const isUrgent = keys.state !== state || this.#host.closed.aborted || this.#host.followed.isEdited(addresses);
+        state = keys.state;
+        source.refresh(show, pacer.defers(addresses.length) && !isUrgent);
+      });
+      let { state } = keys;
+      const pacer = new BurstPacer(this.#host, () => source.refresh(show));
+      const reportLimit = limitReporter(keys);
+      show();
+      return () => {
+        pacer.stop();
+        keys.watched.stop();
+      };
+    });
+    // Reading `current` brings `unreadable` up to date.
+    const get = () => source.current && (isSignedOut(this.#host.closed) ? [] : unreadable);
+    return Object.defineProperty(source, "unreadable", { get }) as typeof source & LiveList<Value>;
+  }
+
+  /** Creates a live source that, in a sealed bucket, starts once the cipher has loaded. */
+  #source<Current>(empty: Current, start: () => () => void): LiveSource<Current> {
+    const { seal } = this.#versions;
+    const source: LiveSource<Current> = new LiveSource(empty, "loading", () => {
+      if (seal === undefined || seal.cipher !== undefined) return start();
+      let stop: (() => void) | undefined;
+      let isStopped = false;
+      const load = async (): Promise<void> => {
+        await seal.load().catch((error: unknown) => source.set(empty, "offline", false, error as Error));
+        if (isStopped) return;
+        if (seal.cipher !== undefined || this.#host.closed.aborted) stop = start();
+        else stop = this.#host.after(LOAD_AGAIN_MS, () => void load());
+        // A listener may have unsubscribed when it received the first value.
+        if (isStopped) stop();
+      };
+      void load();
+      return () => {
+        isStopped = true;
+        stop?.();
+      };
+    });
+    return source.emptyOnSignOut(this.#host.closed, empty);
+  }
+
+  #logged(refusal: Error | undefined): Error | undefined {
+    if (refusal === undefined || refusal.message === this.#lastLogged) return refusal;
+    this.#lastLogged = refusal.message;
+    warnAside(this.#name, refusal);
+    return refusal;
+  }
+
+  #keysOf(options: ListOptions, changed: (keys: readonly Key[]) => void): ListedKeys {
+    return new ListedKeys(this.#host.followed, this.#name, this.#options.keys, options, changed);
+  }
+
+  /** Returns the addresses that belong to the list, in list order. */
+  #wanted(addresses: Iterable<Key>, { prefix = "", after, reverse }: ListOptions): Key[] {
+    const { all } = formsOf(this.#name, prefix, this.#options.keys);
+    const isAfter = (key: Key) => after === undefined || precedes(after, keyWithin(this.#name, key), reverse);
+    const wanted = [...addresses].filter((key) => isAfter(key) && all.some((form) => key.startsWith(form)));
+    return wanted.sort(listOrder(this.#name, reverse));
+  }
+
+  #page<Listed>(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Listed | undefined): Listed[] {
+    const entries: Listed[] = [];
+    let lastKey: string | undefined;
+    for (const address of this.#wanted(keys.addresses(), options)) {
+      const key = keyWithin(this.#name, address);
+      // A key that exists under two spellings of the bucket's name is listed once, with the value that a get returns.
+      const entry = key === lastKey ? undefined : entryOf(keys.shown(address)!);
+      if (entry === undefined) continue;
+      lastKey = key;
+      if (entries.push(entry) === options.limit) break;
+    }
+    return entries;
+  }
+
+  /**
+   * Updates the page after some keys have changed, without sorting the other keys again. Returns undefined if a full
+   * page has lost an entry, because the entry that should fill the gap is not in `before`.
+   */
+  #patched(
+    before: readonly Entry<Value>[],
+    changed: Set<Key>,
+    keys: ListedKeys,
+    options: ListOptions,
+    entryOf: (shown: Shown) => Entry<Value> | undefined,
+  ): Entry<Value>[] | undefined {
+    const { limit = Infinity, reverse } = options;
+    const entries: Entry<Value>[] = [];
+    let at = 0;
+    for (const address of this.#wanted(changed, options)) {
+      const key = keyWithin(this.#name, address);
+      while (at < before.length && precedes(before[at]!.key, key, reverse)) entries.push(before[at++]!);
+      // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
+      if (entries.length >= limit) break;
+      const shown = keys.shown(address);
+      const entry = shown && entryOf(shown);
+      if (entry !== undefined) entries.push(entry);
+      if (before[at]?.key !== key) continue;
+      if (entry === undefined && before.length === limit) return undefined;
+      at++;
+    }
+    return entries.concat(before.slice(at)).slice(0, limit);
+  }
+
+  /** An unreadable value must not end a live list, so it is omitted and its error is reported once. */
+  #liveEntry(shown: Shown, failures?: Set<UnreadableEntry>): Entry<Value> | undefined {
+    if (!this.#entries.has(shown))
+      try {
+        this.#entries.set(shown, this.#read(shown));
+      } catch (error) {
+        this.#entries.set(shown, undefined);
+        this.#failures.set(shown, this.#unreadable(shown, error));
+        if (this.#tolerates(shown) || error instanceof SealError) warnAside(shown.address, error);
+        else reportAside(error);
+      }
+    const failure = this.#failures.get(shown);
+    if (failure !== undefined) failures?.add(failure);
+    return this.#entries.get(shown);
+  }
+
+  /** Guests can write any bytes, so their values must not be able to make a whole list fail. */
+  #tolerates({ versions }: Shown): boolean {
+    return this.#options.unreadable === "report" || hasGuestValue(versions);
+  }
+
+  #listEntry(shown: Shown, unreadable: UnreadableEntry[]): Entry<Value> | undefined {
+    try {
+      return this.#read(shown);
+    } catch (error) {
+      if (!this.#tolerates(shown)) throw error;
+      unreadable.push(this.#unreadable(shown, error));
+      return undefined;
+    }
+  }
+
+  #unreadable({ address, versions, clock }: Shown, error: unknown): UnreadableEntry {
+    this.#host.conflicts.check(this.#versions, address, versions, clock);
+    // The caller learns of this value, so its next put must replace it. A sealed bucket's put checks the seal first.
+    if (this.#options.unreadable === "report" && clock.length > 0) this.#host.seen.add(address, clock);
+    return { key: keyWithin(this.#name, address), error: error as Error };
+  }
+
+  #markSeen(shown: Shown, except: Shown["versions"] = [], value?: Value): void {
+    const { address, versions } = shown;
+    const clock = this.#host.conflicts.check(this.#versions, address, versions, shown.clock, value);
+    if (this.#options.overwrites !== "seen" || clock.length === 0) return;
+    const unseen = except.flatMap(({ value, dots }) => (value && dots ? { dots } : []));
+    this.#host.seen.add(address, clockWithout(clock, unseen));
+  }
+
+  /** Undefined if the key is deleted. */
+  #read(shown: Shown): Entry<Value> | undefined {
+    const { address, versions, isLocal } = shown;
+    const { values, value, expiresAt, author } = this.#versions.read(address, versions);
+    const isHidden = value === undefined && values.length > 0;
+    if (isHidden) this.#behindDelete.set(shown, values);
+    // A list cannot show the values behind a delete, so the next put must not replace them.
+    this.#markSeen(shown, isHidden && this.#versions.showsNewest ? versions : [], value);
+    if (value === undefined) return undefined;
+    const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
+    const entry: Entry<Value> = {
+      key: keyWithin(this.#name, address),
+      value,
+      at,
+      conflict: values.length > 1,
+      ...expiring(expiresAt),
+      ...(author !== undefined && { author }),
+      ...(isLocal === true && { local: true }),
+    };
+    // A program that compares or serializes entries does not expect the siblings.
+    return entry.conflict ? Object.defineProperty(entry, "values", { value: values }) : entry;
+  }
+}
+
+/** The properties are not enumerable, so that the listing still equals a plain array of its entries. */
+function listing<Value>(
+  entries: Entry<Value>[],
+  complete: boolean,
+  unreached: readonly string[],
+  unreadable: readonly UnreadableEntry[],
+): Listing<Value> {
+  const properties = {
+    complete: { value: complete },
+    unreached: { value: complete ? [] : unreached },
+    unreadable: { value: unreadable },
+  };
+  return Object.defineProperties(entries, properties);
+}
+
+/** With the wrong sealing key, a bucket that only guests write must not look empty. */
+function sealFailure(
+  entries: readonly unknown[],
+  unreadable: readonly UnreadableEntry[],
+  { after }: ListOptions,
+): Error | undefined {
+  if (entries.length > 0 || after !== undefined) return undefined;
+  return unreadable.find(({ error }) => error instanceof SealError && error.reason !== "unsealed")?.error;
+}
+
+function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {
+  return a.length === b.length && a.every((item, i) => Object.is(item, b[i]));
+}
+
+function precedes(a: string, b: string, reverse: boolean | undefined): boolean {
+  return reverse === true ? a > b : a < b;
+}

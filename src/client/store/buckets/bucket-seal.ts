@@ -1,0 +1,32 @@
+/** Loads the cipher of a sealed bucket (`value-cipher.ts`). Codecs are synchronous, so calls wait for it beforehand. */
+
+import type { BucketOptions } from "../../../api.ts";
+import { onDemand } from "../../../host/driver/on-demand.ts";
+import type { ValueCipher } from "./value-cipher.ts";
+
+const cipherCode = onDemand("sealed buckets", () => import("./value-cipher.ts"));
+
+export interface BucketSeal {
+  /** Undefined until `load` has resolved. */
+  cipher?: ValueCipher;
+  /** Concurrent callers share one promise, so that they continue in order. After a failure, the next call retries. */
+  load(): Promise<void>;
+}
+
+/** Returns undefined for a bucket that is not sealed. */
+export function sealOf<Value>(cluster: string, { seal: key, sealedAs }: BucketOptions<Value>): BucketSeal | undefined {
+  if (key === undefined) return undefined;
+  let loading: Promise<void> | undefined;
+  const load = async (): Promise<void> => {
+    try {
+      seal.cipher = new (await cipherCode()).ValueCipher(key, sealedAs?.cluster ?? cluster, sealedAs?.bucket);
+    } catch (error) {
+      loading = undefined;
+      throw error;
+    }
+  };
+  const seal: BucketSeal = { load: () => (loading ??= load()) };
+  // Start now, because the page may be offline by its first call. That call reports a failure.
+  seal.load().catch(() => undefined);
+  return seal;
+}

@@ -1,0 +1,45 @@
+/**
+ * Paces the notifications of a live list during a burst of changes, such as an import or the pages of a long list. Each
+ * notification copies the list and usually renders it, so their cost would grow with the square of the burst.
+ */
+
+import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { RequestHost } from "../../offline/kept-requests.ts";
+
+/** A burst begins when the changed keys exceed the steady rate by BURST_KEYS. */
+const STEADY_KEYS_PER_MS = 0.1;
+const BURST_KEYS = 256;
+const PAUSE_MS: Millis = 250;
+
+export class BurstPacer {
+  readonly #host: Pick<RequestHost, "now" | "after">;
+  readonly #notify: () => void;
+  #excess = 0;
+  #changedAt: Millis = 0;
+  #cancel: (() => void) | undefined;
+
+  /** `notify` is called after a pause. */
+  constructor(host: Pick<RequestHost, "now" | "after">, notify: () => void) {
+    this.#host = host;
+    this.#notify = notify;
+  }
+
+  /** Counts changed keys. Returns true if their notification should wait for the end of a pause. */
+  defers(keys: number): boolean {
+    const now = this.#host.now();
+    const before = Math.max(0, this.#excess - (now - this.#changedAt) * STEADY_KEYS_PER_MS);
+    // The cap ends a burst within a pause of its last change, however large it was.
+    this.#excess = Math.min(before + keys, BURST_KEYS + PAUSE_MS * STEADY_KEYS_PER_MS);
+    this.#changedAt = now;
+    if (before <= BURST_KEYS) return false;
+    this.#cancel ??= this.#host.after(PAUSE_MS, () => {
+      this.#cancel = undefined;
+      this.#notify();
+    });
+    return true;
+  }
+
+  stop(): void {
+    this.#cancel?.();
+  }
+}

@@ -1,0 +1,113 @@
+/** Tests how writes without an outbox share requests. Times are those of the test cluster's virtual clock. */
+
+import { expect, test } from "vitest";
+import { check } from "../../bindings/checks/check.ts";
+import { add, counter } from "../../../crdt.ts";
+import { append, lists, sharedList } from "../../offline/testing/shared-list.ts";
+
+async function slowList(setup: Parameters<typeof sharedList>[0] = {}) {
+  const room = await sharedList({ role: "guest without a cache", ...setup });
+  let writes = 0;
+  room.server.on("trace", ({ note }) => void (note.what === "minted" && writes++));
+  room.cluster.throttle(1, { latencyMs: 100 });
+  return { ...room, hers: lists(room.ada), writes: () => writes };
+}
+
+const statusesOf = async (calls: Promise<unknown>[]) => (await Promise.allSettled(calls)).map(({ status }) => status);
+
+test.each([
+  [{ offline: "fail" }, 1],
+  [{ r: 1, w: 1 }, 2],
+] as const)("updates with %o take %i writes, and return their own values", async (options, count) => {
+  const { ada, writes } = await slowList({ role: "guest" });
+  const calls = [1, 2, 3, 4].map(() => ada.bucket<number>("cards", options).update("a", (n = 0) => n + 1));
+  expect([(await Promise.all(calls)).map(({ value }) => value), writes()]).toEqual([[1, 2, 3, 4], count]);
+});
+
+test("the racing updates of two stores each count once", async () => {
+  const { ada, bob, server, cluster, stored } = await slowList();
+  cluster.throttle(2, { latencyMs: 70 });
+  const calls = [];
+  for (let n = 0; n < 40; n++) {
+    const store = n % 2 === 0 ? ada : bob;
+    calls.push(append(store, `${n}`), store.bucket("votes", counter()).update("a", add(1)));
+    await cluster.pass(15);
+  }
+  await Promise.all(calls);
+  expect((await stored()).values.map((items) => [items.length, new Set(items).size])).toEqual([[41, 41]]);
+  expect((await server.bucket("votes", counter()).get("a")).value?.total).toBe(40);
+});
+
+test("puts, updates and deletes share a write, which keeps a value from after their calls", async () => {
+  const { ada, bob, hers, cluster, stored, writes } = await slowList();
+  const calls = [hers.put("a", ["1"]), hers.put("a", ["2"]), append(ada, "3"), hers.delete("a"), append(ada, "4")];
+  calls.push(hers.put("a", ["5"]));
+  await cluster.pass(10);
+  const results = await Promise.all([...calls, lists(bob).put("a", ["bob"])]);
+  expect([results[2], results[4]]).toMatchObject([{ value: ["2", "3"] }, { value: ["4"] }]);
+  expect([(await stored()).values.flat().sort(), writes()]).toEqual([["5", "bob"], 3]);
+});
+
+test("the context that a put returns does not cover a later put of the same request", async () => {
+  const { hers, stored } = await slowList();
+  const [, second] = await Promise.all(["1", "2", "3"].map((item) => hers.put("a", [item])));
+  await hers.put("a", ["4"], { context: second!.context });
+  expect((await stored()).values.flat().sort()).toEqual(["3", "4"]);
+});
+
+test("a read, another quorum, another signal or an operation id separates two puts", async () => {
+  const { hers, writes } = await slowList();
+  const put = (options = {}) => hers.put("a", [], options);
+  const { signal } = new AbortController();
+  const calls = [put(), put(), hers.get("a"), put(), put({ w: 1 }), put(), put({ signal })];
+  await Promise.all([...calls, put({ operation: "1".repeat(32) }), put()]);
+  expect(writes()).toBe(8);
+});
+
+test.each(["throws", "is refused"])("an update that %s fails alone", async (how) => {
+  const steps = check<string[]>({ allow: ({ value, previous }) => value!.length === previous!.length + 1 });
+  const { ada, hers, stored } = await slowList(how === "throws" ? {} : { checks: { lists: steps } });
+  const bad = (items: string[] = []) => (how === "throws" ? items.with(9, "") : items);
+  const calls = [append(ada, "1"), hers.update("a", bad), append(ada, "2"), append(ada, "3")];
+  expect(await statusesOf(calls)).toEqual(["fulfilled", "rejected", "fulfilled", "fulfilled"]);
+  expect((await stored()).values).toEqual([["bread", ..."123"]]);
+});
+
+test("each call times out by itself, and says whether it may take effect", async () => {
+  const { ada, cluster, stored } = await slowList();
+  const hers = ada.bucket<string[]>("lists", { offline: "fail" });
+  const calls: Promise<unknown>[] = [append(ada, "0")];
+  // The first call ends after 200 ms, and the shared request after 400 ms.
+  for (const [item, timeoutMs, pauseMs] of [
+    ["1", 50, 0],
+    ["2", 350, 150],
+    ["3", 350, 0],
+  ] as const) {
+    calls.push(hers.update("a", (items) => [...items!, item], { timeoutMs }).catch((error: unknown) => error));
+    await cluster.pass(pauseMs);
+  }
+  const value = ["bread", ..."023"];
+  expect(await Promise.all(calls)).toMatchObject([{}, { mayTakeEffect: false }, { mayTakeEffect: true }, { value }]);
+  expect((await stored()).values).toEqual([value]);
+});
+
+test.each([false, true])("a put behind an update replaces its result unless that has news (%s)", async (hasNews) => {
+  const { ada, bob, hers, stored } = await slowList();
+  await Promise.all([append(ada, "ada"), hers.put("a", ["fresh"]), hasNews && append(bob, "bob")]);
+  expect((await stored()).values.toSorted()).toEqual([...(hasNews ? [["bread", "bob", "ada"]] : []), ["fresh"]]);
+});
+
+test.each([false, true])("a delete behind an update removes its result unless that has news (%s)", async (hasNews) => {
+  const { ada, bob, hers, stored } = await slowList();
+  await Promise.all([append(ada, "ada"), hers.delete("a"), hasNews && append(bob, "bob")]);
+  expect((await stored()).values).toEqual(hasNews ? [["bread", "bob", "ada"]] : []);
+});
+
+test('with offline: "fail", a waiting delete keeps a value that was put after its call', async () => {
+  const { cluster, ada, bob, stored } = await slowList();
+  const strict = ada.bucket<string[]>("lists", { offline: "fail" });
+  const first = strict.put("a", ["ada"]);
+  await cluster.pass(1);
+  await Promise.all([first, strict.delete("a"), cluster.pass(10).then(() => lists(bob).put("a", ["bob"]))]);
+  expect((await stored()).values).toEqual([["bob"]]);
+});

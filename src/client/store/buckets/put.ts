@@ -1,0 +1,219 @@
+/** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
+
+import { BLANK } from "../../../base/blank.ts";
+import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
+import { parseOperation } from "../../../host/driver/request.ts";
+import type { Terms } from "../../offline/draft.ts";
+import { ROUNDING_MS, writtenAt } from "../../values/call-order.ts";
+import { clockWithout, unseenBy } from "../../values/version-order.ts";
+import type { KeyForms } from "./key-forms.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
+import { type BucketSteps, type Found, type Plan, type WriteCall, contextOf } from "./write-call.ts";
+
+/** The key of a larger value is read first, because a rejected write has to be sent again. */
+const PRESUMED_BYTES_MAX = 4_096;
+
+/** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
+const overwriting = new WeakSet<object>();
+
+/** When a version was written, relative to the call. A pushed version has no age, and is "unknown" until a read. */
+type Order = "before" | "after" | "unknown";
+
+/** What the page knew of one form of the key when it made the call. */
+interface Known {
+  readonly address: Key;
+  /** The versions that the write replaces. */
+  clock: Clock;
+  /** The write also replaces the versions that existed at the call, although the page had not seen them. */
+  readonly replacesUnseen: boolean;
+  readonly isLive: boolean;
+  readonly wasShownMissing: boolean;
+  /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
+  readonly isBehind: boolean;
+  value?: Uint8Array | null;
+  /** The versions that were found after the call, by operation id. */
+  orders?: Map<string, Order>;
+}
+
+/** Null for a delete. A bulk call passes an object that encodes its value on demand. */
+export type PutValue = Uint8Array | null | { readonly bytes: Uint8Array | null };
+
+export type CallTime = Readonly<Record<"wall" | "now", Millis>>;
+
+export class Put<Value> implements WriteCall {
+  readonly #steps: BucketSteps<Value>;
+  readonly #value: PutValue;
+  readonly #given: WriteOptions;
+  #options: Plan["options"] | undefined;
+  /** The time of the call by the wall clock, and by the monotonic clock. */
+  readonly #calledAt: Millis;
+  readonly #startedAt: Millis;
+  readonly #known: readonly Known[];
+
+  constructor(steps: BucketSteps<Value>, forms: KeyForms, value: PutValue, given: WriteOptions, called?: CallTime) {
+    const { host } = steps;
+    this.#steps = steps;
+    this.#value = value;
+    this.#given = given;
+    this.#calledAt = called?.wall ?? host.wall();
+    this.#startedAt = called?.now ?? host.now();
+    this.#known = forms.all.map((form) => this.#knownOf(form, host.hasTurns(forms.fresh)));
+  }
+
+  termsOf(address: Key): Terms {
+    const { isCallersId, context } = this.#asked;
+    const replacesEarlier = context === undefined && this.#replacesSeen;
+    const [steps, reads] = [this.#steps, context === undefined ? this.#readsOf(address) : "never"] as const;
+    const known = this.#knownAt(address);
+    return {
+      kind: "put",
+      isCallersId,
+      replacesEarlier,
+      isFinal: reads === "never" && !known.isBehind,
+      get reads() {
+        if (known.orders && [...known.orders.values()].includes("unknown")) return "always";
+        return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
+      },
+    };
+  }
+
+  plan(address: Key, found: Found): Plan {
+    const [{ host, versions, sealed }, asked, known] = [this.#steps, this.#asked, this.#knownAt(address)];
+    const isAtCall = known.value === undefined;
+    const value = (known.value ??= this.#plain && sealed(address, this.#plain));
+    if (asked.context !== undefined) return { value, options: asked };
+    host.conflicts.check(versions, address, found.siblings, found.clock);
+    // This throws before a value that cannot be unsealed is replaced, or gets a sibling under another key.
+    if (versions.seal) versions.unsealed(address, found.siblings);
+    if (asked.finds !== undefined) {
+      const read = versions.read(address, found.siblings);
+      asked.finds({
+        hasValue: read.value !== undefined,
+        isMissing: read.values.length === 0 && found.reached === true,
+      });
+    }
+    if (this.#replacesSeen && found.report)
+      known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
+    // An earlier update may have been given a value that the page did not have at this call. Its result then stays.
+    const given = host.seen.of(address)?.given;
+    const hadAll = !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at < this.#calledAt);
+    if (this.#replacesSeen && known.isBehind && hadAll)
+      known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
+    if (known.replacesUnseen) {
+      known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(address, known, found));
+      if (found.report && value) overwriting[found.clock.length > 0 ? "add" : "delete"](this.#steps);
+    }
+    // A retry must not remove what others have written since its first attempt.
+    const clock = (this.#deletesAll && host.operations.contextOf(address, asked.operation)) || known.clock;
+    // Where values are merged, a delete of a key that the device does not know must find the key's versions later.
+    const isBlind =
+      this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
+    const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
+    const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
+    return { value, options: { ...BLANK, ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
+  }
+
+  /** Made at first use, which keeps the random operation id out of the first step of a server's large `putMany`. */
+  get #asked(): Plan["options"] {
+    if (this.#options !== undefined) return this.#options;
+    const [{ host }, given] = [this.#steps, this.#given];
+    const operation = given.operation ?? host.newOperation();
+    return (this.#options = {
+      ...BLANK,
+      ...given,
+      operation: host.guest() ? host.ids().own(parseOperation(operation)) : operation,
+      isCallersId: given.operation !== undefined,
+    });
+  }
+
+  get #plain(): Uint8Array | null {
+    return this.#value !== null && "bytes" in this.#value ? this.#value.bytes : this.#value;
+  }
+
+  #knownAt(address: Key): Known {
+    return this.#known.find((known) => known.address === address)!;
+  }
+
+  get #deletesAll(): boolean {
+    return this.#value === null && this.#steps.deletesAll;
+  }
+
+  get #replacesSeen(): boolean {
+    return this.#deletesAll || this.#steps.overwrites === "seen";
+  }
+
+  /** Under last-write-wins the coordinator would also replace values that the seal has not been checked against. */
+  #isSealedLastWins(address: Key): boolean {
+    return this.#steps.versions.seal !== undefined && this.#steps.isLastWriteWins(address, this.#asked);
+  }
+
+  #knownOf(address: Key, isBehind: boolean): Known {
+    const { host } = this.#steps;
+    const seen = host.seen.of(address)?.clock;
+    const earlier = host.drafts.of(address).flatMap(({ row }) => (row?.state === "draft" ? row : []));
+    const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
+    const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
+    const followed = wantsAll ? host.followed.recordOf(address) : undefined;
+    const isLive = followed?.isLive === true;
+    const wasShownMissing = followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null);
+    // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
+    const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
+    return { address, clock, replacesUnseen: wantsAll && !isShown, isLive, wasShownMissing, isBehind };
+  }
+
+  /** The clock of a record that was found after the call, without the versions that may have been written since. */
+  #existedAtCall(address: Key, known: Known, found: Found): Clock {
+    const { offline, versions } = this.#steps;
+    if (offline !== "keep" && !(versions.showsNewest && known.isBehind)) return found.clock;
+    // Nodes may not know the ages, so after a silence the write replaces no more than it would offline.
+    if (versions.showsNewest && found.isLate === true) return known.clock;
+    const spared = unseenBy(known.clock, found.siblings).filter((one) => {
+      const order = known.orders?.get(one.operation) === "after" ? "after" : this.#orderOf(address, one, found);
+      (known.orders ??= new Map()).set(one.operation, order);
+      return order !== "before";
+    });
+    return clockWithout(found.clock, spared);
+  }
+
+  #orderOf(address: Key, version: Sibling, { report }: Found): Order {
+    const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
+    const { isLive, wasShownMissing, orders } = this.#knownAt(address);
+    const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
+    // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
+    const hadRead = wasShownMissing && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
+    if (hadRead && !isOwn && version.value !== null) return "after";
+    const datedAt = writtenAt(report, version);
+    if (datedAt !== undefined && !isOwn) {
+      // The wall clock may have been set back since the call.
+      const sinceCallMs = host.now() - this.#startedAt - ROUNDING_MS;
+      return datedAt < Math.min(calledAt, host.wall() - sinceCallMs) ? "before" : "after";
+    }
+    if (report === undefined && !isOwn) {
+      const followed = host.device.contact.isLinked ? host.followed.recordOf(address) : undefined;
+      const isPushed = followed?.set.siblings.some((one) => one.operation === operation) === true;
+      const isCachedSince = host.device.cache.savedAt(address) > calledAt;
+      if (isPushed || isCachedSince || orders?.get(operation) === "unknown") return "unknown";
+    }
+    // A date in the future comes from a fast clock, and means nothing unless an earlier write would have been shown.
+    if (at > host.wall() && !isLive) return "before";
+    // Another page's write from the very millisecond of the call cannot have been acknowledged before it.
+    return at < calledAt || (at === calledAt && isOwn) ? "before" : "after";
+  }
+
+  #readsOf(address: Key): Terms["reads"] {
+    const [{ host, versions, isLastWriteWins }, asked] = [this.#steps, this.#asked];
+    const [{ replacesUnseen, isBehind }, seen] = [this.#knownAt(address), host.seen.of(address)];
+    if (asked.finds !== undefined || (this.#replacesSeen && seen?.unplaced.length)) return "always";
+    // An earlier put has read the key since.
+    const isRead = isBehind && seen?.written.length && !this.#deletesAll;
+    if ((!replacesUnseen || isRead) && !versions.seal) return "never";
+    if (asked.isCallersId === true || isLastWriteWins(address, asked)) return "always";
+    const isProbablyNew =
+      (this.#plain?.length ?? Infinity) <= PRESUMED_BYTES_MAX &&
+      !host.device.knows(address) &&
+      host.device.contact.isEveryCopyComplete(address, undefined) &&
+      host.guest()?.followRefusal({ prefix: address, isOneKey: true }) === undefined;
+    return isProbablyNew ? "if-rejected" : "if-unsure";
+  }
+}

@@ -1,0 +1,226 @@
+/** `Bucket.update`: a write that is computed from the key's value, and again if that turns out to be another. */
+
+import type { BucketPutResult } from "../../../api.ts";
+import { BLANK } from "../../../base/blank.ts";
+import { bytesEqual } from "../../../base/bytes.ts";
+import { UnrepeatableUpdateError } from "../../../base/errors.ts";
+import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { Dot } from "../../../core/dynamo/replica/dvvset.ts";
+import type { Looked } from "../../offline/device-reads.ts";
+import { type Terms, Unrepeatable } from "../../offline/draft.ts";
+import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
+import { clockWithout, isCommon, unseenBy } from "../../values/version-order.ts";
+import type { Era } from "../../../reconcile/actor-ages.ts";
+import { encodeContext } from "../../../host/wire/context.ts";
+import {
+  CHANGE_AS_GUESS,
+  CHANGE_IS_BLIND,
+  CHANGE_ON_CALLED,
+  CHANGE_REMOVES,
+  CHANGE_REPLACES_SHOWN,
+  type Change,
+  type Runs,
+} from "../change-traits.ts";
+import { expiryOf } from "../../values/expiry.ts";
+import { CHANGE_INTENT } from "../extension-host.ts";
+import { borrowDot } from "./borrowed-dots.ts";
+import { NamedUpdate } from "./named-update.ts";
+import { CalledChange, type Repeated, repeatedChange } from "./repeated-change.ts";
+import type { WriteOptions } from "../../offline/request-host.ts";
+import { type BucketSteps, type Found, type Plan, type RequestOptions, type WriteCall, clockOf } from "./write-call.ts";
+
+/** One result of an update's change, and the record that it was computed from. */
+interface Attempt<Value> {
+  readonly address: Key;
+  readonly found: Found;
+  readonly isGuess: boolean;
+  readonly era: Era | undefined;
+  readonly value: Value;
+  readonly bytes: Uint8Array;
+  readonly operation: string;
+}
+
+export class Update<Value> implements WriteCall {
+  /** Set when the call ends. Its change may still run again. */
+  isOver = false;
+  readonly #steps: BucketSteps<Value>;
+  readonly #change: Change<Value>;
+  readonly #given: RequestOptions;
+  readonly #runs: Runs;
+  readonly #called: CalledChange<Value> | undefined;
+  #named: NamedUpdate<Value> | undefined;
+  /** Whether an earlier result has been sent without an answer. */
+  #isInDoubt = false;
+  #deadline: Millis | undefined;
+  #last: Attempt<Value> | undefined;
+  /** What an earlier attempt with the caller's operation id has written. */
+  #earlier: { readonly address: Key; readonly bytes: Uint8Array | null } | undefined;
+
+  constructor(steps: BucketSteps<Value>, change: Change<Value>, given: RequestOptions) {
+    this.#steps = steps;
+    this.#change = change;
+    this.#given = given;
+    this.#runs = steps.newRuns();
+    // The package's own functions describe their intent, and read nothing but their argument.
+    if (!(CHANGE_INTENT in change))
+      this.#called = new CalledChange(
+        change,
+        repeatedChange(() => !this.isOver, this.#runs.steps !== undefined),
+      );
+  }
+
+  /** See `CalledChange.onCalled`. */
+  onCalled(): void {
+    (this.#called?.onCalled ?? this.#change[CHANGE_ON_CALLED])?.();
+  }
+
+  /** The value that the call has written. `isDecoded` returns it as a read would, after the schema. */
+  valueWritten(isDecoded: boolean): Value {
+    if (this.#earlier === undefined && !isDecoded) return this.#last!.value;
+    const { address, bytes } = this.#earlier ?? this.#last!;
+    return this.#steps.versions.read(address, [{ value: bytes, at: 0, operation: "" }]).value!;
+  }
+
+  termsOf(address: Key): Terms {
+    const [change, runs] = [this.#change, this.#runs];
+    const isLastWins = this.#steps.isLastWriteWins(address, this.#given);
+    return {
+      kind: "update",
+      get reads() {
+        return isLastWins || runs.wantsRead?.() === true ? "always" : "if-unsure";
+      },
+      replacesShown: change[CHANGE_REMOVES] === true || change[CHANGE_REPLACES_SHOWN] === true,
+      checkpoint: () => {
+        const last = this.#last;
+        return () => void (this.#last = last);
+      },
+    };
+  }
+
+  plan(address: Key, found: Found, loan?: Dot): Plan | undefined {
+    const { host, versions } = this.#steps;
+    host.conflicts.check(versions, address, found.siblings, found.clock);
+    const made = this.#namedOf(address)?.attemptIn(found);
+    this.#earlier = made && { address, bytes: made.value };
+    if (made !== undefined) return undefined;
+    const { value: result, bytes, operation, isGuess } = this.#attemptOn(address, found, loan);
+    host.conflicts.onPlanned(versions, address, result);
+    const shown = versions.shown(found.siblings);
+    // A late run must not make a value permanent that has expired since the call.
+    if (shown.length > 0 || !this.isOver) this.#deadline = expiryOf(shown).expiresAt;
+    // The older sides of a conflict stay, unless the caller's context says that it has dealt with them.
+    const isHidden = ({ value }: Found["siblings"][number]) =>
+      value !== null && !(shown[0] && bytesEqual(shown[0].value!, value));
+    const hidden = versions.showsNewest
+      ? unseenBy(clockOf(address, this.#given.context), found.siblings.filter(isHidden))
+      : [];
+    const clock = clockWithout(found.clock, hidden);
+    const spared = unseenBy(clock, found.siblings);
+    const steps = this.#runs.steps?.();
+    const options: Plan["options"] = {
+      ...BLANK,
+      ...this.#given,
+      operation,
+      context:
+        (hidden.length === 0 && (found as Partial<Looked>).context) ||
+        encodeContext({ key: address, clock, first: host.self() }),
+      ...(loan && { actor: loan.actor }),
+      // The value keeps its deadline unless the caller gives `expiresMs`.
+      deadline: this.#deadline,
+      laterThan: Math.max(0, ...spared.map((one) => (isCommon(one) ? 0 : one.at))),
+      // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
+      // none.
+      ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
+      conditions: {
+        ...(versions.showsNewest && { spared: spared.map((one) => one.operation) }),
+        ...(isGuess && { guess: "change", clearsUntil: this.#change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
+        ...(steps?.length && { steps }),
+      },
+    };
+    return { value: bytes, options };
+  }
+
+  earlier(address: Key, got: Looked): Plan | BucketPutResult | undefined {
+    // The key's earlier calls have ended since the draft was planned, and one of them may have had the same id.
+    if (this.#named?.isUsed !== true) this.#named = undefined;
+    const earlier = this.#namedOf(address)?.earlier(got);
+    this.#earlier = earlier && { address, bytes: earlier.bytes };
+    return earlier?.outcome;
+  }
+
+  async borrow(address: Key, found: Found, asked: WriteOptions): Promise<Plan | undefined> {
+    const loan = await borrowDot(this.#steps.host, address, found.clock, this.#runs.joined?.() ?? 0, asked);
+    return loan && this.plan(address, found, loan);
+  }
+
+  record(_: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult> {
+    return this.#named?.record(() => this.#last, writing) ?? writing;
+  }
+
+  #namedOf(address: Key): NamedUpdate<Value> | undefined {
+    if (this.#given.operation === undefined || this.#named?.address === address) return this.#named;
+    return (this.#named = new NamedUpdate(this.#steps, address, this.#change, this.#given));
+  }
+
+  #attemptOn(address: Key, found: Found, loan: Dot | undefined): Attempt<Value> {
+    const { host, versions, encode, sealed } = this.#steps;
+    const [change, last, named, era] = [this.#change, this.#last, this.#named, this.#eraOf(found)];
+    const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
+    const isSame =
+      loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
+    if (isSame && last.isGuess === isGuess) return last;
+    this.#isInDoubt ||= last !== undefined && host.device.stamps.isInDoubt(last.address, last.operation);
+    const asGuess = change[CHANGE_AS_GUESS];
+    const isKept = isSame && asGuess === undefined;
+    const input = () => versions.read(address, found.siblings).value;
+    const run = (before: Value | undefined) => this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
+    const value = isKept ? last.value : this.#repeated(address, input, run);
+    const bytes = isKept ? last.bytes : sealed(address, encode(address, value));
+    // A change that ignores its argument would overwrite a value that nobody on this device has seen.
+    const isUnseen = (one: Found["siblings"][number]) => one.value !== null && !bytesEqual(one.value, bytes);
+    const wasBlind = this.isOver && last?.isGuess === true && last.found.siblings.length === 0;
+    if (wasBlind && bytesEqual(bytes, last.bytes) && found.siblings.some(isUnseen)) throw new Unrepeatable();
+    const guessId = () => (last === undefined && named?.guessId) || host.ids().common(host.newOperation());
+    const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    return (this.#last = { address, found, isGuess, era, value, bytes, operation });
+  }
+
+  #repeated(address: Key, ...[input, run]: Parameters<Repeated<Value>>): Value {
+    try {
+      return this.#called ? this.#called.run(input, run) : run(input());
+    } catch (error) {
+      // A binding that throws a subclass deals with the conflict itself.
+      if (this.isOver || (error as Error | undefined)?.constructor !== Unrepeatable) throw error;
+      throw new UnrepeatableUpdateError(address, this.#isInDoubt);
+    }
+  }
+
+  /** The outbox cannot give new actors to a sealed value, so its actors have no birth. */
+  #eraOf({ reached, report }: Found): Era | undefined {
+    const { host, versions } = this.#steps;
+    if (versions.seal !== undefined || this.#runs.steps === undefined) return undefined;
+    const { era } = host.device.stamps;
+    // Tabs that go on without the server pass their changes to each other, and cannot all give them new actors later.
+    if (era?.generation === 0 || host.device.contact.spreadsWithoutServer) return undefined;
+    const isComplete = reached === true && host.device.contact.hasServersCopy(report!);
+    return era === undefined ? { generation: 0, floor: 0 } : { ...BLANK, ...era, isComplete };
+  }
+
+  /** Whether the last run has the actors that a run in this era would have. */
+  #isSameEra(era: Era | undefined): boolean {
+    if (era?.isComplete === true && this.#runs.wantsRead?.() === true) return false;
+    return era?.generation === this.#last?.era?.generation && era?.floor === this.#last?.era?.floor;
+  }
+}
+
+/** A version's value can change, because it may have expired, or have got new actors in the outbox. */
+function isSameRecord({ siblings: a }: Found, { siblings: b }: Found): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ operation, value }, i) => {
+      const other = b[i]!;
+      if (operation !== other.operation) return false;
+      return value === other.value || (value !== null && other.value !== null && bytesEqual(value, other.value));
+    })
+  );
+}

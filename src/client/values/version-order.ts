@@ -1,0 +1,68 @@
+/** How the concurrent versions of a key rank, and which of them a clock covers. */
+
+import type { ReadSibling } from "../../api.ts";
+import { toHex, utf8Encode } from "../../base/bytes.ts";
+import { md5Of } from "../../base/md5.ts";
+import type { OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import { type Clock, type Sibling, covers } from "../../core/dynamo/replica/dvvset.ts";
+
+export type Version = Pick<ReadSibling, "at" | "value" | "expiresAt" | "author"> &
+  Partial<Pick<ReadSibling, "dots">> & { readonly operation: string };
+
+/** Derives half of an operation id (16 hexadecimal digits) from a hash of the arguments. */
+export function halfId(...facts: readonly unknown[]): string {
+  return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
+}
+
+/** The start of a common operation id; see `OperationIds.common`. */
+export const COMMON = "c0aa0a1d00000000";
+/** A guest's ids must start with its person, so its common ids have this marker in their second half. */
+export const GUEST_COMMON = "c0aa0a1d";
+
+export function isCommon({ operation }: Pick<Version, "operation">): boolean {
+  return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
+}
+
+/** The start of the id of an update that its own device has accepted without reaching another device. */
+export const SOLITARY = "50117a4700000000";
+
+export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY);
+
+/** Undefined if the update already ranks low, or has to outrank one of the versions that it spares. */
+export function solitaryIdOf(id: string, spared: readonly string[] | undefined): OperationId | undefined {
+  const isLow = (operation: string) => isCommon({ operation }) || isSolitary({ operation });
+  return isLow(id) || spared?.every(isLow) !== true ? undefined : ((SOLITARY + halfId(id)) as OperationId);
+}
+
+/** Whether this is an expired value, or the tombstone that a reader has put in its place. */
+export function isExpiry({ value, expiresAt, operation }: Version): boolean {
+  return value === null && (expiresAt !== undefined || isCommon({ operation }));
+}
+
+/**
+ * Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then solitary
+ * updates, then the rest. Builds before 0.6.0 count solitary updates among the rest.
+ */
+export function compareAge(a: Version, b: Version): number {
+  const rank = (one: Version) => (isCommon(one) ? (one.value === null ? 0 : 1) : isSolitary(one) ? 2 : 3);
+  return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
+}
+
+export function newestOf<One extends Version>(versions: readonly One[]): One {
+  return versions.reduce((best, version) => (compareAge(version, best) > 0 ? version : best));
+}
+
+/** The versions that a write with this context would leave in place. */
+export function unseenBy<One extends Pick<Sibling, "dots">>(context: Clock, versions: readonly One[]): One[] {
+  return versions.filter(({ dots }) => !dots.every((dot) => covers(context, dot)));
+}
+
+/** The clock, lowered so that it covers none of these versions. */
+export function clockWithout(clock: Clock, versions: readonly Pick<Sibling, "dots">[]): Clock {
+  if (versions.length === 0) return clock;
+  const spared = versions.flatMap(({ dots }) => dots);
+  return clock.flatMap(({ actor, counter }) => {
+    const lowest = Math.min(counter + 1, ...spared.flatMap((dot) => (dot.actor === actor ? dot.counter : [])));
+    return lowest > 1 ? [{ actor, counter: lowest - 1 }] : [];
+  });
+}

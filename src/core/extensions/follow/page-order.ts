@@ -1,0 +1,36 @@
+/** What `page-reader.ts` is asked for, and what it returns. */
+
+import type { Key } from "../../dynamo/protocol/identifiers.ts";
+import type { FollowRequest } from "../../dynamo/protocol/message.ts";
+import type { LogPosition } from "../../dynamo/repair/write-log.ts";
+import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
+import type { KeyWindow } from "./followed.ts";
+import type { PageRecords } from "./known-ranges.ts";
+import type { Change } from "./recent-changes.ts";
+
+export interface PageOrder {
+  readonly asked: FollowRequest;
+  readonly window: KeyWindow;
+  /** The keys to read, if the follower has asked only for changes. */
+  readonly changes: readonly Change[] | undefined;
+  /** Set if the page is for a light client, which takes it for the whole truth. */
+  readonly client?: {
+    /** Keys that belong to the window although the disk may lack them. */
+    readonly otherKeys: readonly Key[];
+    /** What to send for a key, given this node's record. */
+    recordOf(key: Key, own: DvvSet | undefined): DvvSet | undefined;
+  };
+}
+
+export interface PageRead {
+  readonly content: PageRecords;
+  /** The records that were read, including those that are not sent. */
+  readonly found: { count: number; bytes: number };
+  /** A corrupt record is left out. Another replica has an intact copy, and repair will restore this one. */
+  outcome: "whole" | "corrupt" | "failed";
+  next: string | undefined;
+  /** The position of the last change that is included, if there are more. */
+  upTo?: LogPosition | undefined;
+  /** The window's `limit`-th key, if a light client's first page has reached it. */
+  until?: Key;
+}

@@ -1,0 +1,189 @@
+/**
+ * Reads a page of a window from this node's records and hints. States of a page: listing its keys in the disk's index,
+ * unless they are given, and then reading their records.
+ *
+ * Limits: a page ends with `transferPageBytesMax` bytes, or as `SIZES` says. Records that are not sent, for example
+ * because the follower has them (`known-ranges.ts`), count only towards what the page may read.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import type { HintIndex } from "../../dynamo/handoff/hint-index.ts";
+import type { Completion, Environment } from "../../dynamo/protocol/environment.ts";
+import { KEY_BYTES_MAX, type Key, type Millis, type Ticket } from "../../dynamo/protocol/identifiers.ts";
+import type { LogPosition } from "../../dynamo/repair/write-log.ts";
+import { type DvvSet, isDeleted } from "../../dynamo/replica/dvvset.ts";
+import { recordBytes } from "../../dynamo/replica/record-size.ts";
+import type { Replica } from "../../dynamo/replica/replica.ts";
+import { type KeyRange, keysIn } from "../../dynamo/ring/key-range.ts";
+import type { KeyWindow } from "./followed.ts";
+import { PageRecords } from "./known-ranges.ts";
+import type { PageOrder, PageRead } from "./page-order.ts";
+
+/** Pages for light clients are larger, because their round trips are longer. */
+const SIZES = {
+  member: { records: 256, readKeys: 2_048, readFactor: 8 },
+  client: { records: 1_024, readKeys: 8_192, readFactor: 32 },
+};
+/** How many keys are listed or read at once, which bounds the work of one step. */
+const BATCH_KEYS = 256;
+/** How many records are read in the first batch, before their size is known. */
+const FIRST_READS = 8;
+/** A prefix followed by this string sorts after every key with that prefix. */
+const BEYOND_ALL = "\uffff".repeat(KEY_BYTES_MAX / 2);
+
+type PageReplica = Pick<Replica, "read" | "isDamaged">;
+
+export type NewPageReader = <Order extends PageOrder>(
+  ended: (order: Order, page: PageRead) => void,
+) => PageReader<Order>;
+
+interface Page<Order> extends PageRead {
+  readonly order: Order;
+  /** The key range requested from the disk. */
+  range?: KeyRange;
+  /** The keys still to be added, in order. */
+  unread: readonly { readonly key: Key; readonly position?: LogPosition }[];
+  /** How many of the `unread` keys are being read, and the results so far. */
+  reading: number;
+  readonly read: Map<Key, DvvSet | undefined>;
+  /** How many more keys that are not deleted fill the window. */
+  missing: number;
+}
+
+export class PageReader<Order extends PageOrder> {
+  readonly #env: Environment;
+  readonly #replica: PageReplica;
+  readonly #hints: HintIndex;
+  readonly #ended: (order: Order, page: PageRead) => void;
+  readonly pages = new Map<Ticket, Page<Order>>();
+  /** How many of the pages are of lists. */
+  lists = 0;
+  /** When the disk last answered, or was asked after a pause. */
+  progressAt: Millis = 0;
+
+  constructor(env: Environment, replica: PageReplica, hints: HintIndex, ended: (order: Order, page: PageRead) => void) {
+    this.#env = env;
+    this.#replica = replica;
+    this.#hints = hints;
+    this.#ended = ended;
+  }
+
+  start(order: Order): void {
+    const { asked, window, changes, client } = order;
+    const isFirst = changes === undefined && asked.after === "";
+    const page: Page<Order> = {
+      order,
+      content: new PageRecords(window, changes === undefined ? asked.known : undefined),
+      found: { count: 0, bytes: 0 },
+      outcome: "whole",
+      next: undefined,
+      unread: changes ?? (asked.isOneKey && asked.prefix !== "" ? [{ key: asked.prefix as Key }] : []),
+      reading: 0,
+      read: new Map(),
+      missing:
+        client !== undefined && isFirst && asked.window?.until === undefined ? (window.limit ?? Infinity) : Infinity,
+    };
+    const ticket = this.#env.nextTicket();
+    if (this.pages.size === 0) this.progressAt = this.#env.now;
+    this.pages.set(ticket, page);
+    if (!asked.isOneKey) this.lists++;
+    if (changes !== undefined || asked.isOneKey) this.#readOn(ticket, page);
+    else this.#list(ticket, page, asked.after);
+  }
+
+  onListed(ticket: Ticket, listed: readonly Key[]): void {
+    const page = this.pages.get(ticket);
+    if (page?.range === undefined) return;
+    this.progressAt = this.#env.now;
+    const keys = keysIn(page.range, [...listed, ...this.#hints.keys(), ...(page.order.client?.otherKeys ?? [])]);
+    page.unread = keys.map((key) => ({ key }));
+    page.next = keys[page.range.countMax - 1];
+    this.#readOn(ticket, page);
+  }
+
+  /** Handles the result of reading a key: its record joined with its hints. */
+  onCompletion(completion: Completion): void {
+    const { origin, key } = completion;
+    const page = origin.kind === "follow" ? this.pages.get(origin.ticket) : undefined;
+    if (origin.kind !== "follow" || page === undefined || completion.kind !== "read") return;
+    if (completion.outcome === "failed") {
+      if (!this.#replica.isDamaged(key)) return void this.onFailed(origin.ticket);
+      page.outcome = "corrupt";
+    }
+    page.read.set(key, completion.outcome === "found" ? completion.set : undefined);
+    if (page.read.size < page.reading) return;
+    this.progressAt = this.#env.now;
+    this.#readOn(origin.ticket, page);
+  }
+
+  onFailed(ticket: Ticket): boolean {
+    const page = this.pages.get(ticket);
+    if (page !== undefined) this.#end(ticket, { ...page, outcome: "failed" });
+    return page !== undefined;
+  }
+
+  #list(ticket: Ticket, page: Page<Order>, after: string): void {
+    const { asked, window, client } = page.order;
+    const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
+    page.reading = 0;
+    page.range = rangeOf(window, after, isCompared ? SIZES.member.readKeys : BATCH_KEYS);
+    this.#env.emit({ kind: "list-keys", ticket, range: page.range });
+  }
+
+  /** Adds the records just read to the page, then reads as many more keys as are likely to fit. */
+  #readOn(ticket: Ticket, page: Page<Order>): void {
+    const { transferPageBytesMax } = this.#env.config;
+    const { content, found, order } = page;
+    const size = SIZES[order.client === undefined ? "member" : "client"];
+    const isFull = () =>
+      content.records.length >= size.records ||
+      found.count >= size.readKeys ||
+      Math.max(content.bytes, found.bytes / size.readFactor) >= transferPageBytesMax;
+    for (const [i, { key, position }] of page.unread.slice(0, page.reading).entries()) {
+      const end = content.endBefore(key);
+      if (end !== undefined) return this.#end(ticket, { ...page, next: end });
+      const own = page.read.get(key);
+      if (own !== undefined) {
+        found.count++;
+        found.bytes += recordBytes(own);
+      }
+      const set = order.client === undefined ? own : order.client.recordOf(key, own);
+      if (set !== undefined) content.add(key, set);
+      if (set !== undefined && !isDeleted(set) && --page.missing === 0)
+        return this.#end(ticket, { ...page, next: undefined, until: key });
+      if (isFull() && i < page.unread.length - 1)
+        return this.#end(ticket, { ...page, next: position === undefined ? key : "", upTo: position });
+    }
+    page.unread = page.unread.slice(page.reading);
+    if (page.unread.length === 0) {
+      const goesOn = order.client !== undefined && page.next !== undefined && !isFull();
+      return goesOn ? this.#list(ticket, page, page.next!) : this.#end(ticket, page);
+    }
+    const fitting = Math.ceil(((transferPageBytesMax - content.bytes) * found.count) / Math.max(1, found.bytes));
+    const count = Math.min(fitting || FIRST_READS, BATCH_KEYS, size.records - content.records.length);
+    const keys = page.unread.slice(0, count);
+    page.reading = keys.length;
+    page.read.clear();
+    for (const { key } of keys) this.#replica.read(key, { kind: "follow", ticket, key });
+  }
+
+  #end(ticket: Ticket, page: Page<Order>): void {
+    const wasOpen = this.pages.delete(ticket);
+    assert(wasOpen, "a follow page ended twice");
+    if (!page.order.asked.isOneKey) this.lists--;
+    this.#ended(page.order, page);
+  }
+}
+
+/** The key range of the page after the key `last`, or of the first page if `last` is empty. */
+function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string, keysMax: number): KeyRange {
+  const start = last || after;
+  // No key lies between a key and the same key followed by U+0000.
+  const lowest = (reverse ? until : start && `${start}\0`) ?? "";
+  const end = prefix + BEYOND_ALL;
+  const highest = (reverse ? start : until && `${until}\0`) ?? end;
+  // A window with a small limit needs a second page only if it ran into deleted keys, and there may be many of those,
+  // so later pages are full size.
+  const countMax = Math.min(keysMax, last === "" ? (limit ?? Infinity) : Infinity);
+  return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
+}

@@ -1,0 +1,757 @@
+/**
+ * A node's disk in the browser. Each identity has one IndexedDB database that holds the identity, records, hints and
+ * membership, so that they can only be lost together. Access it through a `Journal`, which knows the latest writes.
+ *
+ * States: new, open, then one of three final states: closed; displaced (another tab is upgrading or deleting the
+ * database); wiped (the browser deleted the data). If the browser drops the connection, calls queue in order while the
+ * database is reopened. Closing flushes.
+ *
+ * Limits: 1,024 concurrent calls. Opening times out after 10 s, a transaction after 30 s.
+ */
+
+import { openDB, unwrap, type DBSchema, type IDBPDatabase } from "idb";
+import { StorageError } from "../../base/errors.ts";
+import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
+import { closedError } from "../driver/group-commit.ts";
+import { DiskFullError } from "../driver/journal.ts";
+import { STORE_NAMES } from "../driver/memory-storage.ts";
+import {
+  type BodySpan,
+  type Durability,
+  type NumberedRow,
+  type RowStorage,
+  STORAGE_ROW,
+  type ScanPage,
+  type ScanRange,
+  type StorageRead,
+  type StorageWrite,
+  type StoreName,
+} from "../driver/ports.ts";
+import { asError } from "../driver/request-errors.ts";
+import { IndexedRecords } from "./indexed-records.ts";
+import { KeyFilter } from "./key-filter.ts";
+import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-index.ts";
+import { deadline, pageClock } from "./page-clock.ts";
+
+const SCHEMA_VERSION = 5;
+/**
+ * The last schema without a journal. Builds of protocol version 2 refuse any later schema, so they cannot overlook
+ * journal entries.
+ */
+export const SCHEMA_BEFORE = 3;
+/**
+ * Journal entries (rows) are split into pieces, stored under `number * PIECES_MAX + piece`. Chromium moves a value of
+ * 64 KiB or more into its own file, which is slow and can be lost independently of the database.
+ */
+const PIECE_BYTES = 64_000;
+const PIECES_MAX = 65_536;
+/** The object stores for the headers and the payloads (bodies) of journal entries. */
+const ROW_STORES = ["journal", "bodies"] as const;
+/**
+ * The key of an empty entry that always sorts first in each store. In Chromium's LevelDB, a delete or scan reads on
+ * until the first entry of the next store. Without a sentinel there, it has to skip every recently deleted entry.
+ */
+const SENTINEL = -1;
+const OPEN_TIMEOUT_MS = 10_000;
+const TRANSACTION_TIMEOUT_MS = 30_000;
+const CALLS_MAX = 1_024;
+/** Entries in the first page of a scan, before the size of the values is known, and in the largest page. */
+const SCAN_PAGE_FIRST = 8;
+const SCAN_PAGE_MAX = 256;
+
+/** The value of the key `node` in the `identity` store. */
+export interface StoredIdentity {
+  /** The source of the node id: an HMAC key, or the public half of an Ed25519 pair if an older build made it. */
+  readonly publicKey: CryptoKey;
+}
+
+/** The object stores of a node's database. The stores of the `Storage` port hold bytes under out-of-line keys. */
+interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
+  /**
+   * Not accessible through the `Storage` port. `storeId` is a random id assigned when the database is created, `node`
+   * is the source of the node id, and `flush` is a dummy value for flushes that have nothing else to write.
+   */
+  identity: { key: "storeId" | "node" | "flush"; value: string | StoredIdentity };
+  journal: { key: number; value: Uint8Array };
+  bodies: { key: number; value: Uint8Array };
+}
+export type NodeDatabase = IDBPDatabase<NodeSchema>;
+
+interface OpenNodeDatabaseOptions {
+  /**
+   * Called when another connection wants to upgrade or delete (`deleted`) the database. This connection has already
+   * been closed, so that it does not block the other tab.
+   */
+  readonly onVersionChange?: (deleted: boolean) => void;
+  readonly onTerminated?: () => void;
+  /** If the database is missing, rejects with a {@link MissingDatabaseError} instead of creating it. */
+  readonly mustExist?: boolean;
+  /** The schema version to upgrade to. With `SCHEMA_BEFORE`, a database that already has a journal also opens. */
+  readonly version?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+export class MissingDatabaseError extends StorageError {
+  override readonly name: string = "MissingDatabaseError";
+  constructor(databaseName: string) {
+    super(
+      `The browser's database ${databaseName} no longer exists. ` +
+        "This node's data and identity are lost; copies on other nodes are not affected. " +
+        "Reload the page to start as a new node.",
+    );
+  }
+}
+
+/**
+ * Opens a node's database, creating its stores if it is new. Rejects with a `StorageError`. Never waits indefinitely
+ * for another tab.
+ */
+export async function openNodeDatabase(
+  databaseName: string,
+  options: OpenNodeDatabaseOptions = {},
+): Promise<{ database: NodeDatabase; storeId: string }> {
+  const { version = SCHEMA_VERSION } = options;
+  let missing = false;
+  let stopTimer = (): void => {};
+  let opening: Promise<NodeDatabase> | undefined;
+  try {
+    const database = await new Promise<NodeDatabase>((resolve, reject) => {
+      opening = openDB<NodeSchema>(databaseName, version, {
+        upgrade(upgraded, oldVersion, _newVersion, transaction) {
+          if (oldVersion === 0 && options.mustExist === true) {
+            missing = true;
+            transaction.done.catch(() => {});
+            transaction.abort();
+            return;
+          }
+          // A later schema may only add stores, so that data of older builds stays readable.
+          for (const store of version > SCHEMA_BEFORE ? [...STORE_NAMES, ...ROW_STORES] : STORE_NAMES)
+            if (!upgraded.objectStoreNames.contains(store)) upgraded.createObjectStore(store);
+          if (oldVersion >= 1) return;
+          void upgraded.createObjectStore("identity");
+          void transaction.objectStore("identity").add(crypto.randomUUID(), "storeId");
+        },
+        blocked() {
+          reject(
+            new StorageError(
+              `Another tab has an older version of the database ${databaseName} open. Nothing was changed. ` +
+                "Close or reload the other tabs of this site, then reload this one.",
+            ),
+          );
+        },
+        blocking(_current, blockedVersion, event) {
+          (event.target as IDBDatabase).close();
+          options.onVersionChange?.(blockedVersion === null);
+        },
+        terminated() {
+          options.onTerminated?.();
+        },
+      });
+      opening.then(resolve, reject);
+      // An open request queued behind a blocked deletion gets no `blocked` event, so it needs a timeout.
+      stopTimer = deadline(pageClock, options.timeoutMs ?? OPEN_TIMEOUT_MS, () => {
+        reject(
+          new StorageError(
+            `The database ${databaseName} could not be opened in time: another tab is deleting or blocking it. ` +
+              "Nothing was changed. Close the other tabs of this site, then reload this one.",
+          ),
+        );
+      });
+    });
+    const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
+    if (typeof storeId !== "string")
+      throw new StorageError(
+        `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
+          "Clear this site's data, or choose another cluster id.",
+      );
+    return { database, storeId };
+  } catch (error) {
+    // The database may still open later, and must be closed then.
+    void opening?.then(
+      (late) => late.close(),
+      () => {},
+    );
+    if (version === SCHEMA_BEFORE && asError(error).name === "VersionError")
+      return openNodeDatabase(databaseName, { ...options, version: SCHEMA_VERSION });
+    throw missing
+      ? new MissingDatabaseError(databaseName)
+      : storageErrorOf(error, `opening the database ${databaseName}`);
+  } finally {
+    stopTimer();
+  }
+}
+
+function storageErrorOf(error: unknown, what: string): StorageError {
+  if (error instanceof StorageError) return error;
+  const { name, message } = asError(error);
+  if (name === "QuotaExceededError")
+    return new DiskFullError(
+      `This site's storage quota was exceeded while ${what}. ` +
+        "It is not known whether the write was stored; earlier acknowledged writes are safe, and reads still work. " +
+        "Free disk space, clear this site's other data, or grant it persistent storage.",
+    );
+  if (name === "VersionError")
+    return new StorageError(
+      `The database was created by a newer version of this page (${what}). It was left unchanged. ` +
+        "Reload the page to get that version.",
+    );
+  return new StorageError(
+    `The browser's database failed while ${what} (${name}: ${message}). ` +
+      "It is not known whether a write was stored; earlier acknowledged writes are safe. " +
+      "If this continues, reload the page.",
+  );
+}
+
+/**
+ * Resolves when the transaction completes. A read-only transaction may pass its `last` request to resolve when that
+ * request succeeds, since requests succeed in order. Rejects with the reason if the transaction aborts.
+ */
+function completed(transaction: IDBTransaction, last?: IDBRequest): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    if (last === undefined) transaction.oncomplete = resolve;
+    else last.onsuccess = resolve;
+    transaction.onabort = () =>
+      reject(transaction.error ?? new DOMException("The transaction was aborted.", "AbortError"));
+  });
+}
+
+async function resultsOf<Results extends unknown[]>(
+  transaction: IDBTransaction,
+  requests: readonly IDBRequest[],
+): Promise<Results> {
+  await completed(transaction, requests.at(-1));
+  return requests.map((request): unknown => request.result) as Results;
+}
+
+function storesOf(items: readonly StorageRead[]): StoreName[] {
+  return STORE_NAMES.filter((name) => items.some(({ store }) => store === name));
+}
+
+export function rowRange(first: number, last: number): IDBKeyRange {
+  return IDBKeyRange.bound(first * PIECES_MAX, (last + 1) * PIECES_MAX - 1);
+}
+
+export function rowsOf(keys: readonly number[], pieces: readonly Uint8Array[]): NumberedRow[] {
+  const numbers = keys.map((key) => Math.floor(key / PIECES_MAX));
+  const rows: NumberedRow[] = [];
+  let start = 0;
+  for (const [i, number] of numbers.entries())
+    if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
+  return rows.filter(([number, head]) => number !== STORAGE_ROW || !isMarker(head));
+}
+
+/** The pieces that a span overlaps, with each piece's offset relative to the start of the span. */
+function piecesOf({ number, at, length }: BodySpan): { key: number; from: number }[] {
+  const pieces = [];
+  for (let piece = Math.floor(at / PIECE_BYTES); piece * PIECE_BYTES < at + length; piece++)
+    pieces.push({ key: number * PIECES_MAX + piece, from: piece * PIECE_BYTES - at });
+  return pieces;
+}
+
+function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  if (pieces.length === 1) return pieces[0]!;
+  const row = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    row.set(piece, at);
+    at += piece.length;
+  }
+  return row;
+}
+
+/** Errors after which the connection may be dead or the database gone. */
+function isConnectionTrouble(error: unknown): boolean {
+  return error instanceof DOMException && ["AbortError", "InvalidStateError", "UnknownError"].includes(error.name);
+}
+
+/** Copies `value` if it is a view of a larger buffer, because IndexedDB stores the whole underlying buffer. */
+function withOwnBuffer(value: Uint8Array): Uint8Array {
+  return value.buffer instanceof ArrayBuffer && value.buffer.byteLength === value.byteLength
+    ? value
+    : new Uint8Array(value);
+}
+
+/** Why the storage closed: another tab is upgrading or deleting the database. */
+export type ClosedReason = "upgraded" | "deleted";
+
+export interface IndexedDbStorageOptions {
+  readonly databaseName: string;
+  /**
+   * The store id that `claimIdentity` read. The storage refuses a database with any other id. Defaults to the id found
+   * on first open.
+   */
+  readonly storeId?: string;
+  /** Called when another tab upgrades or deletes the database. All further calls are rejected. */
+  readonly onClosed?: (reason: ClosedReason) => void;
+  /** Called when the browser has deleted the data, including this identity. All further calls are rejected. */
+  readonly onWiped?: () => void;
+  readonly openTimeoutMs?: number;
+  readonly transactionTimeoutMs?: number;
+  /** The schema to upgrade to; the newest by default. */
+  readonly version?: number | undefined;
+}
+
+interface Scope {
+  readonly stores: readonly (StoreName | "identity" | (typeof ROW_STORES)[number])[];
+  readonly mode: "readonly" | "readwrite";
+  readonly durability?: Durability;
+}
+/** The work of one transaction. It uses raw IndexedDB requests, because idb adds a proxy and a promise to each. */
+type Body<Result> = (transaction: IDBTransaction) => Promise<Result>;
+
+/** The number of background attempts to reopen the database when no call is waiting, and their interval. */
+const REOPEN_TRIES_MAX = 20;
+const REOPEN_AGAIN_MS = 250;
+
+export class IndexedDbStorage implements RowStorage {
+  hasRows = false;
+  readonly #options: IndexedDbStorageOptions;
+  #storeId: string | undefined;
+  #state: "new" | "open" | "refusing" | "closed" = "new";
+  /** The error that calls are rejected with while the storage is not open. */
+  #refusal: StorageError = new StorageError("The storage is not open yet. Nothing was written. Wait for open().");
+  #database: NodeDatabase | undefined;
+  #reopening = false;
+  #reopenTries = 0;
+  #hasSentinels = false;
+  #isFlushed = true;
+  /** Calls that wait until the database is open again, in order. */
+  readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
+    [];
+  /** Running transactions, each with its connection and the function that rejects its call. */
+  readonly #started = new Map<IDBTransaction, [NodeDatabase, reject: (error: unknown) => void]>();
+  readonly #inFlight = new Set<Promise<unknown>>();
+  /** The filter stays accurate because this tab holds the database's lock, so no other tab writes records. */
+  readonly #records = new KeyFilter((after, count) =>
+    this.#perform("reading", { stores: ["records"], mode: "readonly" }, async (transaction) => {
+      const request = transaction.objectStore("records").getAllKeys(IDBKeyRange.lowerBound(after, true), count);
+      return (await resultsOf<[string[]]>(transaction, [request]))[0];
+    }),
+  );
+  /** Undefined if the database has no journal, because the index's marker is stored there. */
+  #index: KeyIndex | undefined;
+  readonly #indexed = new IndexedRecords();
+
+  constructor(options: IndexedDbStorageOptions) {
+    this.#options = options;
+    this.#storeId = options.storeId;
+  }
+
+  async open(slicesPerSecond = (): number => Infinity): Promise<void> {
+    if (this.#state === "open") return;
+    if (this.#state === "new") await this.#connect();
+    // The storage may have been closed while it opened.
+    if (this.#database === undefined) throw this.#refusal;
+    this.hasRows = this.#database.version > SCHEMA_BEFORE;
+    this.#state = "open";
+    if (!this.hasRows) return;
+    this.#index = this.#keyIndex();
+    try {
+      await this.#index.open(slicesPerSecond);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    if (this.#state !== "open") throw this.#refusal;
+    return this.#index?.list(range);
+  }
+
+  #keyIndex(): KeyIndex {
+    const database: IndexedDatabase = {
+      read: <Result>(store: Scope["stores"][number], ask: (source: IDBObjectStore) => IDBRequest) =>
+        this.#perform("reading", { stores: [store], mode: "readonly" }, async (transaction) => {
+          return (await resultsOf<[Result]>(transaction, [ask(transaction.objectStore(store))]))[0];
+        }),
+      write: (store, change) =>
+        this.#perform("writing", { stores: [store], mode: "readwrite", durability: "relaxed" }, async (transaction) => {
+          try {
+            change(transaction.objectStore(store));
+          } catch (error) {
+            transaction.abort();
+            throw error;
+          }
+          transaction.commit();
+          await completed(transaction);
+        }),
+      lastKeys: (range, count) =>
+        this.#perform("reading", { stores: ["meta"], mode: "readonly" }, async (transaction) => {
+          const keys: IDBValidKey[] = [];
+          const request = transaction.objectStore("meta").openKeyCursor(range, "prev");
+          request.onsuccess = () => {
+            if (request.result !== null && keys.push(request.result.key) < count) request.result.continue();
+          };
+          await completed(transaction);
+          return keys;
+        }),
+    };
+    return new KeyIndex(database, STORAGE_ROW * PIECES_MAX);
+  }
+
+  async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
+    if (this.#state !== "open") throw this.#refusal;
+    const needed = reads.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
+    if (needed.length === 0) return reads.map(() => undefined);
+    const learn = this.#indexed.learner();
+    const values = await this.#perform("reading", { stores: storesOf(needed), mode: "readonly" }, (transaction) =>
+      resultsOf<(Uint8Array | undefined)[]>(
+        transaction,
+        needed.map(({ store, key }) => transaction.objectStore(store).get(key)),
+      ),
+    );
+    for (const value of values) if (value === undefined) this.#records.onMiss();
+    learn(needed.filter((_, i) => values[i] !== undefined));
+    let next = 0;
+    return reads.map((read) => (read === needed[next] ? values[next++] : undefined));
+  }
+
+  /** Every commit spans all stores of the port, so that the browser runs commits in the order of the calls. */
+  commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
+    return this.#write(STORE_NAMES, writes, durability);
+  }
+
+  /** Spans only the stores that it writes, so that it neither waits for nor blocks reads and checkpoints. */
+  append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void> {
+    const rowStores = row?.[2] === undefined ? (["journal"] as const) : ROW_STORES;
+    const stores = storesOf(writes);
+    return this.#write(
+      [...rowStores, ...stores, ...(stores.includes("records") ? (["meta"] as const) : [])],
+      writes,
+      durability,
+      row,
+    );
+  }
+
+  readRows(first: number, last: number): Promise<NumberedRow[]> {
+    return this.#perform("reading", { stores: ["journal"], mode: "readonly" }, async (transaction) => {
+      const source = transaction.objectStore("journal");
+      const range = rowRange(first, last);
+      const [keys, pieces] = await resultsOf<[number[], Uint8Array[]]>(transaction, [
+        source.getAllKeys(range),
+        source.getAll(range),
+      ]);
+      return rowsOf(keys, pieces);
+    });
+  }
+
+  readBodies(spans: readonly BodySpan[]): Promise<Uint8Array[]> {
+    const keys = [...new Set(spans.flatMap((span) => piecesOf(span).map(({ key }) => key)))];
+    return this.#perform("reading", { stores: ["bodies"], mode: "readonly" }, async (transaction) => {
+      const requests = keys.map((key) => transaction.objectStore("bodies").get(key));
+      const found = await resultsOf<(Uint8Array | undefined)[]>(transaction, requests);
+      const pieces = new Map(keys.map((key, i) => [key, found[i]]));
+      return spans.map((span) => {
+        const value = new Uint8Array(span.length);
+        for (const { key, from } of piecesOf(span))
+          value.set(pieces.get(key)?.subarray(Math.max(0, -from), span.length - from) ?? [], Math.max(0, from));
+        return value;
+      });
+    });
+  }
+
+  async removeRows(first: number, last: number): Promise<void> {
+    const scope: Scope = { stores: ROW_STORES, mode: "readwrite", durability: "relaxed" };
+    const hasStorageRow = first <= STORAGE_ROW && STORAGE_ROW <= last;
+    const freesRow = hasStorageRow && this.#index?.isRowTaken === true;
+    // Keep the key index's marker.
+    const spans =
+      hasStorageRow && !freesRow
+        ? [
+            [first, STORAGE_ROW - 1],
+            [STORAGE_ROW + 1, last],
+          ]
+        : [[first, last]];
+    await this.#perform("writing", scope, (transaction) => {
+      for (const [from = 0, to = 0] of spans)
+        if (from <= to) for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(from, to));
+      transaction.commit();
+      return completed(transaction);
+    });
+    if (freesRow) this.#index?.onRowFreed();
+    if (this.#hasSentinels) return;
+    this.#hasSentinels = true;
+    // Sentinels are only an optimization, so a failure on a full disk is ignored. They are not written during the
+    // schema upgrade, where such a failure would keep the database from opening.
+    const stores = [...STORE_NAMES, ...ROW_STORES];
+    await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
+      for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), SENTINEL);
+      transaction.commit();
+      return completed(transaction);
+    }).catch(() => undefined);
+  }
+
+  #write(
+    spanned: Scope["stores"],
+    writes: readonly StorageWrite[],
+    durability: Durability,
+    row?: NumberedRow,
+  ): Promise<void> {
+    for (const { store, key } of writes) if (store === "records") this.#records.add(key);
+    const learn = this.#indexed.learner();
+    const entries = this.hasRows ? this.#indexed.changedBy(writes) : [];
+    this.#isFlushed = durability === "strict";
+    // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
+    const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
+    const stores = isBareFlush ? [...spanned, "identity" as const] : spanned;
+    return this.#perform("writing", { stores, mode: "readwrite", durability }, async (transaction) => {
+      try {
+        if (isBareFlush) transaction.objectStore("identity").put(crypto.randomUUID(), "flush");
+        for (const { store, key, value } of writes) {
+          if (value === null) transaction.objectStore(store).delete(key);
+          else transaction.objectStore(store).put(withOwnBuffer(value), key);
+        }
+        for (const { key, value } of entries) writeEntry(transaction.objectStore("meta"), key, value !== null);
+        const [number = 0, ...parts] = row ?? [];
+        for (const [i, bytes] of parts.entries())
+          for (let at = 0, key = number * PIECES_MAX; at < (bytes?.length ?? 0); at += PIECE_BYTES)
+            transaction.objectStore(ROW_STORES[i]!).put(withOwnBuffer(bytes!.subarray(at, at + PIECE_BYTES)), key++);
+        // Commits without waiting for the last request's event.
+        transaction.commit();
+      } catch (error) {
+        transaction.abort();
+        throw error;
+      }
+      await completed(transaction);
+      learn(entries);
+    });
+  }
+
+  async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    return this.#perform("scanning", { stores: [store], mode: "readonly" }, async (transaction) => {
+      const entries: [string, Uint8Array][] = [];
+      if (range.after >= range.before) return { entries, done: true };
+      const source = transaction.objectStore(store);
+      const countMax = Math.max(1, range.countMax);
+      let bytes = 0;
+      let after = range.after;
+      let page = Math.min(SCAN_PAGE_FIRST, countMax);
+      for (;;) {
+        const keyRange = IDBKeyRange.bound(after, range.before, true, true);
+        // Fetch one extra key to learn whether more entries follow, without reading its value.
+        const [keys, values] = await resultsOf<[string[], Uint8Array[]]>(transaction, [
+          source.getAllKeys(keyRange, page + 1),
+          source.getAll(keyRange, page),
+        ]);
+        for (const [i, value] of values.entries()) {
+          if (entries.length > 0 && bytes + value.length > range.bytesMax) return { entries, done: false };
+          entries.push([keys[i]!, value]);
+          bytes += value.length;
+        }
+        if (keys.length === values.length) return { entries, done: true };
+        if (entries.length >= countMax || bytes >= range.bytesMax) return { entries, done: false };
+        after = keys[values.length - 1]!;
+        // Size the next page to fill the remaining byte limit, assuming that the average value size stays the same.
+        const fitting = Math.ceil((range.bytesMax - bytes) / Math.max(1, bytes / entries.length));
+        page = Math.min(fitting, SCAN_PAGE_MAX, countMax - entries.length);
+      }
+    });
+  }
+
+  /**
+   * Closes the storage when the browser is about to freeze the page. Writes are committed as soon as they start, so
+   * they finish without the page. Reads are aborted: a pending read would block the next tab's writes, and the browser
+   * would then discard this page.
+   */
+  abandon(): void {
+    for (const [transaction] of this.#started)
+      try {
+        transaction.abort();
+      } catch {
+        // The transaction has already committed or ended.
+      }
+    void this.close();
+  }
+
+  async close(): Promise<void> {
+    // The node may have a flush pending, and the timer that would trigger it has stopped.
+    if (!this.#isFlushed) this.commit([], "strict").catch(() => undefined);
+    this.#refuseFromNow("closed", closedError());
+    await Promise.allSettled(this.#inFlight);
+  }
+
+  /**
+   * Runs one call in one transaction and converts errors to `StorageError`. After a connection failure, a read is
+   * retried once on a new connection. Writes are not retried, because a later write may already have been applied. Nor
+   * are reads of journal payloads, which a later call may have removed.
+   */
+  #perform<Result>(what: string, scope: Scope, body: Body<Result>): Promise<Result> {
+    if (this.#state !== "open") return Promise.reject(this.#refusal);
+    if (this.#inFlight.size >= CALLS_MAX)
+      return Promise.reject(
+        new StorageError(
+          `${CALLS_MAX} storage calls are already in flight. This call changed nothing. Retry when some have finished.`,
+        ),
+      );
+    const outcome = this.#attempt(scope, body)
+      .catch((error: unknown) => {
+        const isOnce = scope.mode === "readwrite" || scope.stores.includes("bodies");
+        if (isOnce || !isConnectionTrouble(error) || this.#state !== "open") throw error;
+        return this.#attempt(scope, body);
+      })
+      .catch((error: unknown) => {
+        // Chromium may count the rejected bytes against the quota, and reject even small writes, until some transaction
+        // commits. A delete can always commit, so delete a key that does not exist. It is not awaited, so that results
+        // keep their order.
+        if (asError(error).name === "QuotaExceededError")
+          this.#attempt({ stores: ["meta"], mode: "readwrite" }, (transaction) => {
+            transaction.objectStore("meta").delete("no row");
+            return completed(transaction);
+          }).catch(() => undefined);
+        throw storageErrorOf(error, what);
+      });
+    this.#inFlight.add(outcome);
+    const settled = (): void => void this.#inFlight.delete(outcome);
+    outcome.then(settled, settled);
+    return outcome;
+  }
+
+  /**
+   * Starts the transaction immediately, or queues the call if the connection is down. Creating a transaction on a dead
+   * connection throws synchronously, so calls keep their order and a queued write is known not to have been applied.
+   */
+  #attempt<Result>({ stores, mode, durability }: Scope, body: Body<Result>): Promise<Result> {
+    const start = (database: NodeDatabase): Promise<Result> => {
+      const transaction = unwrap(database).transaction(stores, mode, durability === undefined ? {} : { durability });
+      return new Promise<Result>((resolve, reject) => {
+        this.#started.set(transaction, [database, reject]);
+        const withinMs = this.#options.transactionTimeoutMs ?? TRANSACTION_TIMEOUT_MS;
+        const stopTimer = deadline(pageClock, withinMs, () => this.#onConnectionLost(database));
+        const settled = (): void => {
+          stopTimer();
+          this.#started.delete(transaction);
+        };
+        body(transaction)
+          .finally(settled)
+          .then(resolve, (error: unknown) => {
+            if (isConnectionTrouble(error)) this.#dropConnection(database);
+            reject(asError(error));
+          });
+      });
+    };
+    if (this.#database !== undefined) {
+      try {
+        return start(this.#database);
+      } catch (error) {
+        if (!isConnectionTrouble(error)) return Promise.reject(asError(error));
+        this.#dropConnection(this.#database);
+      }
+    }
+    return new Promise<Result>((resolve, reject) => {
+      const go = (database: NodeDatabase): void => {
+        try {
+          start(database).then(resolve, reject);
+        } catch (error) {
+          reject(asError(error));
+        }
+      };
+      this.#waiting.push({ go, refuse: reject });
+      void this.#reopen();
+    });
+  }
+
+  async #connect(): Promise<void> {
+    const { databaseName, openTimeoutMs, version } = this.#options;
+    try {
+      let mine: NodeDatabase | undefined = undefined;
+      const { database, storeId } = await openNodeDatabase(databaseName, {
+        mustExist: this.#storeId !== undefined,
+        onVersionChange: (deleted) => this.#displaced(deleted),
+        onTerminated: () => this.#onConnectionLost(mine),
+        timeoutMs: openTimeoutMs,
+        version,
+      });
+      mine = database;
+      // A different store id means that this node's data is gone. Under its old id the node would reuse dots, and
+      // others would mistake its new writes for old ones (riak_kv issue 679). The host must start as a new node.
+      const foreign = this.#storeId !== undefined && this.#storeId !== storeId;
+      if (foreign || this.#ended) database.close();
+      if (foreign) throw new MissingDatabaseError(databaseName);
+      if (this.#ended) return;
+      this.#storeId = storeId;
+      this.#database = database;
+    } catch (error) {
+      if (error instanceof MissingDatabaseError && !this.#ended) {
+        this.#refuseFromNow("refusing", error);
+        this.#options.onWiped?.();
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Reopens the database for all waiting calls. If that fails, they are rejected and the next call tries again.
+   *
+   * A few more attempts follow in the background: the first may have failed because a deletion was in progress, and a
+   * wiped database must be detected even when there are no calls.
+   */
+  async #reopen(): Promise<void> {
+    if (this.#reopening || this.#state !== "open" || this.#database !== undefined) return;
+    this.#reopening = true;
+    try {
+      await this.#connect();
+      // Start all waiting calls synchronously, so that no later call overtakes them.
+      const database = this.#database;
+      this.#reopenTries = 0;
+      if (database !== undefined) for (const { go } of this.#waiting.splice(0)) go(database);
+    } catch (error) {
+      for (const { refuse } of this.#waiting.splice(0)) refuse(error);
+      if (this.#reopenTries++ < REOPEN_TRIES_MAX) setTimeout(() => void this.#reopen(), REOPEN_AGAIN_MS);
+    } finally {
+      this.#reopening = false;
+    }
+  }
+
+  /**
+   * Handles a dead connection. When Chromium drops a connection, a transaction that was just starting may never
+   * complete or abort. Every running call is therefore rejected here; whether its writes were applied is unknown.
+   */
+  #onConnectionLost(database: NodeDatabase | undefined): void {
+    this.#dropConnection(database);
+    for (const [transaction, [connection, reject]] of this.#started) {
+      if (connection !== database) continue;
+      this.#started.delete(transaction);
+      reject(new DOMException("The connection to the database was lost.", "AbortError"));
+    }
+  }
+
+  /** Closes a dead or suspect connection, and reopens immediately to check that the data still exists. */
+  #dropConnection(database: NodeDatabase | undefined): void {
+    if (database === undefined || this.#database !== database) return;
+    database.close();
+    this.#database = undefined;
+    this.#indexed.forget();
+    void this.#reopen();
+  }
+
+  get #ended(): boolean {
+    return this.#state === "refusing" || this.#state === "closed";
+  }
+
+  #displaced(deleted: boolean): void {
+    if (this.#ended) return;
+    this.#refuseFromNow(
+      "refusing",
+      new StorageError(
+        deleted
+          ? "Another tab is deleting this node's database, so it was closed. The copies on other nodes are safe. " +
+              "Reload the page to start as a new node."
+          : "Another tab with a newer version of this page is upgrading the database, so it was closed. " +
+              "Acknowledged writes are safe. Reload this page.",
+      ),
+    );
+    this.#options.onClosed?.(deleted ? "deleted" : "upgraded");
+  }
+
+  #refuseFromNow(state: "refusing" | "closed", refusal: StorageError): void {
+    if (this.#state === "closed") return;
+    this.#state = state;
+    this.#refusal = refusal;
+    this.#index?.close();
+    for (const { refuse } of this.#waiting.splice(0)) refuse(refusal);
+    // Running transactions still complete.
+    this.#database?.close();
+    this.#database = undefined;
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * What this browser stores for its nodes: the slots of each cluster with their locks (see `identity.ts`), and the
+ * zone that all tabs share. Nothing here reads a node's database, so listing and deleting need no member's code.
+ */
+
+import { deleteDB } from "idb";
+import { toHex } from "../../base/bytes.ts";
+import { StorageError } from "../../base/errors.ts";
+import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
+import { inTime } from "./database-calls.ts";
+import { forgetDevice } from "./device-database.ts";
+import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
+import { deadline, pageClock } from "./page-clock.ts";
+import { withProfile, profileString, secretName } from "./profile.ts";
+import { heldHere } from "./held-locks.ts";
+
+export const SLOTS_MAX = 256;
+export const PREFIX = "tabring/";
+
+const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
+
+export function slotDatabaseName(cluster: string, slot: number): string {
+  return `${PREFIX}${cluster}/${slot}`;
+}
+
+/** Lists the slots that have a database, grouped by cluster, in ascending order. */
+export async function clusterSlots(): Promise<Map<string, number[]>> {
+  const slots = new Map<string, number[]>();
+  const factory = indexedDB as Partial<IDBFactory>;
+  // Older browsers cannot list databases. Slots are then tried from 0, and opening one shows whether it has data.
+  const databases = (await inTime(Promise.resolve(factory.databases?.())).catch(() => undefined)) ?? [];
+  for (const { name } of databases) {
+    const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name ?? "") ?? [];
+    if (cluster === undefined || Number(slot) >= SLOTS_MAX) continue;
+    slots.set(cluster, [...(slots.get(cluster) ?? []), Number(slot)]);
+  }
+  for (const list of slots.values()) list.sort((a, b) => a - b);
+  return slots;
+}
+
+/**
+ * Acquires the exclusive lock `name`, waiting up to `waitMs`. Resolves with a function that releases the lock, or with
+ * undefined if the lock is held elsewhere.
+ */
+export async function takeLock(host: Host, name: string, waitMs: number): Promise<(() => Promise<void>) | undefined> {
+  if (heldHere.has(name)) return undefined;
+  const waiting = new AbortController();
+  const options: LockOptions = waitMs === 0 ? { ifAvailable: true } : { signal: waiting.signal };
+  const stopTimer = waitMs === 0 ? () => {} : deadline(pageClock, waitMs, () => waiting.abort());
+  let free = (): void => {};
+  let request: Promise<unknown> = Promise.resolve();
+  const taken = await new Promise<boolean>((settle, refuse) => {
+    request = host.locks.request(name, options, (lock) => {
+      settle(lock !== null);
+      if (lock === null) return undefined;
+      heldHere.add(name);
+      // The browser holds the lock while this promise is pending, that is, until release or until the page closes.
+      return new Promise<void>((resolve) => {
+        free = resolve;
+      });
+    });
+    // A rejection that is not caused by our timeout means that the browser refused the lock.
+    request.catch((error: unknown) => (waiting.signal.aborted ? settle(false) : refuse(refusedLock(error))));
+  }).finally(stopTimer);
+  if (!taken) return undefined;
+  let freed: Promise<void> | undefined;
+  const release = async (): Promise<void> => {
+    free();
+    heldHere.delete(name);
+    await request.catch(() => {});
+  };
+  // Only the first call has an effect, because this page may have reacquired the lock since.
+  return () => (freed ??= release());
+}
+
+/** The failure domain of this browser: 32 random hexadecimal digits for each profile and origin. */
+export async function profileZone(options: IdentityHost = {}): Promise<string> {
+  usable(options);
+  try {
+    return await profileString("zone", () => toHex(crypto.getRandomValues(new Uint8Array(16))));
+  } catch (error) {
+    throw new StorageError(
+      `Could not read this browser profile's id from IndexedDB (${String(error)}). Nothing was lost. ` +
+        "Reload the page, allow this site to store data, or pass the `zone` option.",
+    );
+  }
+}
+
+/**
+ * Lists the clusters that have a database on this origin, sorted. Empty if the browser cannot list databases. Rejects
+ * with an `InsecureContextError` if this page cannot be a node.
+ *
+ * ```ts
+ * const isFirstVisit = !(await knownClusters()).includes("my-app");
+ * ```
+ */
+export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
+  parseOptions("knownClusters", options, HOST_OPTIONS);
+  usable(options);
+  return [...(await clusterSlots()).keys()].sort();
+}
+
+/** Validates the arguments of `forgetCluster`, and throws if they are invalid. */
+export function checkForgetting(cluster: string, options: IdentityHost): void {
+  parseArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
+  // Deletion is irreversible, so an unknown option such as `dryRun` must not be silently ignored.
+  parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+}
+
+/** Deletes the slots of a cluster that no tab is using. The public `forgetCluster` lets their nodes leave first. */
+export async function forgetCluster(
+  cluster: string,
+  options: IdentityHost = {},
+): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
+  checkForgetting(cluster, options);
+  // A page served over plain HTTP has no slots, but a light client may have left its cache there.
+  if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
+  const host = usable(options);
+  const deleted: number[] = [];
+  const held: number[] = [];
+  for (const slot of (await clusterSlots()).get(cluster) ?? []) {
+    const name = slotDatabaseName(cluster, slot);
+    const release = await takeLock(host, name, 0);
+    if (release === undefined) {
+      held.push(slot);
+      continue;
+    }
+    try {
+      // A page that has the database open without holding the lock is about to close it. If it does not, the deletion
+      // stays pending, and this call does not wait for it.
+      await new Promise<void>((resolve, reject) => {
+        deleteDB(name, { blocked: () => reject(new Error("blocked")) }).then(resolve, reject);
+      });
+      deleted.push(slot);
+    } catch {
+      held.push(slot);
+    } finally {
+      await release();
+    }
+  }
+  // A tab that still has the cluster open needs its secret.
+  if (held.length === 0) await withProfile((database) => database.delete("profile", secretName(cluster)));
+  if (held.length === 0) await forgetDevice(cluster);
+  return { deleted, held };
+}

@@ -1,0 +1,93 @@
+/**
+ * The storage port for the cache and the outbox: named values shared by all tabs of a browser, separate from the disks
+ * of their nodes. `host/browser/device-database.ts` implements it on IndexedDB, and `MemoryDevice` implements it for
+ * tests.
+ */
+
+import { StorageError } from "../../base/errors.ts";
+
+/** A name and its plain data. In a write, undefined deletes the name. */
+export type DeviceEntry = readonly [name: string, value: unknown];
+
+/**
+ * The value of a name that ends with this is a Blob. It is read only by its full name, and its write is neither atomic
+ * nor ordered with those of other names.
+ */
+export const BLOB = "\0blob";
+
+/** Stands for a value that `DeviceDisk.read` has left out. */
+export const UNREAD = null;
+/** Up to this many values are read in less time than a second transaction would take. */
+export const READ_ANYWAY_MAX = 256;
+
+export const RELOAD = "Reload the page.";
+const MAKE_ROOM =
+  "Free disk space or allow this site to store data, then retry. If the error persists, reload the page.";
+
+/** The page cannot use the device's database any more. Retrying does not help, and neither does free disk space. */
+export class LostDatabaseError extends Error {
+  override readonly name = "LostDatabaseError";
+  /** True for a write that the browser has begun and never answered. */
+  mayTakeEffect = false;
+}
+
+/** What the caller should do after the device's disk has failed with this error. */
+export function adviceAfter(error: unknown, otherwise = MAKE_ROOM): string {
+  return error instanceof LostDatabaseError ? RELOAD : otherwise;
+}
+
+export interface DeviceListener {
+  /** Another tab has announced these changes. */
+  changed(entries: readonly DeviceEntry[]): void;
+  /** `forgetCluster`, a script or the user has deleted everything. Later writes are rejected. */
+  forgotten(): void;
+  /** The browser's database has stopped working for this page, or works again. */
+  lost?(isLost: boolean): void;
+}
+
+export interface DeviceDisk {
+  open(listener: DeviceListener): void;
+  /**
+   * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. If more than
+   * READ_ANYWAY_MAX of them begin with `lazyPrefix`, their values may be UNREAD.
+   */
+  read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]>;
+  /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
+  write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
+  /** Notifies the other open tabs of these changes. */
+  announce(entries: readonly DeviceEntry[]): void;
+  /** Writes that are already in flight still complete. */
+  close(): void;
+}
+
+/** An in-memory browser profile. Each store that runs in the profile gets its own `disk()`. */
+export class MemoryDevice {
+  readonly values = new Map<string, unknown>();
+  /** While true, any write that adds data is rejected. */
+  isFull = false;
+  readonly #listeners = new Set<DeviceListener>();
+
+  disk(): DeviceDisk {
+    let own: DeviceListener | undefined;
+    return {
+      open: (listener) => void this.#listeners.add((own = listener)),
+      read: async (prefix, lazyPrefix) => {
+        const entries = [...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`);
+        const lazy = entries.filter(([name]) => lazyPrefix !== undefined && name.startsWith(lazyPrefix));
+        if (lazy.length > READ_ANYWAY_MAX) for (const entry of lazy) entry[1] = UNREAD;
+        return structuredClone(entries);
+      },
+      write: async (entries) => {
+        if (this.isFull && entries.some(([, value]) => value !== undefined))
+          throw new StorageError("The disk is full.");
+        for (const [name, value] of structuredClone(entries))
+          if (value === undefined) this.values.delete(name);
+          else this.values.set(name, value);
+      },
+      announce: (entries) => {
+        for (const listener of this.#listeners) if (listener !== own) listener.changed(structuredClone(entries));
+      },
+      close: () => void this.#listeners.delete(own!),
+    };
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * The disk of one node. Performs the node's storage effects through group commit, converts between records and bytes,
+ * and reports each result as an event. A scan waits for all earlier `store` effects, because the node relies on seeing
+ * their writes.
+ */
+
+import { TabringError } from "../../base/errors.ts";
+import { Slab } from "../../base/slab.ts";
+import type { Effect, NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { LeafChange } from "../wire/leaf-row.ts";
+import { decodeMeta, decodeRecord, encodeMeta, lendRecord } from "../wire/record.ts";
+import type { DiskRecords } from "./disk-records.ts";
+import type { Happening } from "./freezable-input.ts";
+import { GroupCommit } from "./group-commit.ts";
+import { KeyListing } from "./key-listing.ts";
+import { NoRoomError } from "./no-room.ts";
+import { onDemand } from "./on-demand.ts";
+import type { Clock, ScanPage, Storage, StorageWrite } from "./ports.ts";
+import { asError } from "./request-errors.ts";
+
+/** The key of the node's own state in the store `meta`. */
+export const META_KEY = "node";
+/** The key of the access list in the store `meta`. Older builds leave it alone. */
+export const ACCESS_KEY = "access";
+
+const TABLE_PAGE_BYTES = 8 * 1_048_576;
+const LONG_LISTING = 128;
+
+const inspecting = onDemand("the inspector", () => import("./disk-records.ts"));
+
+type EffectOf<Kind extends Effect["kind"]> = Extract<Effect, { kind: Kind }>;
+type Writes = EffectOf<"store">["writes"];
+
+export interface NodeDiskHandlers {
+  /** A storage effect has completed or failed. */
+  ended(result: Happening): void;
+  /** These writes are durable. */
+  stored(writes: Writes): void;
+  refusalChanged(): void;
+}
+
+export class NodeDisk {
+  readonly #storage: GroupCommit;
+  readonly #files: Pick<Storage, "wipe">;
+  readonly #keys: KeyListing;
+  readonly #handlers: NodeDiskHandlers;
+  readonly #slab: Slab | undefined;
+  readonly #nextTask: () => Promise<void> | undefined;
+  #lastListing = Promise.resolve();
+  #storesInFlight = 0;
+  /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
+  refusal: string | undefined;
+  /** The access list that the disk had when it was opened. */
+  accessRow: Uint8Array | undefined;
+  /** Set when the code for tables or guests is loaded, which happens before the node writes such a row. */
+  lendTableRow!: (text: string) => Uint8Array;
+  /** Set when the code for tables is loaded. */
+  decodeTableRow!: (bytes: Uint8Array) => string | undefined;
+
+  constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
+    this.#storage = new GroupCommit(storage, clock);
+    this.#keys = new KeyListing(storage, () => this.#storage.committed());
+    this.#nextTask = () => clock.nextTask?.();
+    this.#files = storage;
+    this.#handlers = handlers;
+    this.#slab = storage.takesViews === true ? new Slab() : undefined;
+  }
+
+  /** Resolves with the node's persisted state, or undefined at its first start. Rejects if the state is corrupt. */
+  async open(slicesPerSecond: () => number): Promise<NodeMeta | undefined> {
+    await this.#storage.open(slicesPerSecond);
+    const [bytes, access] = await this.#storage.read([META_KEY, ACCESS_KEY].map((key) => ({ store: "meta", key })));
+    this.accessRow = access;
+    return bytes === undefined ? undefined : decodeMeta(bytes);
+  }
+
+  /**
+   * Returns a page of table rows. They are stored in `meta`, where older builds do not look. The upper bound works
+   * because "0" is the character after "/".
+   */
+  tableRows(countMax: number, after = "table/"): Promise<ScanPage> {
+    return this.#storage.scan("meta", { after, before: "table0", countMax, bytesMax: TABLE_PAGE_BYTES });
+  }
+
+  /** Returns a page of the rows of `usage-ledger.ts`, which are stored like table rows. */
+  usageRows(after = "usage/"): Promise<ScanPage> {
+    return this.#storage.scan("meta", { after, before: "usage0", countMax: 4_096, bytesMax: TABLE_PAGE_BYTES });
+  }
+
+  load({ ticket, reads }: EffectOf<"load">): void {
+    const keys = reads.map(({ store, address }) => ({ store, key: address }));
+    this.#storage.addRead(keys, (values) => {
+      const records =
+        values instanceof Error ? reads.map(() => "failed" as const) : values.map((value) => value && decoded(value));
+      this.#handlers.ended({ kind: "loaded", ticket, records });
+    });
+  }
+
+  loadTable({ ticket, keys }: EffectOf<"load-table">): void {
+    const reads = keys.map((key) => ({ store: "meta", key }) as const);
+    this.#storage.addRead(reads, (values) =>
+      this.#handlers.ended(
+        values instanceof Error
+          ? { kind: "storage-failed", ticket, reason: values.message }
+          : { kind: "table-loaded", ticket, texts: values.map((value) => value && this.decodeTableRow(value)) },
+      ),
+    );
+  }
+
+  store({ ticket, writes, durability, wipes }: EffectOf<"store">): void {
+    const leaves: LeafChange[] = [];
+    const encoded: StorageWrite[] = [];
+    // Deletes and the node's small metadata succeed even on a full disk, so their success does not clear `refusal`.
+    let needsRoom = false;
+    for (const write of writes) {
+      if (write.store === "leaves") leaves.push(write);
+      else if (write.store === "meta") encoded.push({ store: "meta", key: META_KEY, value: encodeMeta(write.meta) });
+      else if (write.store === "access") encoded.push({ store: "meta", key: ACCESS_KEY, value: this.#row(write.text) });
+      else if (write.store === "usage")
+        encoded.push({ store: "meta", key: `usage/${write.partition}`, value: this.#row(write.text) });
+      else if (write.store === "table") {
+        const { key, text } = write;
+        encoded.push({ store: "meta", key, value: text === null ? null : this.#row(text) });
+        needsRoom ||= text !== null;
+      } else {
+        const lent = write.record && lendRecord(write.record);
+        encoded.push({
+          store: write.store,
+          key: write.address,
+          value: lent && this.#copyOf(lent),
+        });
+        needsRoom ||= write.record !== null;
+      }
+    }
+    this.#storesInFlight++;
+    this.#storage.addCommit(encoded, durability, leaves, (error) => {
+      if (--this.#storesInFlight === 0) this.#slab?.reuse();
+      this.#keys.onCommitted(encoded, error === undefined);
+      if (needsRoom) this.#setRefusal(error?.message);
+      if (error !== undefined) {
+        const cause = error instanceof NoRoomError && { noRoom: error.why };
+        return this.#handlers.ended({ kind: "storage-failed", ticket, reason: error.message, ...cause });
+      }
+      this.#handlers.stored(writes);
+      const wiping = wipes && this.#files.wipe?.();
+      if (wiping === undefined) return this.#handlers.ended({ kind: "stored", ticket });
+      const failed = { kind: "storage-failed", ticket, reason: "Deleted values could not be wiped." } as const;
+      void wiping.then((isWiped) => this.#handlers.ended(isWiped ? { kind: "stored", ticket } : failed));
+    });
+  }
+
+  async scan({ ticket, store, after, before, countMax, bytesMax }: EffectOf<"scan">): Promise<void> {
+    try {
+      await this.#storage.committed();
+      const page = await this.#storage.scan(store, { after, before, countMax, bytesMax });
+      const entries = page.entries.map(([address, bytes]) => ({ address, record: decoded(bytes) }));
+      this.#handlers.ended({ kind: "scanned", ticket, entries, done: page.done });
+    } catch (error) {
+      this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
+    }
+  }
+
+  async listKeys({ ticket, range }: EffectOf<"list-keys">): Promise<void> {
+    try {
+      const keys = (await this.#keys.list(range)) as readonly Key[];
+      // The node reads and sends the listed records at once, so long listings that end together take turns.
+      if (keys.length >= LONG_LISTING) await (this.#lastListing = this.#lastListing.then(this.#nextTask));
+      this.#handlers.ended({ kind: "keys-listed", ticket, keys });
+    } catch (error) {
+      this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
+    }
+  }
+
+  async loadLeaves({ ticket }: EffectOf<"load-leaves">): Promise<void> {
+    try {
+      const leaves = await this.#storage.loadLeaves();
+      this.#handlers.ended({ kind: "leaves-loaded", ticket, leaves });
+    } catch (error) {
+      this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
+    }
+  }
+
+  async recordsOf(key: Key): Promise<DiskRecords> {
+    return (await inspecting()).recordsOf(this.#storage, key, decoded);
+  }
+
+  async close(): Promise<void> {
+    await this.#storage.committed();
+    await this.#storage.close();
+  }
+
+  #row(text: string): Uint8Array {
+    return this.#copyOf(this.lendTableRow(text));
+  }
+
+  #copyOf(lent: Uint8Array): Uint8Array {
+    return this.#slab?.copy(lent) ?? lent.slice();
+  }
+
+  #setRefusal(why: string | undefined): void {
+    if (why === this.refusal) return;
+    this.refusal = why;
+    this.#handlers.refusalChanged();
+  }
+}
+
+function decoded(bytes: Uint8Array): ReadRecord {
+  try {
+    return decodeRecord(bytes);
+  } catch (error) {
+    if (error instanceof TabringError) return "damaged";
+    throw error;
+  }
+}

@@ -1,0 +1,115 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { crc32 } from "../../base/crc32.ts";
+import { EMPTY } from "../../core/dynamo/replica/dvvset.ts";
+import { MalformedMessageError, NewerFormatError } from "../../base/errors.ts";
+import type { Actor } from "../../core/dynamo/protocol/identifiers.ts";
+import { meta, mutated, storedRecord } from "./testing/message-arbitraries.ts";
+import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./record.ts";
+
+function expectDamaged(decode: () => unknown): void {
+  let thrown: unknown;
+  try {
+    decode();
+  } catch (error) {
+    thrown = error;
+  }
+  expect(thrown).toBeInstanceOf(MalformedMessageError);
+  expect(thrown).toMatchObject({ code: "damaged" });
+}
+
+/** The same bytes with a matching checksum, so that the reader gets to the fault in the body. */
+function resealed(bytes: Uint8Array): Uint8Array {
+  const copy = bytes.slice();
+  new DataView(copy.buffer).setUint32(1, crc32(copy.subarray(5)), true);
+  return copy;
+}
+
+test("records are read as they were written", () => {
+  fc.assert(
+    fc.property(storedRecord, (record) => {
+      const bytes = encodeRecord(record);
+      expect(decodeRecord(bytes)).toStrictEqual(record);
+      expect(bytes.buffer.byteLength).toBe(bytes.length);
+    }),
+  );
+});
+
+// Paper: D30, D33.
+test("the node's own state is read as it was written", () => {
+  fc.assert(fc.property(meta, (state) => void expect(decodeMeta(encodeMeta(state))).toStrictEqual(state)));
+});
+
+// Paper: E11.
+test("every flipped bit and every truncation is detected as corruption", () => {
+  const minted = { actor: "1".repeat(48) as Actor, start: "s1" };
+  const bytes = encodeRecord({ set: { clock: [{ actor: minted.actor, counter: 3 }], siblings: [] }, minted });
+  for (let bit = 0; bit < 8 * bytes.length; bit++) {
+    const flipped = bytes.slice();
+    flipped[bit >> 3]! ^= 1 << (bit & 7);
+    expectDamaged(() => decodeRecord(flipped));
+  }
+  for (let end = 0; end < bytes.length; end++) expectDamaged(() => decodeRecord(bytes.subarray(0, end)));
+});
+
+test("changed bytes with a matching checksum are reported as corrupt, or encode another record", () => {
+  const changed = storedRecord.chain((record) => mutated(encodeRecord(record))).filter((bytes) => bytes.length >= 5);
+  fc.assert(
+    fc.property(changed.map(resealed), (bytes) => {
+      let record;
+      try {
+        record = decodeRecord(bytes);
+      } catch {
+        return expectDamaged(() => decodeRecord(bytes));
+      }
+      expect(encodeRecord(record)).toEqual(bytes);
+    }),
+    { numRuns: 1_000 },
+  );
+});
+
+test("a record is refused as the state of a node", () => {
+  expectDamaged(() => decodeMeta(encodeRecord({ set: EMPTY, minted: undefined })));
+  expectDamaged(() => decodeRecord(new Uint8Array(0)));
+});
+
+test("a state from before buckets existed is read as one without buckets", () => {
+  fc.assert(
+    fc.property(meta, ({ incarnation, view: some, unopened }) => {
+      const view = some === undefined ? undefined : { ...some, buckets: [] };
+      const state = { incarnation, view, unopened };
+      const now = encodeMeta(state);
+      // The older format has no count of buckets before the count of partitions that do not serve reads yet.
+      const none =
+        encodeMeta({ ...state, view: undefined }).length -
+        encodeMeta({ ...state, view: undefined, unopened: [] }).length;
+      const at = now.length - none - 2;
+      const then = view === undefined ? now.slice() : Uint8Array.of(...now.subarray(0, at), ...now.subarray(at + 1));
+      then[0] = 1;
+      expect(decodeMeta(resealed(then))).toStrictEqual({ ...state, buffering: undefined });
+    }),
+  );
+});
+
+test("the older format is written as long as it can express the state", () => {
+  fc.assert(
+    fc.property(meta, (state) => {
+      const buffered = state.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
+      const isNew = state.caughtUp !== undefined || state.buffering === true || buffered;
+      expect(encodeMeta(state)[0]).toBe(isNew ? 3 : 2);
+      // Development builds before version 2 wrote the logs under format 2, without what is acknowledged from
+      // memory.
+      if (state.view !== undefined || state.caughtUp === undefined) return;
+      const between = encodeMeta(state).slice(0, -1);
+      between[0] = 2;
+      expect(decodeMeta(resealed(between))).toStrictEqual({ ...state, buffering: undefined });
+    }),
+  );
+});
+
+test("a state from a newer build is refused with an error that gives both formats", () => {
+  const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
+  bytes[0] = 6;
+  expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);
+  expect(() => decodeMeta(bytes)).toThrow(/format 6, and this build reads up to 5\. Nothing was changed/);
+});

@@ -1,0 +1,25 @@
+/** Notifies the operator when members keep the cluster from forgetting deleted data, and when they no longer do. */
+
+import type { Store } from "../../api.ts";
+import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
+import type { ForgettingObstacle } from "../../core/dynamo/protocol/effect.ts";
+
+const REASONS: Readonly<Record<ForgettingObstacle, string>> = {
+  unreachable: "keeps data and cannot be reached; start it, or remove it",
+  "not-quiet": "is still comparing its records",
+  older: "runs an older release; reload it, or remove it",
+  buckets: `cannot switch forgetting on, because more than ${BUCKETS_BESIDE_HORIZON_MAX} buckets have settings`,
+};
+
+export function noticeForgetting(store: Store, notice: (text: string) => void): void {
+  const resumed = "The cluster forgets deleted data again.";
+  let last = resumed;
+  store.on("status", ({ state, forgetting }) => {
+    if (state === "closed") return;
+    // A comparison ends by itself, so only the operator's cases are printed.
+    const blockers = forgetting.blockedBy.filter(({ why }) => why !== "not-quiet");
+    const reasons = blockers.map(({ node, why }) => `${node} ${REASONS[why]}.`);
+    const text = reasons.length === 0 ? resumed : `Deleted data is kept for now. The member ${reasons.join(" ")}`;
+    if (text !== last) notice((last = text));
+  });
+}

@@ -1,0 +1,228 @@
+/**
+ * The keys that each reaction has yet to look at on this server. A key's mark is stored in the same transaction as its
+ * record, so a crash loses no change, and a start reads only the marks. The rows, in the store "meta":
+ *
+ *   reaction/of/NAME       "on BUCKET", or "off BUCKET" once the server has run without the reaction
+ *   reaction/due/NAME/KEY  a mark: "old" if the key was there before the reaction or this server, and otherwise ""
+ *   reaction/run           a hash of the node's state as this code last stored it. Every run of a node changes that
+ *                          state, so a mismatch shows that another release has run, which may have written no marks
+ *   reaction/purged/NAME   how many marks are in memory only, because a purge has taken their keys off the disk
+ *
+ * Limits: PURGED_MAX marks in memory for each reaction. Further ones are dropped, with a notice.
+ */
+
+import { composed, spellingsOf } from "../../base/spellings.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import { InvalidArgumentError } from "../../host/driver/arguments.ts";
+import { META_KEY } from "../../host/driver/node-disk.ts";
+import type { Storage, StorageWrite } from "../../host/driver/ports.ts";
+import { RECEIPTS } from "../../client/values/reaction-receipts.ts";
+import { NOTHING_STARTED } from "../option-kinds.ts";
+import { pagesOf } from "../storage/database.ts";
+import type { FileStorage } from "../storage/file-storage.ts";
+import type { Definition } from "./reaction.ts";
+import { hashOf } from "./receipts.ts";
+
+const REGISTERED = "reaction/of/";
+const RUN = "reaction/run";
+const PURGED = "reaction/purged/";
+const PAGE_KEYS = 4_096;
+const PURGED_MAX = 65_536;
+
+const marksOf = (name: string): string => `reaction/due/${name}/`;
+const endOf = (prefix: string): string => `${prefix.slice(0, -1)}0`;
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+const row = (key: string, text: string | null): StorageWrite => ({
+  store: "meta",
+  key,
+  value: text === null ? null : Buffer.from(text),
+});
+const lossOf = (name: string, count: number, why: string): string =>
+  `The reaction "${name}" had yet to handle ${count} purged delete${count === 1 ? "" : "s"} ${why}. The purge has ` +
+  "removed their keys from the disk, so this server cannot try again. Unless another server has handled them, look " +
+  "for leftovers wherever the reaction keeps copies.";
+
+export class PendingKeys {
+  /** Called when a transaction with a mark has ended. */
+  onMarked: (name: string, key: Key) => void = () => undefined;
+  /** Whether this server has yet to copy the key's partition, so that a record which arrives may be old. */
+  isCopying: (key: Key) => boolean = () => true;
+  readonly #disk: FileStorage;
+  readonly #reactions: ReadonlyMap<string, Definition>;
+  /** The latest transaction in flight of each mark. */
+  readonly #writing = new Map<string, Promise<void>>();
+  /** The marks that a purge has moved into memory, by reaction. */
+  readonly #purged = new Map<string, Set<Key>>();
+  /** The pages of marks that purges are looking at. A mark leaves its page when it is written again. */
+  readonly #inspected = new Set<Set<string>>();
+  readonly #notice: (text: string) => void;
+
+  constructor(disk: FileStorage, reactions: ReadonlyMap<string, Definition>, notice: (text: string) => void) {
+    this.#notice = notice;
+    for (const name of reactions.keys()) this.#purged.set(name, new Set());
+    this.#disk = disk;
+    this.#reactions = reactions;
+  }
+
+  /** The storage that the node must use. */
+  get storage(): Storage {
+    const disk = this.#disk;
+    if (this.#reactions.size === 0) return disk;
+    const own: Partial<Storage> = {
+      commit: (...given) => this.#commit(...given),
+      wipe: () =>
+        this.#moveForgotten().then(
+          () => disk.wipe(),
+          () => false,
+        ),
+    };
+    return new Proxy(disk, {
+      get(_, name) {
+        const member: unknown = Reflect.get(Object.hasOwn(own, name) ? own : disk, name);
+        return typeof member === "function" ? (member.bind(disk) as unknown) : member;
+      },
+    });
+  }
+
+  /** Marks all keys of a reaction that is new, or that the last run lacked. Must end before the node starts. */
+  async register(isSalvaged: boolean): Promise<void> {
+    const [node, run] = await this.#disk.read([META_KEY, RUN].map((key) => ({ store: "meta", key })));
+    const mayLackMarks = isSalvaged || node === undefined || run === undefined || textOf(run) !== hashOf(node);
+    for await (const page of this.#pages(PURGED))
+      for (const [key, count] of page) {
+        this.#notice(lossOf(key.slice(PURGED.length), Number(textOf(count)), "when the server stopped"));
+        await this.#write([row(key, null)]);
+      }
+    const states = new Map<string, string>();
+    for await (const page of this.#pages(REGISTERED))
+      for (const [key, value] of page) states.set(key.slice(REGISTERED.length), textOf(value));
+    for (const [name, state] of states) {
+      if (state === `on ${this.#reactions.get(name)?.bucket ?? ""}`) continue;
+      if (state.startsWith("on ")) await this.#write([row(REGISTERED + name, state.replace("on", "off"))]);
+      for await (const page of this.#pages(marksOf(name))) await this.#write(page.map(([key]) => row(key, null)));
+    }
+    for (const [name, { bucket, since }] of this.#reactions) {
+      if (states.get(name) === `on ${bucket}` && !mayLackMarks) continue;
+      const isNew = states.get(name)?.replace(/^\w+ /, "") !== bucket;
+      const ranElsewhere = !states.has(name) && !(await this.#keysUnder(`${RECEIPTS}${name}/`).next()).done;
+      for (const spelling of spellingsOf(bucket))
+        for await (const keys of this.#keysUnder(`${spelling}/`)) {
+          if (isNew && since === undefined && !ranElsewhere)
+            throw new InvalidArgumentError(
+              `The reaction "${name}" is new, and the bucket "${bucket}" already has keys. ${NOTHING_STARTED} ` +
+                "Set its `since` to a date to skip the keys written before then, or to `new Date(0)` to skip none.",
+            );
+          const marks = keys.map((key) => marksOf(name) + key);
+          // A mark that says "old" must stay, or the reaction would get a key that its `since` excludes.
+          const present = await this.#disk.read(marks.map((key) => ({ store: "meta", key })));
+          await this.#write(marks.flatMap((at, i) => (present[i] === undefined ? row(at, isNew ? "old" : "") : [])));
+        }
+      await this.#write([row(REGISTERED + name, `on ${bucket}`)]);
+    }
+  }
+
+  async *keysOf(name: string): AsyncGenerator<Key> {
+    for await (const page of this.#pages(marksOf(name)))
+      for (const [key] of page) yield key.slice(marksOf(name).length) as Key;
+    yield* this.#purged.get(name)!;
+  }
+
+  /** Whether the key has not been written since the reaction was added. */
+  async isOld(name: string, key: Key): Promise<boolean> {
+    const [mark] = await this.#disk.read([{ store: "meta", key: marksOf(name) + key }]);
+    return mark !== undefined && textOf(mark) === "old" && !this.#writing.has(marksOf(name) + key);
+  }
+
+  /** Transactions take effect in order, so the removal would also take away a mark that is still being written. */
+  async unmark(name: string, key: Key): Promise<void> {
+    if (this.#writing.has(marksOf(name) + key)) return;
+    const count = this.#purged.get(name)!.delete(key) ? [this.#purgedRow(name)] : [];
+    await this.#write([row(marksOf(name) + key, null), ...count]);
+  }
+
+  /**
+   * Moves the marks of keys that this disk no longer has into memory, because a mark contains its key. A purge wipes
+   * the disk in each of its rounds, and the last wipe follows the removal of the tombstones.
+   */
+  async #moveForgotten(): Promise<void> {
+    for (const [name, purged] of this.#purged) {
+      let dropped = 0;
+      for await (const page of this.#pages(marksOf(name))) {
+        const marks = new Set(page.flatMap(([at]) => (this.#writing.has(at) ? [] : at)));
+        const keys = [...marks].map((at) => at.slice(marksOf(name).length) as Key);
+        this.#inspected.add(marks);
+        let records: (Uint8Array | undefined)[];
+        try {
+          records = await this.#disk.read(
+            keys.map((key) => ({ store: "records", key: recordAddress(key, positionOf(key)) })),
+          );
+        } finally {
+          this.#inspected.delete(marks);
+        }
+        const gone = keys.filter((key, i) => records[i] === undefined && marks.has(marksOf(name) + key));
+        if (gone.length === 0) continue;
+        for (const key of gone)
+          if (purged.size < PURGED_MAX) purged.add(key);
+          else dropped++;
+        await this.#write([...gone.map((key) => row(marksOf(name) + key, null)), this.#purgedRow(name)]);
+        // A key that the reaction has never handled needs no call any more, and should not wait for its next retry.
+        for (const key of gone) this.onMarked(name, key);
+      }
+      if (dropped > 0) this.#notice(lossOf(name, dropped, "that did not fit into its memory"));
+    }
+  }
+
+  #purgedRow(name: string): StorageWrite {
+    const { size } = this.#purged.get(name)!;
+    return row(PURGED + name, size === 0 ? null : String(size));
+  }
+
+  #commit(...[writes, durability]: Parameters<Storage["commit"]>): Promise<void> {
+    const marks = writes.flatMap(({ store, key: address, value }) => {
+      // A delete stores a tombstone. A record is removed only if it is forgotten or has moved to another node.
+      if (store !== "records" || value === null) return [];
+      const key = keyOfRecord(address);
+      const own = composed(key.slice(0, Math.max(0, key.indexOf("/"))));
+      return [...this.#reactions].flatMap(([name, { bucket }]) =>
+        bucket === own ? { name, key, at: marksOf(name) + key } : [],
+      );
+    });
+    const node = writes.findLast(({ store, key }) => store === "meta" && key === META_KEY)?.value;
+    const committing = this.#disk.commit(
+      [
+        ...writes,
+        ...(node ? [row(RUN, hashOf(node))] : []),
+        ...marks.map(({ at, key }) => row(at, this.isCopying(key) ? "old" : "")),
+      ],
+      durability,
+    );
+    for (const { at } of marks) {
+      this.#writing.set(at, committing);
+      for (const page of this.#inspected) page.delete(at);
+    }
+    return committing.finally(() => {
+      for (const { name, key, at } of marks) {
+        if (this.#writing.get(at) === committing) this.#writing.delete(at);
+        this.onMarked(name, key);
+      }
+    });
+  }
+
+  #write(rows: readonly StorageWrite[]): Promise<void> {
+    return this.#disk.commit(rows, "relaxed");
+  }
+
+  #pages(prefix: string) {
+    return pagesOf(this.#disk, "meta", prefix, endOf(prefix));
+  }
+
+  async *#keysUnder(prefix: string): AsyncGenerator<readonly string[]> {
+    for (let from = prefix; ;) {
+      const keys = await this.#disk.listKeys({ from, before: endOf(prefix), reverse: false, countMax: PAGE_KEYS });
+      if (keys.length === 0) return;
+      yield keys;
+      from = `${keys.at(-1)}\0`;
+    }
+  }
+}

@@ -1,5 +1,0 @@
-/** The lazy chunk for archives. Their format is defined in `wire/archive.ts`. */
-
-export { exportArchive } from "./archive-export.ts";
-export { restoreArchive } from "./archive-restore.ts";
-export { verifyArchive } from "./archive-source.ts";

@@ -1,9 +1,0 @@
-/** The binary envelope of access messages. `core/access/access-message.ts` describes the JSON inside. */
-
-import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
-import type { AccessMessage } from "../core/protocol/message.ts";
-import { message, text } from "./fields.ts";
-
-export const accessMessage = message<AccessMessage>("access-message", {
-  text: text("an access message", 0, MESSAGE_BYTES_MAX),
-});

@@ -1,0 +1,1 @@
+export function pathIn(checkout: string, path: string): string;

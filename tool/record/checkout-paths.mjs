@@ -1,0 +1,20 @@
+/** Finds a source file in another checkout of Tabring. Up to 0.5.0, the folders of `src` were not grouped. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+
+/** Each pair is a part of today's path, and what stood in its place up to 0.5.0. */
+const FORMER = [
+  ["src/core/dynamo/", "src/core/"],
+  ["src/core/extensions/", "src/core/"],
+  ["src/host/", "src/"],
+  ["src/client/", "src/"],
+  ["src/server/", "signaling/"],
+  ["src/sim/stores/", "src/testing/"],
+];
+
+/** Returns where the checkout has the file that is at `path` today. Paths are relative, and may start with `dist/`. */
+export function pathIn(checkout, path) {
+  if (existsSync(join(checkout, "src", "host"))) return path;
+  return FORMER.reduce((former, [today, then]) => former.replace(today, then), path);
+}
