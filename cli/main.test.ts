@@ -8,7 +8,7 @@ import { inviteLink, parseInvite } from "../src/client/open/invite.ts";
 import { encodeRelay } from "../src/host/wire/signaling.ts";
 import { ChildServer } from "../src/server/testing/child-server.ts";
 import { signalAddressOf } from "../src/server/http/listening.ts";
-import { startSignaling } from "../signaling/server.ts";
+import { startSignaling } from "../src/server/http/http-server.ts";
 import { startServer } from "../src/server/store-server.ts";
 
 let folder: string;

@@ -1,20 +1,18 @@
 /**
- * The signaling server. One process and one port serve static files, signaling (a WebSocket at `/signal`) and the seed.
+ * The signaling server. It accepts a WebSocket from each tab, introduces the tabs of a cluster to each other, and
+ * relays between those that cannot link directly. It stores nothing on disk, and neither reads nor logs what nodes
+ * send to each other. README.md gives an overview.
  *
  * A socket goes through the states open (it has 5 s to join), waiting (up to 2 s, if its id is in use), joined and
- * closed. This module only introduces nodes to each other and relays between them. It stores nothing on disk, and
- * neither reads nor logs what nodes send to each other.
+ * closed.
  *
  * A socket that exceeds its rate limit is paused, so that TCP slows the sender down and no message is lost. If the
  * pause would be too long, the socket is closed. A socket is also closed if its send buffer exceeds 4 MiB, if it
- * sends nothing for a minute although it is pinged, or after three invalid messages. All limits are in `defaultLimits`,
- * and `connection-limits.ts` scales them.
+ * sends nothing for a minute although it is pinged, or after three invalid messages. `limits.ts` has all limits.
  */
 
-import { type IncomingMessage, type RequestListener, type Server, createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { IncomingMessage, Server } from "node:http";
 import type { Duplex } from "node:stream";
-import { Server as TlsServer } from "node:tls";
 import { type WebSocket, WebSocketServer } from "ws";
 import { assert, unreachable } from "../src/base/assert.ts";
 import { TokenBucket } from "../src/base/token-bucket.ts";
@@ -28,155 +26,32 @@ import {
   type SignalingErrorCode,
 } from "../src/host/wire/signaling.ts";
 import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
-import { isLoopback } from "../src/host/wire/signaling-news.ts";
-import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
-import { type Certificate, namesOf } from "../src/server/http/certificate.ts";
-import { ConnectionLimit } from "../src/server/http/connection-limit.ts";
-import type { ServerHealth } from "../src/server/http/health.ts";
-import { DEFAULT_HOST, listen, reachOf, signalAddressOf } from "../src/server/http/listening.ts";
-import {
-  Admission,
-  type AdmissionOptions,
-  type JoinRequest,
-  type RoomLimits,
-  defaultRoomLimits,
-} from "./rooms/admission.ts";
+import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
+import { Admission, type AdmissionOptions, type JoinRequest } from "./rooms/admission.ts";
 import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
-import { JoinCodes } from "../src/server/http/join-codes.ts";
-import { type Routes, answer } from "../src/server/http/routes.ts";
-import { answerText, isDemo, requestedPath } from "../src/server/http/static-files.ts";
-import { acceptTls } from "../src/server/http/tls-port.ts";
+import type { SeedListeners, SeedRoom } from "./seed/seed-room.ts";
 import { onWebSocketUpgrade } from "./upgrades.ts";
-
-export interface ServerLimits extends RoomLimits {
-  /** The maximum number of connections of any kind; see `http/connection-limit.ts`. */
-  readonly tcpConnectionsMax: number;
-  /** The maximum number of WebSockets that are in no room. A further one evicts the oldest. */
-  readonly outsideMax: number;
-  /** How long a join waits for its ticket, and for the holder of its id to answer a ping. */
-  readonly claimWithinMs: number;
-  /** How long a request may take to arrive. */
-  readonly requestWithinMs: number;
-  /** A connection whose client reads nothing of the response for this long is closed. */
-  readonly stalledMsMax: number;
-  /** How long the peer has to complete the WebSocket closing handshake. */
-  readonly closeWithinMs: number;
-  readonly joinWithinMs: number;
-  /** How often sockets are checked. Only one that has been quiet for almost twice as long is pinged. */
-  readonly pingMs: number;
-  /** After this many unanswered pings the socket is closed. */
-  readonly pingsUnansweredMax: number;
-  readonly bufferedBytesMax: number;
-  readonly strikesMax: number;
-  readonly textsPerSecond: number;
-  readonly textsBurst: number;
-  readonly relayedBytesPerSecond: number;
-  readonly relayedBytesBurst: number;
-  /** A socket that would have to be paused for longer is closed. */
-  readonly pauseMsMax: number;
-}
-
-export const defaultLimits: ServerLimits = {
-  ...defaultRoomLimits,
-  tcpConnectionsMax: 4_096,
-  outsideMax: 1_024,
-  claimWithinMs: 2_000,
-  requestWithinMs: 10_000,
-  stalledMsMax: 30_000,
-  closeWithinMs: 5_000,
-  joinWithinMs: 5_000,
-  pingMs: 15_000,
-  pingsUnansweredMax: 2,
-  bufferedBytesMax: 4 * 1_048_576,
-  strikesMax: 3,
-  // When a whole classroom dials one tab simultaneously, the tab sends up to 20 signals for each of its 64 links.
-  textsPerSecond: 100,
-  textsBurst: 1_280,
-  relayedBytesPerSecond: 8 * 1_048_576,
-  relayedBytesBurst: 16 * 1_048_576,
-  pauseMsMax: 10_000,
-};
-
-export const FRAME_BYTES_MAX = 131_072;
-const FULL_NOTICE_MS = 600_000;
-
-export interface ServerOptions {
-  /** Use 0 for any free port. */
-  readonly port: number;
-  /** The address to listen on. The default is 127.0.0.1, which only this computer can reach. */
-  readonly host?: string;
-  /** An existing server that is already listening. Only its path `/signal` is handled. */
-  readonly http?: Server;
-  /** The public URL, `http(s)://host/path/`, if it differs from the listening address. */
-  readonly address?: string | URL | undefined;
-  /** If set, the port also accepts HTTPS. */
-  readonly certificate?: Certificate | undefined;
-  /** Files in this folder are never served. */
-  readonly dataFolder?: string;
-  /** The folder of static files. If omitted, only `/health` and `/signal` are served. */
-  readonly staticFolder?: string;
-  /** Whether `index.html` is served for routes that match no file. */
-  readonly spa?: boolean;
-  /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
-  readonly relay?: boolean;
-  /** What `/health` reports; "ok" by default. */
-  readonly health?: () => ServerHealth;
-  /** Returns the body of `/metrics`. Without it, that path is like any other. */
-  readonly metrics?: (() => string) | undefined;
-  /** Answers the requests of DynamoDB's clients. */
-  readonly dynamoDb?: RequestListener | undefined;
-  /** If true, only clusters with a seed on this server get a room. */
-  readonly ownClusterOnly?: boolean | undefined;
-  /** Called when a limit is reached, at most every ten minutes for each limit. */
-  readonly onNotice?: (text: string) => void;
-  readonly limits?: Partial<ServerLimits>;
-}
-
-export interface SeedListeners {
-  /** The node has just been told that it is in this server's room. */
-  readonly joined?: (node: NodeId) => void;
-  readonly absent: (node: NodeId) => void;
-  readonly relay: (from: NodeId, payload: Uint8Array) => void;
-  readonly drained: (node: NodeId) => void;
-  /** A node in another server's room is waiting to be dialled. */
-  readonly dial?: (node: NodeId) => void;
-  /** Whether a guest that was reported as proved is still linked and admitted. */
-  readonly isAdmitted?: (guest: NodeId) => boolean;
-}
-
-/** The interface through which the server's own node uses its cluster's room. */
-export interface SeedRoom {
-  /** At most one listener of each kind. */
-  listen(listeners: SeedListeners): void;
-  /** Whether this node is currently a visitor in the room of the server whose node is `seed`. */
-  isVisited?(seed: NodeId): boolean;
-  readonly otherServers?: "none" | "connecting" | "connected";
-  /** Returns false if the target node is not in the room. */
-  send(to: NodeId, payload: Uint8Array): boolean;
-  bufferedBytes(to: NodeId): number;
-  /** Reserves the place of a node that has completed the members' handshake, or that the gate has admitted. */
-  proved?(node: NodeId): void;
-  /** Called when the link to this node has ended because the node did not answer. */
-  onSilent?(node: NodeId): void;
-  detach(): void;
-}
 
 /** Open WebSockets by rank. Tabs of other clusters, and sockets that are in no room, are strangers. */
 export type ConnectionCounts = Readonly<Record<Place["rank"], number>>;
 
-export interface RunningServer {
-  readonly port: number;
-  /** For a browser on this machine: `http://localhost:port/`. */
-  readonly address: string;
-  /** The addresses for other devices; empty if only this computer can reach the server. */
-  readonly network: readonly string[];
-  /** For a tab's list of seeds: `ws://localhost:port/signal`. */
-  readonly signalAddress: string;
+/** A signaling server that is accepting WebSockets. */
+export interface RunningSignaling {
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
   attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array): SeedRoom;
   countConnections(): ConnectionCounts;
-  /** Closes every connection immediately, then resolves. Idempotent. */
-  close(): Promise<void>;
+  /** Stops accepting WebSockets and closes all of them immediately. The HTTP server stays open. */
+  close(): void;
+}
+
+export interface SignalingOptions extends AdmissionOptions {
+  readonly limits: SignalingLimits;
+  /** If false, relay envelopes between tabs are dropped. Those to and from the seed always pass. */
+  readonly relay: boolean;
+  /** Whether a WebSocket request is meant for signaling. The HTTP server may also have an application's WebSockets. */
+  readonly isForSignaling: (request: IncomingMessage) => boolean;
+  /** Called when a request has become a WebSocket. */
+  readonly onUpgraded: (request: IncomingMessage) => void;
 }
 
 interface Connection {
@@ -194,101 +69,10 @@ interface Connection {
   pauseTimer: NodeJS.Timeout | undefined;
 }
 
-/** Starts an HTTP server for the pages. @throws ListenError */
-async function startHttp(
-  options: ServerOptions,
-  limits: ServerLimits,
-  onFull: (notice: string) => void,
-): Promise<{ http: Server; connections: ConnectionLimit; close(): Promise<void> }> {
-  const { requestWithinMs } = limits;
-  const { staticFolder: folder, dataFolder, spa = false } = options;
-  const site = folder === undefined ? undefined : { folder, dataFolder, isDemo: isDemo(folder), spa };
-  const routes: Routes = {
-    site,
-    joinCodes: site?.isDemo === true ? new JoinCodes() : undefined,
-    health: options.health,
-    metrics: options.metrics,
-    dynamoDb: options.dynamoDb,
-    base: baseOf(options),
-    network: () => addressesOf(http, options).network,
-  };
-  const http = createServer(
-    { headersTimeout: requestWithinMs, requestTimeout: requestWithinMs, connectionsCheckingInterval: requestWithinMs },
-    (request, response) => {
-      answer(routes, request, response).catch(() => {
-        if (response.headersSent) response.destroy();
-        else answerText(response, 500, "The file could not be read.");
-      });
-    },
-  );
-  if (options.certificate !== undefined) acceptTls(http, options.certificate, requestWithinMs);
-  http.timeout = limits.stalledMsMax;
-  const connections = new ConnectionLimit(http, limits.tcpConnectionsMax, onFull);
-  http.on("connection", (connection) => {
-    // Node removes its own listeners when it hands a connection over for an upgrade. These two listeners stay attached,
-    // because an unhandled error would crash the process. After an error, Node closes the connection itself.
-    connection.on("error", () => {});
-    connection.on("timeout", () => connection.destroy());
-  });
-  await listen(http, options.port, options.host ?? DEFAULT_HOST);
-  // A connection could not be accepted, for example because file descriptors ran out. The next one may succeed.
-  http.on("error", () => {});
-  const close = (): Promise<void> =>
-    new Promise((resolve) => {
-      http.close(() => resolve());
-      connections.closeAll();
-    });
-  return { http, connections, close };
-}
-
-function addressesOf(http: Server, options: ServerOptions): Pick<RunningServer, "address" | "network"> {
-  const { certificate } = options;
-  const address = options.address?.toString();
-  if (address !== undefined) return { address, network: isLoopback(address) ? [] : [address] };
-  const listening = http.address() as AddressInfo;
-  const { here, network } = reachOf(listening);
-  const at = (host: string): string => {
-    const isSecure = http instanceof TlsServer || (certificate !== undefined && !isLoopback(`http://${host}`));
-    return `${isSecure ? "https" : "http"}://${host}/`;
-  };
-  const names = certificate === undefined || /^(127\.|::1$)/.test(listening.address) ? [] : namesOf(certificate);
-  return { address: at(here), network: [...names.map((name) => `${name}:${listening.port}`), ...network].map(at) };
-}
-
-function baseOf({ address }: ServerOptions): string {
-  return (address === undefined ? undefined : requestedPath(new URL(address).pathname)) ?? "/";
-}
-
-/** Drops repeats of a notice. There is one text for each limit, so the map stays small. */
-function throttled(notice: ServerOptions["onNotice"]): (text: string) => void {
-  const reportedAt = new Map<string, number>();
-  return (text) => {
-    if (performance.now() - (reportedAt.get(text) ?? -Infinity) < FULL_NOTICE_MS) return;
-    reportedAt.set(text, performance.now());
-    notice?.(text);
-  };
-}
-
-/** HTTP servers on which Tabring already handles `/signal`. */
-const taken = new WeakSet<Server>();
-
-/** @throws ListenError */
-export async function startSignaling(options: ServerOptions): Promise<RunningServer> {
-  const limits = { ...defaultLimits, ...options.limits };
-  const onFull = throttled(options.onNotice);
-  const host =
-    options.http === undefined
-      ? await startHttp(options, limits, onFull)
-      : { http: options.http, connections: undefined, close: () => Promise.resolve() };
-  const { http } = host;
-  if (taken.has(http))
-    throw new InvalidArgumentError(
-      "Tabring is already running on the server in `http`. Nothing was started. Close that instance first.",
-    );
-  const addresses = addressesOf(http, options);
-  taken.add(http);
-  const { ownClusterOnly = false, relay = true } = options;
-  const signaling = new Signaling({ limits, ownClusterOnly, onFull }, relay);
+/** Accepts the WebSockets of tabs on an HTTP server, which may already be listening. */
+export function serveSignaling(http: Server, options: SignalingOptions): RunningSignaling {
+  const { limits } = options;
+  const signaling = new Signaling(options);
   const socketOptions = {
     noServer: true,
     maxPayload: FRAME_BYTES_MAX,
@@ -302,10 +86,7 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
   };
   const sockets = new WebSocketServer(socketOptions);
   const onUpgrade = (request: IncomingMessage, stream: Duplex, head: Buffer): void => {
-    const path = requestedPath(request.url ?? "/") ?? "";
-    // A page connects to `signal` in its own directory. On an existing HTTP server, other paths are the application's.
-    const isOurs =
-      options.http === undefined ? path.endsWith("/signal") : ["/signal", `${baseOf(options)}signal`].includes(path);
+    const isOurs = options.isForSignaling(request);
     // The application has its own upgrade handler, so leave the request to it.
     if (!isOurs && http.listenerCount("upgrade") > 1) return;
     if (!isOurs) {
@@ -315,26 +96,19 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
       return;
     }
     sockets.handleUpgrade(request, stream, head, (socket) => {
-      host.connections?.onUpgraded(request);
+      options.onUpgraded(request);
       limitUnfinished(socket, stream);
       signaling.accept(socket);
     });
   };
   const stopUpgrades = onWebSocketUpgrade(http, onUpgrade);
-  const close = async (): Promise<void> => {
-    stopUpgrades();
-    taken.delete(http);
-    signaling.close();
-    await host.close();
-  };
-  let closed: Promise<void> | undefined;
   return {
-    ...addresses,
-    port: (http.address() as AddressInfo).port,
-    signalAddress: signalAddressOf(addresses.address),
     attachSeed: (cluster, seed, secret) => signaling.attachSeed(cluster, seed, secret),
     countConnections: () => signaling.countConnections(),
-    close: () => (closed ??= close()),
+    close: () => {
+      stopUpgrades();
+      signaling.close();
+    },
   };
 }
 
@@ -352,7 +126,7 @@ function limitUnfinished(socket: WebSocket, stream: Duplex): void {
 const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained: () => {} };
 
 class Signaling {
-  readonly #limits: ServerLimits;
+  readonly #limits: SignalingLimits;
   readonly #relay: boolean;
   readonly #onFull: (notice: string) => void;
   readonly #rooms = new Rooms();
@@ -365,9 +139,9 @@ class Signaling {
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
 
-  constructor(options: AdmissionOptions & { readonly limits: ServerLimits }, relay: boolean) {
+  constructor(options: SignalingOptions) {
     this.#limits = options.limits;
-    this.#relay = relay;
+    this.#relay = options.relay;
     this.#onFull = options.onFull;
     this.#admission = new Admission(this.#rooms, options);
     this.#pingTimer = setInterval(() => this.#ping(), options.limits.pingMs);

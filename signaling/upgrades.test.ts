@@ -4,7 +4,7 @@ import * as https from "node:https";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { startSignaling } from "./server.ts";
+import { startSignaling } from "../src/server/http/http-server.ts";
 import { newCertificate } from "../src/server/http/certificate.ts";
 
 const OFFER = { Connection: "Upgrade, HTTP2-Settings", Upgrade: "h2c", "HTTP2-Settings": "AAMAAABk", "X-Name": "é" };

@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { Clock, TransportHandlers } from "../../src/host/driver/ports.ts";
 import { describeTransportContract } from "../../src/host/driver/testing/transport-contract.ts";
 import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
-import { type RunningServer, startSignaling } from "../../signaling/server.ts";
+import { type RunningServer, startSignaling } from "../../src/server/http/http-server.ts";
 
 const clock: Clock = {
   now: () => performance.now(),

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
-import type { SeedListeners } from "../../signaling/server.ts";
+import type { SeedListeners } from "../../signaling/seed/seed-room.ts";
 import type { Signaling, SignalingHandlers } from "../../src/host/browser/signaling.ts";
 import { WebRtcTransport } from "../../src/host/browser/webrtc-transport.ts";
 import { defaultParameters } from "../../src/core/dynamo/protocol/config.ts";

@@ -8,7 +8,7 @@ import { guestId } from "../../src/core/dynamo/protocol/person.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
 import { encodeRelay } from "../../src/host/wire/signaling.ts";
-import { type ServerLimits, startSignaling } from "../server.ts";
+import { type ServerLimits, startSignaling } from "../../src/server/http/http-server.ts";
 import { Client } from "../testing/room-client.ts";
 
 const HOUR_MS = 3_600_000;

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { type RunningServer, type ServerLimits, startSignaling } from "../server.ts";
+import { type RunningServer, type ServerLimits, startSignaling } from "../../src/server/http/http-server.ts";
 
 const BATCH = 100;
 const PAGE = "<h1>shop</h1>";

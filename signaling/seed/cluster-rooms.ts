@@ -17,7 +17,8 @@ import {
   formatMessage,
   parseServerMessage,
 } from "../../src/host/wire/signaling.ts";
-import { FRAME_BYTES_MAX, type SeedListeners, type SeedRoom } from "../server.ts";
+import { FRAME_BYTES_MAX } from "../limits.ts";
+import type { SeedListeners, SeedRoom } from "./seed-room.ts";
 
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 10_000;

@@ -9,7 +9,7 @@ import { RELAYED_FRAME_BYTES_MAX, decodeRelayPayload, encodeRelayPayload } from 
 import { decodeServerNews, encodeServerNews } from "../../src/host/wire/signaling-news.ts";
 import { filled, GUEST, guestEnd, issuer, sharedGrant } from "../../src/host/wire/testing/guest-ends.ts";
 import { SeedTransport } from "./seed-transport.ts";
-import type { SeedListeners } from "../server.ts";
+import type { SeedListeners } from "./seed-room.ts";
 
 const [seed, tab] = ["1", "2"].map((digit) => digit.repeat(32)) as [NodeId, NodeId];
 const list = [{ urls: "stun:one.test" }];

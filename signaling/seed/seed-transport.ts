@@ -41,7 +41,7 @@ import {
   encodeServerNews,
 } from "../../src/host/wire/signaling-news.ts";
 import { OversizedError, TabringError } from "../../src/base/errors.ts";
-import type { SeedRoom } from "../server.ts";
+import type { SeedRoom } from "./seed-room.ts";
 import { useNativeCrypto } from "../../src/client/node/native-crypto.ts";
 
 export interface SeedTransportOptions {

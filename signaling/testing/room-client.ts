@@ -5,7 +5,7 @@ import { WebSocket } from "ws";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
 import { decodeRelay, parseServerMessage, type ServerMessage } from "../../src/host/wire/signaling.ts";
-import type { RunningServer } from "../server.ts";
+import type { RunningServer } from "../../src/server/http/http-server.ts";
 
 type Server = Pick<RunningServer, "signalAddress">;
 

@@ -21,7 +21,7 @@ import { getHeapStatistics } from "node:v8";
 import { type Config, defaultConfig } from "../core/dynamo/protocol/config.ts";
 import { InvalidArgumentError } from "../host/driver/arguments.ts";
 import { NOTHING_STARTED } from "./option-kinds.ts";
-import { type ServerLimits, defaultLimits } from "../../signaling/server.ts";
+import { type ServerLimits, defaultLimits } from "./http/http-server.ts";
 
 /** All guests share one core, and a write that all of them follow takes it for a good part of a second. */
 const DEFAULT_MAX = 4_000;

@@ -12,7 +12,7 @@ import { renewIdentity } from "./storage/data-folder.ts";
 import { FileStorage } from "./storage/file-storage.ts";
 import { refreshIceServers } from "./ice-refresh.ts";
 import { inviteLines } from "./invite-lines.ts";
-import { startSignaling } from "../../signaling/server.ts";
+import { startSignaling } from "./http/http-server.ts";
 import { type ServerOptions, type TabringServer, check, startServer } from "./store-server.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

@@ -46,7 +46,7 @@ import { connectionLimits, defaultListBytes } from "./connection-limits.ts";
 import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
 import { openServerClock } from "./node/server-clock.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
-import { startSignaling } from "../../signaling/server.ts";
+import { startSignaling } from "./http/http-server.ts";
 import { noticeTables } from "./node/table-notices.ts";
 
 export { type Check, type CheckOptions, type GuestWrite, type Writer, check } from "../client/bindings/checks/check.ts";

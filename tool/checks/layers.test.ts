@@ -74,6 +74,10 @@ const TABLE_ORDER: readonly (readonly string[])[] = [
   ["tables.ts"],
 ];
 
+/** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
+const TESTING_FOLDER = /(^|\/)testing\//;
+const TEST_CODE = /^(e2e|bench|tool|src\/sim\/stores)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
+
 interface ForbiddenImports {
   readonly from: string;
   readonly to: readonly string[];
@@ -97,6 +101,7 @@ const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "src/client/open/", to: ["src/client/node/"] },
   { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
   { from: "signaling/", to: ["cli/"], except: /^signaling\/main\.ts$|\.test\.ts$/ },
+  { from: "signaling/", to: ["src/server/"], except: TEST_CODE },
   { from: "src/server/", to: ["app/", "playwright/", "e2e/"] },
   { from: "src/server/", to: ["cli/"], except: /\.test\.ts$/ },
   { from: "cli/", to: ["playwright/", "e2e/"] },
@@ -214,10 +219,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
   })),
 ];
 
-/** Code in a `testing/` folder supports tests. Apart from tests, only these files may import it. */
-const TESTING_FOLDER = /(^|\/)testing\//;
-const TEST_CODE = /^(e2e|bench|tool|src\/sim\/stores)\/|(^|\/)testing\/|\.(test|bench)\.ts$/;
-/** The exception: two entry points publish the in-memory cluster of `src/testing/` for the tests of applications. */
+/** Two entry points publish the in-memory cluster of `src/testing/` for the tests of applications. */
 const isPublishedTesting = (from: string, to: string): boolean =>
   ["src/testing.ts", "src/memory-cluster.ts"].includes(from) && to.startsWith("src/testing/");
 
@@ -381,6 +383,7 @@ test("no file has a forbidden import", () => {
   expect(forbiddenImports(files({ "src/sim/a.ts": `import "../host/wire/b.ts";` }))).toEqual([]);
   expect(forbiddenImports(files({ "src/reconcile/a.ts": `import "../core/ring.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "signaling/server.ts": `import "../cli/settings.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "signaling/server.ts": `import "../src/server/http/a.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "signaling/main.ts": `import "../cli/settings.ts";` }))).toEqual([]);
   expect(forbiddenImports(tree)).toEqual([]);
 });

@@ -162,7 +162,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "lists and live values of all guests": from("server/connection-limits", "FOLLOWS_PER_GUEST"),
   "memory for guests' lists": [],
   "bucket data": from("server/storage/data-limit", "DATA_BYTES_MAX"),
-  "relayed traffic of one tab": from("signaling/server", "relayedBytesPerSecond"),
+  "relayed traffic of one tab": from("signaling/limits", "relayedBytesPerSecond"),
 
   "history of buckets at one node": [config.historyBytesMax],
   "exports of tables at one time": from("core/tables/serving/export-snapshots", "SNAPSHOTS_MAX"),

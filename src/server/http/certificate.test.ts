@@ -7,7 +7,7 @@ import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { validateCertificate, keepCertificate, newCertificate, ownCertificate } from "./certificate.ts";
 import { inviteLines } from "../invite-lines.ts";
-import { startSignaling } from "../../../signaling/server.ts";
+import { startSignaling } from "./http-server.ts";
 import { startServer } from "../store-server.ts";
 
 const DAY_MS = 86_400_000;
