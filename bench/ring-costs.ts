@@ -3,7 +3,7 @@
 import { Prng } from "../src/base/prng.ts";
 import { DynamoNode } from "../src/core/dynamo-node.ts";
 import { defaultConfig, parametersFrom, storeDefaults } from "../src/core/dynamo/protocol/config.ts";
-import type { Effect } from "../src/core/dynamo/protocol/effect.ts";
+import type { Effect } from "../src/core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../src/core/dynamo/protocol/identifiers.ts";
 import type { ClientResult } from "../src/core/dynamo/protocol/message.ts";
 import { standingView } from "../src/sim/world/preformed-view.ts";

@@ -1,6 +1,6 @@
 /** Describes a node's trace events as sentences, for the shop's event list. */
 
-import type { AdmissionReason, Note } from "../../src/core/dynamo/protocol/effect.ts";
+import type { AdmissionReason, Note } from "../../src/core/dynamo/protocol/note.ts";
 import type { Message } from "../../src/core/dynamo/protocol/message.ts";
 import { count } from "../shared/words.ts";
 

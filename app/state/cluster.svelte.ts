@@ -8,7 +8,7 @@
 import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
 import { LatestMap } from "../../src/base/bounded-map.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
-import type { Note } from "../../src/core/dynamo/protocol/effect.ts";
+import type { Note } from "../../src/core/dynamo/protocol/note.ts";
 import { MEMBERS_MAX, type NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
 import { serveKeyReports } from "../../src/client/bindings/key-reports.ts";

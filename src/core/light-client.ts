@@ -28,9 +28,10 @@ import { isGuestId } from "./dynamo/protocol/person.ts";
 import type { PartitionReader } from "./extensions/backup/partition-reader.ts";
 import { StatisticsRecorder } from "./dynamo/statistics/statistics-recorder.ts";
 import { ClientRequests } from "./dynamo/requests/client-requests.ts";
-import { type Answer, NO_ACCESS, NO_TABLES } from "./dynamo/protocol/answer.ts";
+import { type Answer, NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
 import type { Config } from "./dynamo/protocol/config.ts";
-import type { Effect, NodePhase, Note } from "./dynamo/protocol/effect.ts";
+import type { NodePhase, Note } from "./dynamo/protocol/note.ts";
+import type { Effect } from "./protocol/effect.ts";
 import type { NodeEvent } from "./protocol/event.ts";
 import { ChannelRouter } from "./extensions/channels/channel-router.ts";
 import { Follower } from "./extensions/follow/follower.ts";
@@ -46,7 +47,7 @@ import type { Message } from "./dynamo/protocol/message.ts";
 import type { NodeOptions } from "./node-parts.ts";
 import type { NodeView } from "./node-view.ts";
 import type { StatisticsSnapshot } from "./dynamo/statistics/statistics.ts";
-import type { Environment } from "./dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics.ts";
 import { type TimerName, TimerTable, parseTimerName } from "./dynamo/protocol/timers.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION, reads, sharedVersion } from "./dynamo/protocol/protocol-versions.ts";
@@ -89,7 +90,7 @@ export class LightClient {
   readonly #follower: Follower;
   readonly #channels: ChannelRouter;
   readonly #absent = new AbsentMembers();
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   /** Undefined until the host calls `addTables`. */
   tables: Tables | undefined;
   /** Undefined until the host calls `addAccess`. */
@@ -289,7 +290,7 @@ export class LightClient {
     };
   }
 
-  #environment(): Environment {
+  #environment(): NodeEnvironment {
     const now = () => this.#now;
     const ring = () => this.#refresh.ring;
     const whileReading = { ...this.#config, linksMax: Math.max(this.#config.linksMax, READING_LINKS_MAX) };

@@ -26,7 +26,7 @@ import type { FollowRelay } from "./extensions/follow/follow-relay.ts";
 import type { Follower } from "./extensions/follow/follower.ts";
 import type { FailureDetector } from "./dynamo/membership/failure-detector.ts";
 import type { PeerSender } from "./dynamo/membership/peer-sender.ts";
-import type { Environment } from "./dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { Millis, NodeId, Partition, RequestId } from "./dynamo/protocol/identifiers.ts";
 import type { AccessMessage, Message } from "./dynamo/protocol/message.ts";
 import type { MerkleForest } from "./dynamo/repair/merkle-forest.ts";
@@ -52,7 +52,7 @@ export interface AccessHost extends Pick<GateParts, "tables" | "pass"> {
 }
 
 export class MemberAccess {
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   readonly #parts: NodeParts;
   readonly #follows: GuestFollows;
   readonly #host: AccessHost;
@@ -67,7 +67,7 @@ export class MemberAccess {
 
   /** `saved` is the access list on the node's disk, if there is one. */
   constructor(
-    env: Environment,
+    env: NodeEnvironment,
     parts: NodeParts,
     saved: string | undefined,
     savedUsage: ReadonlyMap<Partition, string>,

@@ -51,8 +51,10 @@ import { Overlay } from "./extensions/overlay/overlay.ts";
 import { Router } from "./extensions/overlay/router.ts";
 import { SpareLinks } from "./extensions/overlay/spare-links.ts";
 import type { Config } from "./dynamo/protocol/config.ts";
-import type { NodeMeta, NodePhase } from "./dynamo/protocol/effect.ts";
-import type { BackgroundWork, Environment } from "./dynamo/protocol/environment.ts";
+import type { NodeMeta } from "./dynamo/protocol/effect.ts";
+import type { NodePhase } from "./dynamo/protocol/note.ts";
+import type { BackgroundWork } from "./dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "./dynamo/protocol/identifiers.ts";
 import type { ArchivePage, Message } from "./dynamo/protocol/message.ts";
 import { AntiEntropy } from "./dynamo/repair/anti-entropy.ts";
@@ -138,7 +140,7 @@ export interface NodeHost {
 }
 
 export class NodeParts {
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   readonly #host: NodeHost;
   readonly #seeds: readonly NodeId[];
   readonly hints = new HintIndex();
@@ -203,7 +205,7 @@ export class NodeParts {
   readonly eligibility: Eligibility;
   access: MemberAccess | undefined;
 
-  constructor(env: Environment, options: NodeOptions, host: NodeHost) {
+  constructor(env: NodeEnvironment, options: NodeOptions, host: NodeHost) {
     this.#env = env;
     this.#host = host;
     this.#seeds = options.seeds;

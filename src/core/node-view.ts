@@ -11,7 +11,7 @@ import type { Reachability } from "./dynamo/membership/failure-detector.ts";
 import type { View } from "./dynamo/membership/membership.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { withRouted } from "./extensions/overlay/absent-members.ts";
-import type { NodePhase } from "./dynamo/protocol/effect.ts";
+import type { NodePhase } from "./dynamo/protocol/note.ts";
 import type { Millis, NodeId, RingDigest } from "./dynamo/protocol/identifiers.ts";
 import type { TablesView } from "./tables/table-request.ts";
 import type { Blockers } from "./extensions/forgetting/generations.ts";

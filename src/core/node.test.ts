@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { partitionOf, positionOf } from "./dynamo/ring/address.ts";
 import { defaultConfig, defaultParameters } from "./dynamo/protocol/config.ts";
-import type { Effect } from "./dynamo/protocol/effect.ts";
+import type { Effect } from "./protocol/effect.ts";
 import type { Epoch, Key } from "./dynamo/protocol/identifiers.ts";
 import type { ClientResult, Message } from "./dynamo/protocol/message.ts";
 import { DynamoNode } from "./dynamo-node.ts";

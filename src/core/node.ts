@@ -33,10 +33,13 @@ import { viewReplyTo } from "./dynamo/membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
 import { sendAbsentMembers } from "./extensions/overlay/absent-members.ts";
-import { NO_ACCESS, NO_TABLES } from "./dynamo/protocol/answer.ts";
+import { NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
 import { type Config, durabilityOf } from "./dynamo/protocol/config.ts";
-import type { Effect, NodePhase, Note, ScannedRecord } from "./dynamo/protocol/effect.ts";
-import type { Completion, Environment, Origin } from "./dynamo/protocol/environment.ts";
+import type { ScannedRecord } from "./dynamo/protocol/effect.ts";
+import type { NodePhase, Note } from "./dynamo/protocol/note.ts";
+import type { Effect } from "./protocol/effect.ts";
+import type { Completion, Origin } from "./dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { Happening, NodeEvent } from "./protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId, Ticket } from "./dynamo/protocol/identifiers.ts";
 import type { ArchivePage, Message, Ping, Pong, NoRoom } from "./dynamo/protocol/message.ts";
@@ -62,7 +65,7 @@ export class MemberNode {
   readonly #random: Prng;
   readonly #timers = new TimerTable();
   readonly #isFirstStart: boolean;
-  readonly #env: Environment & { now: Millis; wall?: Millis | undefined; isQuiet: boolean };
+  readonly #env: NodeEnvironment & { now: Millis; wall?: Millis | undefined; isQuiet: boolean };
   readonly #parts: NodeParts;
 
   readonly #incarnation: number;
@@ -260,7 +263,7 @@ export class MemberNode {
     };
   }
 
-  #environment(): Environment & { isQuiet: boolean } {
+  #environment(): NodeEnvironment & { isQuiet: boolean } {
     const ring = () => this.#parts.membership.ring;
     const protocol = () => this.#parts.membership.protocol;
     const isRouting = () => this.#parts.overlay.isRouting;

@@ -5,7 +5,7 @@
  */
 
 import { Prng } from "../base/prng.ts";
-import type { Note } from "../core/dynamo/protocol/effect.ts";
+import type { Note } from "../core/dynamo/protocol/note.ts";
 import type { Key, Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { partitionOf, positionOf, recordAddress } from "../core/dynamo/ring/address.ts";
 import { ringOf } from "../core/dynamo/ring/ring.ts";

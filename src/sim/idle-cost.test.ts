@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
-import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../core/protocol/effect.ts";
 import type { Key, OperationId } from "../core/dynamo/protocol/identifiers.ts";
 import { encodeMessage } from "../host/wire/codec.ts";
 import { calmCluster } from "./testing/calm-cluster.ts";

@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../base/prng.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { type Config, defaultConfig, parametersFrom } from "../core/dynamo/protocol/config.ts";
-import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../core/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, OperationId } from "../core/dynamo/protocol/identifiers.ts";
 import { LightClient } from "../core/light-client.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Config } from "../core/dynamo/protocol/config.ts";
-import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../core/protocol/effect.ts";
 import type { Actor, Key } from "../core/dynamo/protocol/identifiers.ts";
 import { ringOf } from "../core/dynamo/ring/ring.ts";
 import { idOf } from "./scenarios/scenario-words.ts";

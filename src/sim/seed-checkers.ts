@@ -5,7 +5,8 @@
 
 import { Prng } from "../base/prng.ts";
 import { isGuestId } from "../core/dynamo/protocol/person.ts";
-import type { Note, RecordStore, StoredRecord } from "../core/dynamo/protocol/effect.ts";
+import type { RecordStore, StoredRecord } from "../core/dynamo/protocol/effect.ts";
+import type { Note } from "../core/dynamo/protocol/note.ts";
 import type { Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { AnswerChecker } from "./checkers/answer-checker.ts";
 import { BackupChecker } from "./checkers/backup-checker.ts";

@@ -4,7 +4,7 @@
  * failure.
  */
 
-import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../core/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { type Names, Transcript, formatEffect, formatEvent, formatTime, isNotable, namesOf } from "./transcript.ts";

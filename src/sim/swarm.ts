@@ -13,7 +13,7 @@
 import { Prng } from "../base/prng.ts";
 import { DynamoClient, DynamoNode } from "../core/dynamo-node.ts";
 import { type ClusterParameters, defaultConfig } from "../core/dynamo/protocol/config.ts";
-import type { Effect } from "../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../core/protocol/effect.ts";
 import type { NodeEvent } from "../core/protocol/event.ts";
 import type { Millis, NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { decodeMessage, encodeMessage } from "../host/wire/codec.ts";

@@ -90,6 +90,8 @@ const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "src/sim/", to: ["src/host/driver/"], except: /^src\/sim\/stores\// },
   { from: "src/sim/", to: ["src/sim/paper/"], except: /^src\/sim\/paper\// },
   { from: "src/host/driver/", to: ["src/sim/"] },
+  // What users import, the published test kit included, contains no simulator.
+  { from: "src/", to: ["src/sim/", "app/"], except: /^src\/sim\/|^src\/.+\/testing\/|\.test\.ts$/ },
   { from: "src/core/", to: ["src/reconcile/"] },
   { from: "src/reconcile/", to: ["src/core/"] },
   { from: "src/host/browser/", to: ["src/sim/", "app/lab/model/"] },
@@ -120,6 +122,8 @@ interface AllowedImports {
 
 /** Files in `from` may import only the listed parts of `src`. */
 const ALLOWED_IMPORTS: readonly AllowedImports[] = [
+  // The paper's Dynamo can be read by itself: neither its code nor its tests import a later feature, even as a type.
+  { from: "src/core/dynamo/", modules: ["src/base/", "src/core/dynamo/"], types: [] },
   // Raft knows nothing of items or requests. It gets what it needs of them through `raft/application.ts`.
   {
     from: "src/core/tables/raft/",
@@ -232,7 +236,7 @@ const isPublishedTesting = (from: string, to: string): boolean =>
  */
 type Tier = "value" | "mechanism" | "node";
 const CORE_NODE = /^src\/core\/[^/]+\.ts$/;
-const CORE_ENVIRONMENT = "src/core/dynamo/protocol/environment.ts";
+const CORE_ENVIRONMENT = /^src\/core\/(dynamo\/)?protocol\/environment\.ts$/;
 
 /** Applies `check` to every import. `check` returns the violation, or undefined if the import is allowed. */
 const eachImport = (
@@ -318,7 +322,7 @@ function importsOfTestCode(files: Files): string[] {
 function tierOf(path: string, files: Files): Tier | undefined {
   if (!/^src\/core\/.*\.ts$/.test(path) || isTest(path) || TESTING_FOLDER.test(path)) return undefined;
   if (CORE_NODE.test(path)) return "node";
-  const usesEnvironment = importsOf(path, files.get(path) ?? "").some(({ to }) => to === CORE_ENVIRONMENT);
+  const usesEnvironment = importsOf(path, files.get(path) ?? "").some(({ to }) => CORE_ENVIRONMENT.test(to));
   return usesEnvironment ? "mechanism" : "value";
 }
 
@@ -380,6 +384,7 @@ test("no file imports from a higher layer", () => {
 test("no file has a forbidden import", () => {
   expect(forbiddenImports(files({ "src/sim/a.ts": `import "../host/driver/b.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "src/host/driver/b.ts": `import "../../sim/a.ts";` }))).toHaveLength(1);
+  expect(forbiddenImports(files({ "src/testing/a.ts": `import "../sim/a.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "src/sim/a.ts": `import "../host/wire/b.ts";` }))).toEqual([]);
   expect(forbiddenImports(files({ "src/reconcile/a.ts": `import "../core/ring.ts";` }))).toHaveLength(1);
   expect(forbiddenImports(files({ "signaling/server.ts": `import "../cli/settings.ts";` }))).toHaveLength(1);
@@ -415,6 +420,15 @@ test("the folders of the client import only from the folders before them", () =>
   expect(violations("src/client/offline/a.ts", `import type { B } from "../store/b.ts";`)).toHaveLength(1);
   expect(violations("src/client/store/a.ts", `import "../offline/b.ts";`)).toEqual([]);
   expect(importsAgainstClientOrder(tree)).toEqual([]);
+});
+
+test("the Dynamo folder imports nothing from later features, or from the node that joins them", () => {
+  const violations = (specifier: string): string[] =>
+    unlistedImports(files({ "src/core/dynamo/ring/a.test.ts": `import type { X } from "${specifier}";` }));
+  for (const path of ["extensions/access/x.ts", "tables/x.ts", "dynamodb/x.ts", "protocol/event.ts", "node.ts"])
+    expect(violations(`../../${path}`), path).toHaveLength(1);
+  expect(violations("../replica/dvvset.ts")).toEqual([]);
+  expect(unlistedImports(tree).filter((line) => line.startsWith("src/core/dynamo/"))).toEqual([]);
 });
 
 test("Raft imports nothing that knows of items or requests", () => {

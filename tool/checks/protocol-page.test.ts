@@ -34,15 +34,14 @@ test("core/README.md lists every message, event, effect, answer and timer", () =
   expect(unlisted(messageKinds(message), "`ping` and `replica-put-reply`")).toEqual(["replica-put"]);
   expect(unlisted(messageKinds(message), "`ping` and `replica-put`")).toEqual([]);
 
-  const textOf = (name: string): string => readCore(`${name === "event" ? "" : "dynamo/"}protocol/${name}.ts`);
-  const namesIn = (name: string, pattern: RegExp): string[] =>
-    [...textOf(name).matchAll(pattern)].map(([, found = ""]) => found);
+  const namesIn = (path: string, pattern = /readonly kind: "([a-z-]+)"/g): string[] =>
+    [...readCore(path).matchAll(pattern)].map(([, found = ""]) => found);
   const names = {
-    messages: messageKinds(textOf("message")),
-    events: namesIn("event", /readonly kind: "([a-z-]+)"/g),
-    effects: namesIn("effect", /readonly kind: "([a-z-]+)"/g),
-    answers: namesIn("answer", /readonly kind: "([a-z-]+)"/g),
-    timers: namesIn("timers", /^ {2}\| "([a-z-]+)"/gm),
+    messages: messageKinds(readCore("dynamo/protocol/message.ts")),
+    events: namesIn("protocol/event.ts"),
+    effects: namesIn("dynamo/protocol/effect.ts"),
+    answers: [...namesIn("dynamo/protocol/answer.ts"), ...namesIn("protocol/answer.ts")],
+    timers: namesIn("dynamo/protocol/timers.ts", /^ {2}\| "([a-z-]+)"/gm),
   };
   for (const [what, all] of Object.entries(names)) {
     expect(all.length, what).toBeGreaterThan(5);

@@ -34,7 +34,7 @@ export const DEEP: Readonly<Record<string, readonly string[]>> = {
   "memory-cluster": ["memory-cluster"],
   "base/assert": ["base/assert"],
   "core/errors": ["base/errors"],
-  "core/effect": ["core/dynamo/protocol/effect"],
+  "core/effect": ["core/protocol/effect"],
   "core/message": ["core/dynamo/protocol/message"],
   "core/config": ["core/dynamo/protocol/config"],
   "core/identifiers": ["core/dynamo/protocol/identifiers"],

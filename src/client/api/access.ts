@@ -1,6 +1,7 @@
 /** Types for roles, grants and guests. */
 
-import type { GrantId, GuestRefusal } from "../../core/extensions/access/guest-protocol.ts";
+import type { GrantId } from "../../core/extensions/access/guest-protocol.ts";
+import type { GuestRefusal } from "../../core/dynamo/protocol/person.ts";
 import type { Person } from "../../core/dynamo/protocol/person.ts";
 import type { AccessAction } from "../../core/extensions/access/rights.ts";
 import type { ReadWritePatterns, Role, RoleLimits } from "../../core/extensions/access/role.ts";

@@ -1,6 +1,6 @@
 /** The events of a store, by name. */
 
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";
 import type { Context } from "./requests.ts";

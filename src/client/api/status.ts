@@ -2,10 +2,10 @@
 
 import type { LightState as LightStatus } from "../../core/node.ts";
 import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
-import type { AdmissionReason } from "../../core/dynamo/protocol/effect.ts";
+import type { AdmissionReason } from "../../core/dynamo/protocol/note.ts";
 import type { BackgroundWork } from "../../core/dynamo/protocol/environment.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { ForgettingObstacle, ReapObstacle } from "../../core/dynamo/protocol/effect.ts";
+import type { ForgettingObstacle, ReapObstacle } from "../../core/dynamo/protocol/note.ts";
 import type { GuestStatus, Person } from "./access.ts";
 import type { FaultName } from "./faults.ts";
 import type { TablesStatus } from "./tables.ts";

@@ -11,7 +11,7 @@
 
 import type { Store } from "../../api.ts";
 import { LatestMap } from "../../base/bounded-map.ts";
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY } from "../../core/dynamo/replica/dvvset.ts";
 
 /** Released pages and the students' role use this name. */

@@ -12,7 +12,7 @@ import { composed } from "../../base/spellings.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import { personIn } from "../../core/dynamo/protocol/person.ts";
 import type { RoleLimits } from "../../core/extensions/access/role.ts";
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import { MEMBERS_MAX, type NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { FUNCTION, isPlain, kind, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import type { BucketHost } from "./buckets/bucket-host.ts";

@@ -3,7 +3,7 @@
 import type { NodeInfo, StoreEvents, StoreStatus } from "../../api.ts";
 import { forgetAfterMsOf } from "../../core/dynamo/horizon/settings.ts";
 import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { perSecondOf } from "../../core/dynamo/load/load.ts";
 import {

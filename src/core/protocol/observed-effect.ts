@@ -1,7 +1,7 @@
 /** Effects as the public observers of a node see them: each kind of answer is an effect of its own. */
 
-import type { Answer } from "../dynamo/protocol/answer.ts";
-import type { Effect } from "../dynamo/protocol/effect.ts";
+import type { Answer } from "./answer.ts";
+import type { Effect } from "./effect.ts";
 import type { RequestId } from "../dynamo/protocol/identifiers.ts";
 
 export type ObservedEffect = Exclude<Effect, { kind: "answer" }> | (Answer & { readonly request: RequestId });

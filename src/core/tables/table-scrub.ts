@@ -9,7 +9,7 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { Effect } from "../dynamo/protocol/effect.ts";
+import type { Effect } from "../protocol/effect.ts";
 import type { Millis, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { SavedTables } from "./raft/replica.ts";
 

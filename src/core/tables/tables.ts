@@ -9,10 +9,10 @@ import type { ValueChecks } from "../extensions/access/value-checks.ts";
 import type { Rights } from "../extensions/access/rights.ts";
 import { acquaintanceOf, isServer } from "../dynamo/membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../dynamo/membership/membership.ts";
-import { NO_TABLES } from "../dynamo/protocol/answer.ts";
-import type { Note } from "../dynamo/protocol/effect.ts";
+import { NO_TABLES } from "../protocol/answer.ts";
+import type { Note } from "../dynamo/protocol/note.ts";
 import { BACKLOG_MS_MAX } from "../dynamo/load/silence.ts";
-import type { Environment } from "../dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "../protocol/environment.ts";
 import type { Happening } from "../protocol/event.ts";
 import type { Millis, NodeId } from "../dynamo/protocol/identifiers.ts";
 import type { Traffic } from "../dynamo/protocol/link-progress.ts";
@@ -58,7 +58,7 @@ export class Tables {
   wantsDynamoDb = false;
   /** A server sets this before the first step. */
   archive: ArchiveJobs | undefined;
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   readonly #node: TablesNode;
   /** Undefined on a light client. */
   readonly #member: MemberCode | undefined;
@@ -85,7 +85,7 @@ export class Tables {
   #wakeAt: Millis = Infinity;
   #members: { readonly view: View | undefined; readonly list: readonly GroupMember[] } = { view: undefined, list: [] };
 
-  constructor(env: Environment, node: TablesNode, saved: SavedTables, member?: MemberCode) {
+  constructor(env: NodeEnvironment, node: TablesNode, saved: SavedTables, member?: MemberCode) {
     assert(node.isLight || member !== undefined, "a member must use MemberTables");
     this.#env = env;
     this.#node = node;

@@ -3,8 +3,10 @@
 import { unreachable } from "../../base/assert.ts";
 import type { AccessChange, AccessChangeResult } from "../extensions/access/guest-protocol.ts";
 import { type Config, defaultConfig, defaultParameters } from "../dynamo/protocol/config.ts";
-import type { AnswerOf } from "../dynamo/protocol/answer.ts";
-import type { Effect, NodeMeta, Note, StoredRecord } from "../dynamo/protocol/effect.ts";
+import type { AnswerOf } from "../protocol/answer.ts";
+import type { NodeMeta, StoredRecord } from "../dynamo/protocol/effect.ts";
+import type { Note } from "../dynamo/protocol/note.ts";
+import type { Effect } from "../protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
 import type { Key, NodeId, OperationId, RequestId } from "../dynamo/protocol/identifiers.ts";
 import type { ClientResult } from "../dynamo/protocol/message.ts";

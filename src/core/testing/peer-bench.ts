@@ -1,6 +1,6 @@
 import type { DynamoNode } from "../dynamo-node.ts";
 import type { LightClient } from "../light-client.ts";
-import type { Effect } from "../dynamo/protocol/effect.ts";
+import type { Effect } from "../protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
 import type { NodeId } from "../dynamo/protocol/identifiers.ts";
 import type { Message } from "../dynamo/protocol/message.ts";

@@ -16,9 +16,11 @@ import type { ValueChecks } from "../../core/extensions/access/value-checks.ts";
 import { BACKLOG_MS_MAX } from "../../core/dynamo/load/silence.ts";
 import type { MemberAccess } from "../../core/member-access.ts";
 import type { BucketProperties } from "../../core/dynamo/membership/buckets.ts";
-import type { Answer, AnswerOf } from "../../core/dynamo/protocol/answer.ts";
+import type { Answer, AnswerOf } from "../../core/protocol/answer.ts";
 import type { ClusterParameters, Config } from "../../core/dynamo/protocol/config.ts";
-import type { Effect, Note, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import {
   OverloadedError,
   OversizedError,

@@ -6,7 +6,8 @@
 
 import { TabringError } from "../../base/errors.ts";
 import { Slab } from "../../base/slab.ts";
-import type { Effect, NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, decodeRecord, encodeMeta, lendRecord } from "../wire/record.ts";

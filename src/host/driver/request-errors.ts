@@ -13,7 +13,8 @@ import {
   TooManySiblingsError,
   WriteTooOldError,
 } from "../../base/errors.ts";
-import type { AnswerOf, BucketRefusal } from "../../core/dynamo/protocol/answer.ts";
+import type { BucketRefusal } from "../../core/dynamo/protocol/answer.ts";
+import type { AnswerOf } from "../../core/protocol/answer.ts";
 import type { Dot } from "../../core/dynamo/replica/dvvset.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { RequestFailure, RequestReport, NoRoom } from "../../core/dynamo/protocol/message.ts";

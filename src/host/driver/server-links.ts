@@ -7,7 +7,7 @@
 import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { stays } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node-view.ts";
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock, Transport } from "./ports.ts";
 

@@ -3,7 +3,7 @@
  * with the reason of the caller's `AbortSignal`, or with an error when the node closes.
  */
 
-import type { Answer } from "../../core/dynamo/protocol/answer.ts";
+import type { Answer } from "../../core/protocol/answer.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { InFlightMap } from "../../base/in-flight-map.ts";
 import type { RequestId } from "../../core/dynamo/protocol/identifiers.ts";

@@ -2,7 +2,7 @@
 
 import type { Store } from "../../api.ts";
 import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
-import type { ForgettingObstacle } from "../../core/dynamo/protocol/effect.ts";
+import type { ForgettingObstacle } from "../../core/dynamo/protocol/note.ts";
 
 const REASONS: Readonly<Record<ForgettingObstacle, string>> = {
   unreachable: "keeps data and cannot be reached; start it, or remove it",

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { EPOCHS_PER_INCARNATION } from "../../core/dynamo/membership/epochs.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";
 import { AnswerChecker } from "./answer-checker.ts";

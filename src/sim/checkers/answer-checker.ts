@@ -8,7 +8,7 @@
 
 import { ofOneStart } from "../../core/dynamo/membership/epochs.ts";
 import { isLargePut } from "../../core/dynamo/membership/renewals.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Epoch, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";

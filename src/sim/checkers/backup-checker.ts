@@ -17,7 +17,7 @@ import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { partitionOf, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { type DvvSet, equal, sync } from "../../core/dynamo/replica/dvvset.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { GatheredPart, GatheredRecord, Gathering } from "../../core/extensions/backup/partition-read.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { stateAt } from "../../core/extensions/backup/point-in-time.ts";

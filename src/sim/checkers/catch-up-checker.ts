@@ -12,7 +12,8 @@
 
 import { partitionOf } from "../../core/dynamo/ring/address.ts";
 import { type DvvSet, equal, sync } from "../../core/dynamo/replica/dvvset.ts";
-import type { CaughtUp, Effect, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { CaughtUp, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "./invariant.ts";

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { hintAddress, partitionOf, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
-import type { Effect, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { Ring } from "../../core/dynamo/ring/ring.ts";

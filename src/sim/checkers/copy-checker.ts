@@ -11,7 +11,8 @@
  */
 
 import { keyOfRecord, parseHintAddress, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
-import type { Effect, RecordStore, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { RecordStore, StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { memberOf } from "../../core/dynamo/membership/membership.ts";

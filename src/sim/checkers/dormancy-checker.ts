@@ -12,7 +12,7 @@ import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { PROMPT_MS } from "../../core/dynamo/membership/dormancy.ts";
 import { dormantMembers } from "../../core/dynamo/membership/dormant-entries.ts";
 import { NOBODY, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";

@@ -11,7 +11,8 @@
 
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { COVERED_ADDRESS } from "../../core/dynamo/replica/history-ledger.ts";
-import type { Effect, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ReplicaPut, ReplicaPutReply } from "../../core/dynamo/protocol/message.ts";

@@ -1,7 +1,7 @@
 /** Unwraps routed messages, so that checkers can treat them like messages sent over a direct link. */
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 

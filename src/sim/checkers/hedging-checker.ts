@@ -9,7 +9,8 @@
  */
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";

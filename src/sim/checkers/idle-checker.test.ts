@@ -1,7 +1,8 @@
 /** Tests what the idle checker accepts and rejects by supplying the steps of fake nodes. */
 
 import { beforeEach, expect, test } from "vitest";
-import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { viewOf } from "../../core/dynamo/testing/stub-environment.ts";

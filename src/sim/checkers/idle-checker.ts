@@ -8,7 +8,8 @@
  *   with about eight peers each way, one gossip digest, and an occasional comparison of Merkle roots.
  */
 
-import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 

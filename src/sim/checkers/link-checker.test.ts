@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";

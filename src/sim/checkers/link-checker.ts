@@ -7,7 +7,7 @@
  */
 
 import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Epoch, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";

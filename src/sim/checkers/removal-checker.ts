@@ -6,7 +6,7 @@
  * Limit: one entry for each pair of nodes that were ever linked.
  */
 
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { memberOf, stays } from "../../core/dynamo/membership/membership.ts";

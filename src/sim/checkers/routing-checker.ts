@@ -16,7 +16,7 @@
  */
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
 import type { Key, Millis, NodeId, RequestId, RingDigest } from "../../core/dynamo/protocol/identifiers.ts";

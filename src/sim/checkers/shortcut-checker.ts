@@ -10,7 +10,8 @@
  */
 
 import type { View } from "../../core/dynamo/membership/membership.ts";
-import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ReplicaGet, ReplicaPut } from "../../core/dynamo/protocol/message.ts";

@@ -4,7 +4,8 @@
  * the coverage points that were never reached.
  */
 
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { noted } from "./noted.ts";

@@ -10,7 +10,7 @@
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { Histogram, VALUE_MAX } from "../../base/histogram.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientResult, Message } from "../../core/dynamo/protocol/message.ts";

@@ -10,7 +10,7 @@
  * The checker compares the effects of each node with its reported status. Limit: one entry for each node.
  */
 
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";

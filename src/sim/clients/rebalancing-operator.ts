@@ -8,7 +8,7 @@
  */
 
 import type { Prng } from "../../base/prng.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type View, claimWins } from "../../core/dynamo/membership/membership.ts";
 import { planForLoad } from "../../core/dynamo/load/load-plan.ts";

@@ -7,7 +7,8 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import type { Effect, NodeMeta, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { NodeMeta, RecordStore, StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import { type Digest, type Leaf, addDigests } from "../../core/dynamo/repair/merkle-forest.ts";
 import type { WatchedDisk } from "../checkers/watched.ts";
 import type { Fingerprint, Numbering } from "./fingerprint.ts";

@@ -9,7 +9,7 @@
  * `verify` checks by also taking each new step from a second path. Limits: KEPT_MAX nodes, `statesMax` states.
  */
 
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeOptions, NodeView } from "../../core/node.ts";
 import { SearchOverflowError } from "./explorer.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { parametersFrom } from "../../core/dynamo/protocol/config.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import type { NodeOptions } from "../../core/node.ts";

@@ -9,7 +9,7 @@
 
 import { Prng } from "../../base/prng.ts";
 import { type Config, defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
-import type { Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { type ClusterPlan, sampleCluster } from "./cluster-plan.ts";
 import type { FaultClass } from "./fault-plan.ts";

@@ -12,7 +12,8 @@
 
 import type { Prng } from "../../base/prng.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
-import type { Effect, NodeMeta } from "../../core/dynamo/protocol/effect.ts";
+import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { presentMembers } from "../../core/dynamo/membership/membership.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";

@@ -1,7 +1,7 @@
 /** All checkers of access control, for seeds with guests and for scenarios. */
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Simulator } from "../world/simulator.ts";

@@ -9,7 +9,8 @@ import { type AccessList, mergeLists } from "../../core/extensions/access/access
 import type { ListMessage } from "../../core/extensions/access/access-message.ts";
 import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

@@ -8,7 +8,8 @@
 
 import { crc32 } from "../../base/crc32.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect, Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Write } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ChannelMessage, Message } from "../../core/dynamo/protocol/message.ts";

@@ -8,7 +8,7 @@
 
 import type { Prng } from "../../base/prng.ts";
 import { contains } from "../../core/extensions/follow/followed.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { TableRequest } from "../../core/tables/table-request.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

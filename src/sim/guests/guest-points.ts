@@ -1,6 +1,6 @@
 /** The situations that a run of many seeds with guests must reach, like those in `checkers/sometimes.ts`. */
 
-import { GUEST_REFUSALS } from "../../core/extensions/access/guest-protocol.ts";
+import { GUEST_REFUSALS } from "../../core/dynamo/protocol/person.ts";
 import { messageKinds } from "../transcript.ts";
 import { CLAIM_NAMES } from "./false-claims.ts";
 

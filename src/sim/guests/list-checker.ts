@@ -12,7 +12,7 @@ import { olderList, parseStoredList } from "../../core/extensions/access/older-l
 import { roleShape } from "../../core/extensions/access/role.ts";
 import { QUOTAS_SINCE } from "../../core/extensions/access/usage-message.ts";
 import { hasDeparted } from "../../core/dynamo/membership/membership.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";

@@ -6,7 +6,7 @@
 
 import { chargesOf, historyChargesOf } from "../../core/extensions/access/charges.ts";
 import { type Person, personIn } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";

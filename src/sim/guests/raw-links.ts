@@ -4,7 +4,7 @@ import { AssertionError } from "../../base/assert.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import { isGuestId, operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Actor, Epoch, Key, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { CoordinatePut, Message } from "../../core/dynamo/protocol/message.ts";
 import { olderProtocol, reads } from "../../core/dynamo/protocol/protocol-versions.ts";

@@ -7,7 +7,7 @@
 import { TabringError } from "../../base/errors.ts";
 import type { Prng } from "../../base/prng.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type {

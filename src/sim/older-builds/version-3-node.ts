@@ -1,7 +1,7 @@
 /** The node of the recorded build of release 0.2.0, for seeds whose network and disks use the current decoders. */
 
 import type { NodeOptions } from "../../core/node.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Happening } from "../../core/protocol/event.ts";
 import { encodeMessage } from "../../host/wire/codec.ts";
 import { encodeMeta } from "../../host/wire/record.ts";

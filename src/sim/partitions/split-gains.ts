@@ -2,7 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Happening } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { KeyPart } from "../../core/tables/table-request.ts";

@@ -12,7 +12,8 @@ import {
   parametersFault,
   parametersFrom,
 } from "../../core/dynamo/protocol/config.ts";
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { CoordinatePut } from "../../core/dynamo/protocol/message.ts";

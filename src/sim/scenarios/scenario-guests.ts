@@ -4,7 +4,7 @@ import { Prng } from "../../base/prng.ts";
 import type { AccessChange, GrantId, GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import { guestId, isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { userIn, userKey, withScopes } from "../../core/extensions/access/user-record.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/dynamo/protocol/message.ts";

@@ -3,7 +3,8 @@
  * moment when the cluster is ready. `show` decides how much is written.
  */
 
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Names, formatMessage, formatNote, formatTime, isAboutKeys, isNotable, namesOf } from "../transcript.ts";

@@ -13,7 +13,8 @@
  * prevent. Only `branch-checker.ts` checks it from then on. Eras that begin later are checked in full again.
  */
 
-import type { Effect, Note } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { MERGE_MARK } from "../../core/dynamo/membership/buckets.ts";

@@ -7,7 +7,7 @@
  * `group-checker.ts` checks its votes, acknowledgements and entries like those of any other voter.
  */
 
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";

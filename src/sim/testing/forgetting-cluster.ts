@@ -11,7 +11,9 @@ import {
   defaultConfig,
   parametersFrom,
 } from "../../core/dynamo/protocol/config.ts";
-import type { Effect, Note, RecordStore } from "../../core/dynamo/protocol/effect.ts";
+import type { RecordStore } from "../../core/dynamo/protocol/effect.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import { type DvvSet, values } from "../../core/dynamo/replica/dvvset.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { DynamoNode } from "../../core/dynamo-node.ts";
 import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { Simulator } from "./simulator.ts";
 import { calmNetwork } from "./virtual-network.ts";

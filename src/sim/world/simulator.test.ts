@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { defaultConfig, defaultParameters } from "../../core/dynamo/protocol/config.ts";
-import type { Effect } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeOptions, NodeView } from "../../core/node.ts";

@@ -11,7 +11,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type {
-  Effect,
   NodeMeta,
   ReadRecord,
   RecordRead,
@@ -19,6 +18,7 @@ import type {
   StoredRecord,
   Write,
 } from "../../core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, Ticket } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Digest, type Leaf, addDigests } from "../../core/dynamo/repair/merkle-forest.ts";

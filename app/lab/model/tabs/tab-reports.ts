@@ -16,7 +16,9 @@ import { crc32 } from "../../../../src/base/crc32.ts";
 import type { BucketPolicy } from "../../../../src/core/dynamo/membership/buckets.ts";
 import type { Clock, DvvSet } from "../../../../src/core/dynamo/replica/dvvset.ts";
 import type { ObservedEffect } from "../../../../src/core/protocol/observed-effect.ts";
-import type { Effect, Note, StoredRecord } from "../../../../src/core/dynamo/protocol/effect.ts";
+import type { StoredRecord } from "../../../../src/core/dynamo/protocol/effect.ts";
+import type { Note } from "../../../../src/core/dynamo/protocol/note.ts";
+import type { Effect } from "../../../../src/core/protocol/effect.ts";
 import { OversizedError, TabringError } from "../../../../src/base/errors.ts";
 import type { NodeEvent } from "../../../../src/core/protocol/event.ts";
 import {

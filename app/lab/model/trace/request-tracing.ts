@@ -12,7 +12,8 @@
 
 import { LatestMap } from "../../../../src/base/bounded-map.ts";
 import { type Dot, type DvvSet, covers } from "../../../../src/core/dynamo/replica/dvvset.ts";
-import type { Effect, Note } from "../../../../src/core/dynamo/protocol/effect.ts";
+import type { Note } from "../../../../src/core/dynamo/protocol/note.ts";
+import type { Effect } from "../../../../src/core/protocol/effect.ts";
 import type { NodeEvent } from "../../../../src/core/protocol/event.ts";
 import type { Key, NodeId, OperationId, RequestId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../../../src/core/dynamo/protocol/message.ts";

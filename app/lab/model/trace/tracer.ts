@@ -6,7 +6,7 @@
 import { utf8Decode } from "../../../../src/base/bytes.ts";
 import { keyOfRecord, parseHintAddress } from "../../../../src/core/dynamo/ring/address.ts";
 import type { DvvSet } from "../../../../src/core/dynamo/replica/dvvset.ts";
-import type { Note } from "../../../../src/core/dynamo/protocol/effect.ts";
+import type { Note } from "../../../../src/core/dynamo/protocol/note.ts";
 import type { Key, NodeId, RequestId, Millis } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import type { ClientResult, Message, TableTopic } from "../../../../src/core/dynamo/protocol/message.ts";
 import type { PreferenceList } from "../../../../src/core/dynamo/ring/ring.ts";

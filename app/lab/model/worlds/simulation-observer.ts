@@ -8,7 +8,7 @@
 
 import { assert } from "../../../../src/base/assert.ts";
 import { LatestMap } from "../../../../src/base/bounded-map.ts";
-import type { Effect } from "../../../../src/core/dynamo/protocol/effect.ts";
+import type { Effect } from "../../../../src/core/protocol/effect.ts";
 import type { NodeEvent } from "../../../../src/core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import type { ClientResult } from "../../../../src/core/dynamo/protocol/message.ts";

@@ -15,11 +15,8 @@ import {
   rightsError,
   sizeError,
 } from "../../../core/extensions/access/access-errors.ts";
-import {
-  type GuestRefusal,
-  type GuestStanding,
-  expiryOfGrant,
-} from "../../../core/extensions/access/guest-protocol.ts";
+import { type GuestStanding, expiryOfGrant } from "../../../core/extensions/access/guest-protocol.ts";
+import type { GuestRefusal } from "../../../core/dynamo/protocol/person.ts";
 import { type Person, guestId, operationPrefix } from "../../../core/dynamo/protocol/person.ts";
 import { type AccessAction, Rights } from "../../../core/extensions/access/rights.ts";
 import { type NodeId, type OperationId, SINGLE_USE } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -13,7 +13,7 @@
 
 import { Histogram } from "../../../base/histogram.ts";
 import { RollingWindow } from "../../../base/rolling-window.ts";
-import type { AdmissionReason } from "../protocol/effect.ts";
+import type { AdmissionReason } from "../protocol/note.ts";
 import type { Millis, Ticket } from "../protocol/identifiers.ts";
 import type { BackgroundWork, Environment } from "../protocol/environment.ts";
 

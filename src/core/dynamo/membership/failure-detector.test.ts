@@ -2,7 +2,8 @@
 
 import { beforeEach, describe, expect, test } from "vitest";
 import { defaultConfig } from "../protocol/config.ts";
-import type { Lane, Note } from "../protocol/effect.ts";
+import type { Lane } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import { ofOneStart } from "./epochs.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import type { NodeId } from "../protocol/identifiers.ts";

@@ -9,7 +9,7 @@ import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
 import { type BucketEntry, MERGE_MARK, bucketNamed } from "./buckets.ts";
 import { defaultConfig, parametersFrom } from "../protocol/config.ts";
-import type { Note } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import { Gossip } from "./gossip.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import { type Member, type View, memberOf, mergeView } from "./membership.ts";

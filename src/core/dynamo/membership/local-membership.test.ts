@@ -3,7 +3,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { LocalMembership } from "./local-membership.ts";
-import type { Effect, NodeMeta, Write } from "../protocol/effect.ts";
+import type { DynamoEffect, NodeMeta, Write } from "../protocol/effect.ts";
 import { type View, memberOf } from "./membership.ts";
 import { noHolders } from "./member-entries.ts";
 import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.ts";
@@ -11,7 +11,7 @@ import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.
 const SELF = nodeNamed(1);
 const view = viewOf({ nodes: 3, n: 3, r: 2, w: 2 });
 
-type Store = Extract<Effect, { kind: "store" }>;
+type Store = Extract<DynamoEffect, { kind: "store" }>;
 
 class Fixture {
   readonly env = new StubEnvironment(SELF);

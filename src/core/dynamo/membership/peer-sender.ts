@@ -4,7 +4,6 @@
  */
 
 import { hasBacklog } from "../load/silence.ts";
-import type { Overlay } from "../../extensions/overlay/overlay.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
@@ -30,7 +29,14 @@ export interface PeerSenderEvents {
 }
 
 type Detector = Pick<FailureDetector, "epochOf" | "readsOf" | "reachable" | "pace">;
-type Routes = Pick<Overlay, "routes" | "epochOf" | "send">;
+
+/** In a ring that is too large for links between all members, messages may pass through other members. */
+interface Routes {
+  /** Whether messages to the peer take a route instead of a direct link. */
+  routes(peer: NodeId): boolean;
+  epochOf(peer: NodeId): Epoch;
+  send(to: NodeId, message: Message, lane: Lane): boolean;
+}
 
 export class PeerSender {
   readonly #env: Environment;

@@ -8,7 +8,8 @@
 import type { Prng } from "../../../base/prng.ts";
 import type { Config } from "./config.ts";
 import type { Dot, DvvSet } from "../replica/dvvset.ts";
-import type { Effect, Lane, Note, RecordStore, Write } from "./effect.ts";
+import type { DynamoEffect, Lane, RecordStore, Write } from "./effect.ts";
+import type { Note } from "./note.ts";
 import type { Durability, Epoch, Key, Millis, NodeId, RequestId, RingDigest, Ticket } from "./identifiers.ts";
 import type { Traffic } from "./link-progress.ts";
 import type { Message, NoRoom } from "./message.ts";
@@ -163,7 +164,7 @@ export interface Environment {
    * reused the request id.
    */
   send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean;
-  emit(effect: Effect): void;
+  emit(effect: DynamoEffect): void;
   store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void;
   complete(completion: Completion): void;
   note(note: Note): void;

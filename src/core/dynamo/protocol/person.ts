@@ -39,3 +39,7 @@ export function personIn(id: string): Person | undefined {
 export function operationPrefix(person: Person): string {
   return person.slice(0, OPERATION_PREFIX_DIGITS);
 }
+
+/** Why a member does not admit a guest. Only "revoked" and "expired" are final for a grant. */
+export const GUEST_REFUSALS = ["revoked", "expired", "unknown-role", "too-many-links"] as const;
+export type GuestRefusal = (typeof GUEST_REFUSALS)[number];

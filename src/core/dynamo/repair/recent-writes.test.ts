@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../replica/dvvset.ts";
-import type { Note } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import { ExchangePair, PairDisk, type Side, type StoreFate } from "../testing/exchange-pair.ts";
 import { freshWrite } from "../testing/stub-environment.ts";
 import type { Key, Partition } from "../protocol/identifiers.ts";

@@ -7,7 +7,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY } from "../replica/dvvset.ts";
-import type { Effect, Note, Write } from "../protocol/effect.ts";
+import type { DynamoEffect, Write } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import { type LeafSum, PairDisk } from "../testing/exchange-pair.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
 import type { Key } from "../protocol/identifiers.ts";
@@ -26,7 +27,7 @@ const keysIn = (keys: Iterable<Key>, leaf: Leaf): Key[] => [...keys].filter((key
 /** About six keys in each leaf, on twelve pages. */
 const keys = Array.from({ length: 3_000 }, (_, i) => `carts/${i}` as Key);
 
-type Ask = Extract<Effect, { kind: "scan" | "load" | "store" | "load-leaves" }>;
+type Ask = Extract<DynamoEffect, { kind: "scan" | "load" | "store" | "load-leaves" }>;
 
 class Fixture {
   readonly env = new StubEnvironment(nodeNamed(1), viewOf({ nodes: 1, n: 1, r: 1, w: 1, partitions: PARTITIONS }), {
@@ -36,7 +37,7 @@ class Fixture {
   readonly disk = new PairDisk();
   readonly scrub: Scrub;
   readonly replica: Replica;
-  readonly scans: Extract<Effect, { kind: "scan" }>[] = [];
+  readonly scans: Extract<DynamoEffect, { kind: "scan" }>[] = [];
   readonly mended: Key[] = [];
 
   constructor(records: Iterable<readonly [Key, DvvSet]>) {

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
-import type { Note } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import type { ArchivePage, FetchReply } from "../protocol/message.ts";
 import { type DvvSet, EMPTY, covers, sync, update } from "./dvvset.ts";
 import { fitted, mayBePart, partOf } from "./oversized.ts";

@@ -8,7 +8,7 @@
  */
 
 import { messageBytesMax } from "../../../base/limits.ts";
-import type { Note } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import type { Actor, Key } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
 import { PROTOCOL_VERSION } from "../protocol/protocol-versions.ts";

@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY, update } from "./dvvset.ts";
-import type { Effect, ReadRecord, StoredRecord } from "../protocol/effect.ts";
+import type { DynamoEffect, ReadRecord, StoredRecord } from "../protocol/effect.ts";
 import { PairDisk } from "../testing/exchange-pair.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
@@ -42,7 +42,7 @@ const keys = ((): readonly Key[] => {
 const leaves = [...new Set(keys.map(leafOfKey))];
 const other = nodeNamed(2);
 
-type Scan = Extract<Effect, { kind: "scan" }>;
+type Scan = Extract<DynamoEffect, { kind: "scan" }>;
 
 class Fixture {
   readonly env: StubEnvironment;
@@ -91,7 +91,7 @@ class Fixture {
     });
   }
 
-  asks(): (Scan | Extract<Effect, { kind: "load" | "store" }>)[] {
+  asks(): (Scan | Extract<DynamoEffect, { kind: "load" | "store" }>)[] {
     return this.env.effects.filter(
       (effect) => effect.kind === "scan" || effect.kind === "load" || effect.kind === "store",
     );

@@ -3,7 +3,6 @@
 import { describe, expect, test } from "vitest";
 import { ClientRequests } from "./client-requests.ts";
 import { type ForwardedRequest, HOPS_MAX, type ForwardingPlan } from "./forwarded-request.ts";
-import { observed } from "../../protocol/observed-effect.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientResult, CoordinateGet, CoordinateReply } from "../protocol/message.ts";
 import type { EndedRequest } from "../statistics/statistics-recorder.ts";
@@ -63,7 +62,7 @@ function setUp({ isLight = false, requestsMax = 10 } = {}) {
     isLight,
   );
   /** The replies that clients have received. */
-  const replies = () => env.effects.map(observed).flatMap((effect) => (effect.kind === "reply" ? [effect] : []));
+  const replies = () => env.answered.filter((answer) => answer.kind === "reply");
   const codes = () => replies().map(({ result }) => codeOf(result));
   return { env, requests, told, counted, ended, replies, codes };
 }

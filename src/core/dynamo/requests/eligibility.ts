@@ -3,7 +3,6 @@
  * ownership changes, former owners and new owners may each do only some of these.
  */
 
-import type { Fence } from "../../extensions/forgetting/fence.ts";
 import type { ClusterMerge } from "../membership/cluster-merge.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -15,20 +14,19 @@ type Membership = Pick<LocalMembership, "unopened">;
 type Release = Pick<PartitionRelease, "isClosing">;
 type Merge = Pick<ClusterMerge, "isApart">;
 
+/** A fenced node may have missed deletes that the cluster has forgotten, so it serves nothing until it has checked. */
+interface Fence {
+  readonly isFenced: boolean;
+}
+
 export class Eligibility {
   readonly #env: Environment;
   readonly #membership: Membership;
   readonly #release: Release;
   readonly #merge: Merge;
-  readonly #fence: Pick<Fence, "isFenced">;
+  readonly #fence: Fence;
 
-  constructor(
-    env: Environment,
-    membership: Membership,
-    release: Release,
-    merge: Merge,
-    fence: Pick<Fence, "isFenced">,
-  ) {
+  constructor(env: Environment, membership: Membership, release: Release, merge: Merge, fence: Fence) {
     this.#env = env;
     this.#membership = membership;
     this.#release = release;

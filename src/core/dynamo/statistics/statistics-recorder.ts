@@ -11,7 +11,7 @@
 
 import { Histogram } from "../../../base/histogram.ts";
 import { RollingWindow } from "../../../base/rolling-window.ts";
-import type { Note } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import type { Millis } from "../protocol/identifiers.ts";
 import type { ClientResult } from "../protocol/message.ts";
 import { COUNTED, FAILURE_CODES, STATISTICS_MINUTES, VERSIONS_SEEN, noCounts } from "./statistics.ts";

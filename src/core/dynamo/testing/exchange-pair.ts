@@ -10,7 +10,7 @@ import type { Prng } from "../../../base/prng.ts";
 import { keyOfRecord, positionOf, recordAddress } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
-import type { CaughtUp, Effect, ReadRecord, StoredRecord, Write } from "../protocol/effect.ts";
+import type { CaughtUp, DynamoEffect, ReadRecord, StoredRecord, Write } from "../protocol/effect.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
 import type { Key, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
 import type { LeafCorrected } from "../repair/leaf-check.ts";
@@ -26,9 +26,9 @@ import { type Direction, type ExchangeEnd, TreeExchange } from "../repair/tree-e
 import { TreeExchangeServer } from "../repair/tree-exchange-server.ts";
 import { WriteLog } from "../repair/write-log.ts";
 
-type Scan = Extract<Effect, { kind: "scan" }>;
-type Load = Extract<Effect, { kind: "load" }>;
-type Store = Extract<Effect, { kind: "store" }>;
+type Scan = Extract<DynamoEffect, { kind: "scan" }>;
+type Load = Extract<DynamoEffect, { kind: "load" }>;
+type Store = Extract<DynamoEffect, { kind: "store" }>;
 
 const CLUSTER = { nodes: 2, n: 2, r: 1, w: 1 };
 

@@ -6,9 +6,11 @@
 import { Prng } from "../../../base/prng.ts";
 import { partitionOf, positionOf } from "../ring/address.ts";
 import type { BucketProperties } from "../membership/buckets.ts";
+import type { DynamoAnswer } from "../protocol/answer.ts";
 import { type Config, defaultConfig, parametersFrom } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, update } from "../replica/dvvset.ts";
-import type { Effect, Lane, Note, Write } from "../protocol/effect.ts";
+import type { DynamoEffect, Lane, Write } from "../protocol/effect.ts";
+import type { Note } from "../protocol/note.ts";
 import type {
   Actor,
   Epoch,
@@ -88,7 +90,7 @@ export function freshWrite(seen: DvvSet = EMPTY, at: Millis = 0, value = new Uin
   return update(seen, seen.clock, actor, { operation, at, value, checksum: writes }).set;
 }
 
-type Sent = Extract<Effect, { kind: "send" }>;
+type Sent = Extract<DynamoEffect, { kind: "send" }>;
 
 export class StubEnvironment implements Environment {
   readonly self: NodeId;
@@ -109,7 +111,7 @@ export class StubEnvironment implements Environment {
   /** The remaining budget of background work slices. */
   slices = Number.POSITIVE_INFINITY;
   /** Everything that was emitted, stored and sent, in order. */
-  readonly effects: Effect[] = [];
+  readonly effects: DynamoEffect[] = [];
   readonly completions: Completion[] = [];
   readonly notes: Note[] = [];
   mayStoreAnything = true;
@@ -122,6 +124,11 @@ export class StubEnvironment implements Environment {
     this.random = random;
     this.config = { ...defaultConfig, ...config };
     this.ring = view === undefined ? undefined : new Ring(view);
+  }
+
+  /** The answers to callers so far, each with its request id. */
+  get answered(): (DynamoAnswer & { readonly request: RequestId })[] {
+    return this.effects.flatMap((each) => (each.kind === "answer" ? [{ ...each.what, request: each.request }] : []));
   }
 
   /** Removes and returns the messages that were sent, in order. */
@@ -191,7 +198,7 @@ export class StubEnvironment implements Environment {
     this.effects.push({ kind: "send", to, epoch: 1, lane, message });
     return true;
   }
-  emit(effect: Effect): void {
+  emit(effect: DynamoEffect): void {
     this.effects.push(effect);
   }
   store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void {

@@ -1,7 +1,6 @@
 /** Partition sizes: one holder of each partition is queried, and partitions without a reply are omitted. */
 
 import { expect, test } from "vitest";
-import { observed } from "../../protocol/observed-effect.ts";
 import type { ReadRecord } from "../protocol/effect.ts";
 import { recordAddress } from "../ring/address.ts";
 import type { Key, Partition, Position, RequestId } from "../protocol/identifiers.ts";
@@ -23,7 +22,7 @@ function world() {
       }),
     );
   const scan = () => env.effects.flatMap((effect) => (effect.kind === "scan" ? [effect] : [])).at(-1)!;
-  const told = () => env.effects.flatMap((effect) => (effect.kind === "answer" ? [observed(effect)] : []));
+  const told = () => env.answered;
   return { env, sizes, asked, scan, told };
 }
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { positionOf, recordAddress } from "../ring/address.ts";
 import { EMPTY } from "../replica/dvvset.ts";
-import type { Effect } from "../protocol/effect.ts";
+import type { DynamoEffect } from "../protocol/effect.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import type { TransferRequest } from "../protocol/message.ts";
 import { StubEnvironment, nodeNamed, viewOf } from "../testing/stub-environment.ts";
@@ -17,7 +17,7 @@ function setUp() {
   const env = new StubEnvironment(self, viewOf({ nodes: 2, n: 2, r: 1, w: 1 }));
   const source = new TransferServer(env);
   const scans = () =>
-    env.effects.filter((effect): effect is Extract<Effect, { kind: "scan" }> => effect.kind === "scan");
+    env.effects.filter((effect): effect is Extract<DynamoEffect, { kind: "scan" }> => effect.kind === "scan");
   const replies = () =>
     env.takeSent().map(({ to, message }) => (message.kind === "transfer-page" ? { to, ...message } : message));
   return { env, source, scans, replies };

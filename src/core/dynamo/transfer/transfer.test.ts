@@ -7,7 +7,7 @@ import { sample } from "../../../base/testing/sample.ts";
 import { positionOf } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
 import { type DvvSet, EMPTY, equal, sync, update } from "../replica/dvvset.ts";
-import type { Effect } from "../protocol/effect.ts";
+import type { DynamoEffect } from "../protocol/effect.ts";
 import { PairDisk } from "../testing/exchange-pair.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
 import type { Actor, Key, NodeId, OperationId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -540,7 +540,7 @@ test("despite random failures only complete and durable partitions are announced
         };
         const transfer: Transfer = new Transfer(env, forest, replica, exchange, membership, new EmptyPartitions(env));
 
-        const performHere = (effect: Effect): void => {
+        const performHere = (effect: DynamoEffect): void => {
           if (effect.kind === "load") replica.onLoaded(effect.ticket, fails() ? ["failed"] : disk.load(effect));
           else if (effect.kind === "store") {
             const failed = fails();
@@ -553,7 +553,7 @@ test("despite random failures only complete and durable partitions are announced
             if (!fails()) sources.get(effect.to)!.treeServer.onTreeRequest(SELF, effect.message);
           } else expect.unreachable(effect.kind);
         };
-        const performThere = (node: NodeId, effect: Effect): void => {
+        const performThere = (node: NodeId, effect: DynamoEffect): void => {
           const { source, disk: theirs } = sources.get(node)!;
           if (effect.kind === "scan") {
             const { entries, done } = theirs.scan(effect);

@@ -5,7 +5,8 @@ import type { RequestFailure } from "../../dynamo/protocol/message.ts";
 import type { ForwardedRequest } from "../../dynamo/requests/forwarded-request.ts";
 import { checkError } from "./check-issues.ts";
 import { GUEST_CLOCK_ENTRIES_MAX, PERSON_CLOCK_ENTRIES_MAX } from "./claims.ts";
-import type { GuestRefusal, GuestStanding } from "./guest-protocol.ts";
+import type { GuestStanding } from "./guest-protocol.ts";
+import type { GuestRefusal } from "../../dynamo/protocol/person.ts";
 import { type AccessAction, Rights, underlying } from "./rights.ts";
 
 const VERBS: Readonly<Record<AccessAction, readonly [verb: string, noun: string]>> = {

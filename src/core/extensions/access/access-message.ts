@@ -3,7 +3,8 @@
 import type { AccessMessage } from "../../dynamo/protocol/message.ts";
 import { type Shape, fitting, integer, list, object, oneOf, or, text, variant } from "../../dynamo/protocol/shapes.ts";
 import { type AccessList, listShape } from "./access-list.ts";
-import { GUEST_REFUSALS, type GuestStanding } from "./guest-protocol.ts";
+import type { GuestStanding } from "./guest-protocol.ts";
+import { GUEST_REFUSALS } from "../../dynamo/protocol/person.ts";
 import { roleShape } from "./role.ts";
 
 /**

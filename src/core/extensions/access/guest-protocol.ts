@@ -1,7 +1,7 @@
 /** The values that hosts, members and guests exchange about access. */
 
 import type { Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
-import type { Person } from "../../dynamo/protocol/person.ts";
+import type { GuestRefusal, Person } from "../../dynamo/protocol/person.ts";
 import type { GuestTerms } from "./rights.ts";
 import type { Role } from "./role.ts";
 
@@ -35,10 +35,6 @@ export interface GuestPass {
   /** Set if the grant names a user: when it was issued, by its issuer's clock, or 0 if it has no date. */
   readonly issuedAt?: Millis | undefined;
 }
-
-/** Why a member does not admit a guest. Only "revoked" and "expired" are final for a grant. */
-export const GUEST_REFUSALS = ["revoked", "expired", "unknown-role", "too-many-links"] as const;
-export type GuestRefusal = (typeof GUEST_REFUSALS)[number];
 
 /** A member's decision about a guest. */
 export type GuestStanding =

@@ -9,7 +9,7 @@
 
 import { hash52 } from "../../../base/hash52.ts";
 import { isGone } from "../../dynamo/membership/membership.ts";
-import type { Environment } from "../../dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "../../protocol/environment.ts";
 import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { AccessMessage } from "../../dynamo/protocol/message.ts";
 import { reads } from "../../dynamo/protocol/protocol-versions.ts";
@@ -43,11 +43,11 @@ interface Exchange {
 }
 
 export class ListClient {
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   readonly #exchanges = new Map<RequestId, Exchange>();
   readonly #surveys = new Map<RequestId, Survey>();
 
-  constructor(env: Environment) {
+  constructor(env: NodeEnvironment) {
     this.#env = env;
   }
 

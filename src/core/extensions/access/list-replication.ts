@@ -10,7 +10,7 @@
 
 import { hash52 } from "../../../base/hash52.ts";
 import { type Member, hasDeparted, isGone, memberOf } from "../../dynamo/membership/membership.ts";
-import type { Environment } from "../../dynamo/protocol/environment.ts";
+import type { NodeEnvironment } from "../../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../../dynamo/protocol/link-progress.ts";
 import type { AccessMessage } from "../../dynamo/protocol/message.ts";
@@ -62,7 +62,7 @@ interface Confirmation {
 }
 
 export class ListReplication {
-  readonly #env: Environment;
+  readonly #env: NodeEnvironment;
   readonly #node: ListActions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #waiting: { readonly request: RequestId; readonly change: ListChange }[] = [];
@@ -75,7 +75,7 @@ export class ListReplication {
   #isCompared = false;
 
   /** An unreadable `saved` row counts as an empty list, which has no roles and so admits nobody. */
-  constructor(env: Environment, saved: string | undefined, actions: ListActions) {
+  constructor(env: NodeEnvironment, saved: string | undefined, actions: ListActions) {
     this.#env = env;
     this.#node = actions;
     this.#isActive = saved !== undefined;

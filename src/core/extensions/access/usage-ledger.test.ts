@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Effect } from "../../dynamo/protocol/effect.ts";
+import type { Effect } from "../../protocol/effect.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Actor, Key, OperationId } from "../../dynamo/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, update } from "../../dynamo/replica/dvvset.ts";

@@ -11,7 +11,8 @@ import {
 } from "../../dynamo/ring/address.ts";
 import { PartitionReadServer } from "./partition-read-server.ts";
 import { type DvvSet, EMPTY } from "../../dynamo/replica/dvvset.ts";
-import type { Effect, ReadRecord } from "../../dynamo/protocol/effect.ts";
+import type { ReadRecord } from "../../dynamo/protocol/effect.ts";
+import type { Effect } from "../../protocol/effect.ts";
 import type { Epoch, Key, Millis, NodeId, Partition } from "../../dynamo/protocol/identifiers.ts";
 import { recordDigest } from "../../dynamo/repair/merkle-forest.ts";
 import type { ArchivePage, ArchiveRequest } from "../../dynamo/protocol/message.ts";

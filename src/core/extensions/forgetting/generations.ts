@@ -24,7 +24,8 @@ import {
   isKeeper,
   presentMembers,
 } from "../../dynamo/membership/membership.ts";
-import type { ForgettingObstacle, GenerationAge } from "../../dynamo/protocol/effect.ts";
+import type { GenerationAge } from "../../dynamo/protocol/effect.ts";
+import type { ForgettingObstacle } from "../../dynamo/protocol/note.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
 import type { Millis, NodeId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { DiskWipe } from "./disk-wipe.ts";

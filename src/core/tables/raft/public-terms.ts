@@ -2,6 +2,8 @@
 
 import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 
+export type { GroupChange } from "../../dynamo/protocol/note.ts";
+
 /** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
 /** The maximum size of a partition on servers, and of any group on a server before protocol 6. */
@@ -31,20 +33,3 @@ export interface VoteCount {
   readonly reached: readonly Seat[];
   readonly missing: readonly Seat[];
 }
-
-/**
- * What the note "table" reports. "elected" precedes "leading", which begins once the old lease has expired. "founded"
- * is the bootstrap, "seats" a configuration change, and "doubtful" the discovery of an untrusted disk.
- */
-export type GroupChange =
-  | "founded"
-  | "elected"
-  | "leading"
-  | "stepped-down"
-  | "seats"
-  | "left-behind"
-  | "doubtful"
-  | "diverged"
-  | "copies-differ"
-  | "disk-repaired"
-  | "recovered";
