@@ -210,6 +210,14 @@ export const splitMutants = mutantsIn<Mutant>({
       find: "servedIn === undefined || servedIn === entry.handedIn",
       replace: "true",
     },
+    "recovered-orphan-is-retired": {
+      trap: "Nodes of 0.3.0 delete items without a listing after the other side has recovered their partition.",
+      bug: "A group that one era has handed in is listed as retired, which 0.3.0 applies to the copies of every era.",
+      caughtBy: ["scenario"],
+      scenario: "split-orphan-recovered-from-nothing",
+      find: "const { retired, abandoned = [] } = withoutRetired(catalog, [group]);",
+      replace: "const { retired, abandoned = [] } = withRetired(catalog, [group]);",
+    },
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",
       bug: "Reservations are never retired.",

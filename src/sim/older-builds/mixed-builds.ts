@@ -8,7 +8,6 @@ import type { NodeOptions } from "../../core/node.ts";
 import { RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import type { SimulatedNode } from "../world/simulator-options.ts";
 import * as release from "./release-node.ts";
-import * as version4 from "./version-4-node.ts";
 
 /**
  * A member that is limited to RECORDED_VERSION runs the recorded build at three starts of four, and otherwise the
@@ -17,7 +16,5 @@ import * as version4 from "./version-4-node.ts";
 export function makeMixedNode(options: NodeOptions, light: boolean): SimulatedNode {
   if (light) return new DynamoClient(options);
   if (options.seed[0] % 4 === 0) return new DynamoNode(options);
-  // Only a fixed seed of `../partitions/split-plan.ts` has nodes of 0.3.0.
-  if (options.config.protocolMax === 4) return new version4.DynamoNode(options);
   return options.config.protocolMax === RECORDED_VERSION ? new release.DynamoNode(options) : new DynamoNode(options);
 }

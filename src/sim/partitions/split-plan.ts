@@ -8,7 +8,7 @@ import type { TableSettings } from "../../core/tables/table-request.ts";
 import { NO_LIGHTS, sampleLights } from "../clients/light-clients.ts";
 import type { ClusterPlan } from "../faults/cluster-plan.ts";
 import { type FaultClass, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION, RECORDED_VERSION, type VersionPlan } from "../faults/mixed-versions.ts";
+import { ONE_VERSION, RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import { sampleVisitors } from "../faults/visitors.ts";
 import { type PlanOptions, type SeedPlan, withTables } from "../seed-plan.ts";
 import type { TablePlan } from "../tables/table-plan.ts";
@@ -20,15 +20,6 @@ const LATE_MS_MAX: Millis = 4_000;
 const REST_MS: Millis = 2_000;
 /** These take too long, or lose and roll back disks, which here `recovery` and the ambushes do. */
 const SPARED: readonly FaultClass[] = ["suspends", "wiped-disks", "old-disks", "removals"];
-/**
- * Scenarios replay these seeds, each of which found a bug beside releases 0.2.0 and 0.3.0. They keep the protocol
- * versions of their nodes, because they would otherwise take another course. All other seeds use the previous release.
- */
-const FIXED_RELEASES: Readonly<Record<number, VersionPlan["releases"]>> = {
-  1220328185: [undefined, 4, undefined, 4, 3],
-  2251609073: [undefined, 3],
-  2993922935: [undefined, undefined, undefined, 3],
-};
 
 const AMBUSH_KINDS = ["crash", "cut-off", "freeze", "power-cut", "crash of others"] as const;
 const RESTORE_KINDS = ["restore", "isolated restore", "restore of all"] as const;
@@ -92,7 +83,6 @@ export function sampleSplitSeed(
   const faults = sampleFaultPlan(prng.fork(), WORKLOAD_FROM, faultsUntil, spared, { classes, hurry: 1 });
   // One further tab runs a release until the faults end.
   const hasOlderTab = has("older-versions", 0.15);
-  const fixed = hasOlderTab ? FIXED_RELEASES[seed] : undefined;
   const paddingBytes = has("large-items", 0.02) ? 30_000 : 0;
   const ambushes = Array.from({ length: prng.below(5) }, () => sampleAmbush(prng));
   const restore = sampleRestore(prng);
@@ -107,8 +97,7 @@ export function sampleSplitSeed(
   const config = {
     ...defaultConfig,
     tableVotes: prng.pick(["servers", "shared"] as const)!,
-    // The build of protocol 3 drops `since`, so no leader can tell that a retry through it is too old.
-    ...(has("small-memory", 0.25) && fixed === undefined && { tableOperationsMax: 16 }),
+    ...(has("small-memory", 0.25) && { tableOperationsMax: 16 }),
     ...(prng.chance(0.2) && { tableLeaseMs: 0 }),
   };
   const cluster: ClusterPlan = {
@@ -128,7 +117,7 @@ export function sampleSplitSeed(
   const lights = sampleLights(prng.fork(), faultsUntil);
   const hasRelease = seed % 5 === 0 && !without.includes("older-versions");
   const runsRelease = (i: number) => (hasOlderTab && i === joins.length) || (hasRelease && (seed / 5 + i) % 2 === 0);
-  const releases = fixed ?? [founder, ...joins].map((_, i) => (runsRelease(i) ? RECORDED_VERSION : undefined));
+  const releases = [founder, ...joins].map((_, i) => (runsRelease(i) ? RECORDED_VERSION : undefined));
   const plan: SeedPlan = {
     cluster: { ...cluster, config: { ...config, ...visitors?.config } },
     founderZone: founder!.zone,

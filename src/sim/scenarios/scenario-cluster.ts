@@ -35,6 +35,7 @@ import { Budget } from "../faults/durability-budget.ts";
 import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
 import * as release from "../older-builds/release-node.ts";
+import * as version4 from "../older-builds/version-4-node.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
 import { EngineLoader } from "../tables/engine-loader.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
@@ -124,6 +125,7 @@ export class ScenarioCluster {
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
       makeNode: (options, light) => {
         if (light) return new DynamoClient(options);
+        if (options.config.protocolMax === 4 && numbers.get("recorded") === 1) return new version4.DynamoNode(options);
         const Build = options.config.protocolMax === 5 ? release.Version5Node : DynamoNode;
         return new Build({ ...options, checks: checksOf(options.id, words) });
       },

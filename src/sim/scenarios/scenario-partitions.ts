@@ -39,10 +39,20 @@ export function lookAtPartitions(
   switch (what) {
     case "groups":
       return replicas.filter(({ group }) => group !== 0).length;
+    case "groups-led":
+      return replicas.filter(({ group, leads }) => group !== 0 && leads).length;
     case "intents":
       return count(INTENTS);
     case "decisions":
       return count(DECISIONS);
+    case "reserved": {
+      const main = replicaOf(0);
+      return (main && listed(catalogOf(main), table)?.reserved.length) ?? 0;
+    }
+    case "handed-in": {
+      const main = replicaOf(0);
+      return (main && catalogOf(main).abandoned?.filter(({ handedIn }) => handedIn !== undefined).length) ?? 0;
+    }
     case "partitions":
       return describe((group) => keysIn(replicaOf(group), table));
     case "leaders":
