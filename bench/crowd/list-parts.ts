@@ -6,7 +6,7 @@ import { constants, setPriority } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import type { LiveList } from "../../src/api.ts";
 import { forEach } from "../closed-loop.ts";
-import { openGuest } from "../guest-crowd.ts";
+import { openGuest } from "./open-guest.ts";
 import { range } from "../items.ts";
 import { groupName } from "./expense.ts";
 import { type Job, phase, report, untilAll } from "./job.ts";

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { record } from "../../src/crdt.ts";
-import { openGuest } from "../guest-crowd.ts";
+import { openGuest } from "./open-guest.ts";
 import { range } from "../items.ts";
 import { type Expense, GROUP_SIZE, groupName, groupOf, newExpense, userName } from "./expense.ts";
 import { untilAll } from "./job.ts";

@@ -3,7 +3,7 @@
 import { setTimeout } from "node:timers/promises";
 import { type System, load } from "../closed-loop.ts";
 import { sum } from "../figures.ts";
-import { openGuest } from "../guest-crowd.ts";
+import { openGuest } from "./open-guest.ts";
 import { keyOf, range } from "../items.ts";
 import { openFiguresOf, openLoop } from "../open-loop.ts";
 import { type Job, phase, report } from "./job.ts";

@@ -16,16 +16,8 @@ import { QuorumError } from "../../src/base/errors.ts";
 import type { Key, NodeId, OperationId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { Driver } from "../../src/host/driver/driver.ts";
 import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
-import type { Clock } from "../../src/host/driver/ports.ts";
+import { pageClock as clock } from "../../src/host/browser/page-clock.ts";
 
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 const random = (count: number) => new Uint8Array(randomBytes(count));
 
 /** A light client without WebRTC. There is no other member, so its puts are on the seed's disk or nowhere. */

@@ -5,19 +5,12 @@ import { randomBytes } from "node:crypto";
 import { WebSocket } from "ws";
 import { WebRtcTransport, type WebRtcTransportOptions } from "../../src/host/browser/webrtc-transport.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
-import type { Clock, TransportHandlers } from "../../src/host/driver/ports.ts";
+import type { TransportHandlers } from "../../src/host/driver/ports.ts";
 import { describeTransportContract } from "../../src/host/driver/testing/transport-contract.ts";
 import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
 import { type RunningServer, startSignaling } from "../../src/server/http/http-server.ts";
+import { pageClock as clock } from "../../src/host/browser/page-clock.ts";
 
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 const random = (count: number) => new Uint8Array(randomBytes(count));
 const newId = () => randomBytes(16).toString("hex") as NodeId;
 const secret = random(32);

@@ -13,15 +13,8 @@ import { SAME_BROWSER } from "./signaling.ts";
 import { SameBrowserRoom } from "./same-browser-room.ts";
 import type { SignalingHandlers } from "./signaling.ts";
 import { WebRtcTransport } from "./webrtc-transport.ts";
+import { pageClock as clock } from "./page-clock.ts";
 
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 const random = (count: number) => crypto.getRandomValues(new Uint8Array(count));
 const newId = () => toHex(random(16)) as NodeId;
 const newCluster = () => `test-${crypto.randomUUID()}`;

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Clock } from "../driver/ports.ts";
 import { encodeRelay } from "../wire/signaling.ts";
 import { SignalingClient, type SocketLike } from "./signaling-client.ts";
 import type { SignalingHandlers } from "./signaling.ts";
+import { ManualClock } from "../driver/testing/manual-clock.ts";
 
 const [ada, bob, seed] = ["a", "b", "5"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId];
 
@@ -41,17 +41,7 @@ class FakeSocket implements SocketLike {
 function world(server = "ws://one") {
   const sockets: (FakeSocket & { readonly address: string })[] = [];
   const told: unknown[] = [];
-  let nowMs = 0;
-  let timers: { atMs: number; callback: () => void }[] = [];
-  const clock: Clock = {
-    now: () => nowMs,
-    wall: () => nowMs,
-    after: (delayMs, callback) => {
-      const timer = { atMs: nowMs + delayMs, callback };
-      timers.push(timer);
-      return () => (timers = timers.filter((each) => each !== timer));
-    },
-  };
+  const clock = new ManualClock();
   const client = new SignalingClient(server, {
     self: ada,
     cluster: "shop",
@@ -92,24 +82,8 @@ function world(server = "ws://one") {
       sockets.at(-1)!.happens("open");
       sockets.at(-1)!.says({ type: "joined", node: ada, members: [], seed: null });
     },
-    /** Pauses the page for `ms`. Due timers then run before anything that arrived in the meantime. */
-    holdUp: (ms: number) => {
-      nowMs += ms;
-      const due = timers.filter(({ atMs }) => atMs <= nowMs);
-      timers = timers.filter(({ atMs }) => atMs > nowMs);
-      for (const { callback } of due) callback();
-    },
-    pass: (ms: number) => {
-      const untilMs = nowMs + ms;
-      for (;;) {
-        const next = timers.sort((a, b) => a.atMs - b.atMs)[0];
-        if (next === undefined || next.atMs > untilMs) break;
-        timers.shift();
-        nowMs = next.atMs;
-        next.callback();
-      }
-      nowMs = untilMs;
-    },
+    holdUp: (ms: number) => clock.holdUp(ms),
+    pass: (ms: number) => clock.advance(ms),
   };
 }
 

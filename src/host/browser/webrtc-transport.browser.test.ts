@@ -5,22 +5,15 @@
 import { expect, test, vi } from "vitest";
 import { toHex } from "../../base/bytes.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Clock, TransportHandlers } from "../driver/ports.ts";
+import type { TransportHandlers } from "../driver/ports.ts";
 import { describeTransportContract } from "../driver/testing/transport-contract.ts";
 import { InMemoryRoom } from "./testing/in-memory-room.ts";
 import { connectWithSimplePeer } from "./late-connection.ts";
 import type { Binding, RtcConnection } from "./rtc-connection.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "./webrtc-transport.ts";
+import { pageClock as clock } from "./page-clock.ts";
 
-const clock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 const random = (count: number) => crypto.getRandomValues(new Uint8Array(count));
 const newId = () => toHex(random(16)) as NodeId;
 const [secret, otherSecret] = [random(32), random(32)];

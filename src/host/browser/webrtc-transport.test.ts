@@ -243,9 +243,9 @@ describe("when no data channel can be made", () => {
     const [world, a, b] = (await worldOf(2)) as Two;
     world.room.relays = false;
     a.transport.connect(b.id);
-    world.time.holdUp(1_000);
+    world.time.clock.holdUp(1_000);
     // Pause the page before it reads the answer, so that all its timers are due when it resumes.
-    world.time.holdUp(60_000);
+    world.time.clock.holdUp(60_000);
     await world.time.run(100);
     expect(a.story).toEqual(["connected 2 webrtc"]);
     expect(a.transport.counters.connectionsMade).toBe(1);

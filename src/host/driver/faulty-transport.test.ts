@@ -7,22 +7,14 @@ import { FaultyTransport } from "./faulty-transport.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
-import type { Clock, Transport, TransportHandlers } from "./ports.ts";
+import type { Transport, TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./testing/transport-contract.ts";
+import { pageClock } from "../browser/page-clock.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];
 const prng = Prng.fromNumber(11);
 const random = (bytes: number) => Uint8Array.from({ length: bytes }, () => prng.below(256));
-
-const realClock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
 
 describeTransportContract("in front of memory, without a fault", async () => {
   const hub = new MemoryHub();
@@ -32,11 +24,11 @@ describeTransportContract("in front of memory, without a fault", async () => {
         self,
         cluster: "shop",
         secret: new Uint8Array(32).fill(fill),
-        clock: realClock,
+        clock: pageClock,
         random,
       }),
       random,
-      realClock,
+      pageClock,
       decodeMessage,
       () => undefined,
     );

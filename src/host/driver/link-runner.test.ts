@@ -1,16 +1,14 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "./link-runner.ts";
-import type { Clock } from "./ports.ts";
+import { ManualClock } from "./testing/manual-clock.ts";
 
 const [ada, bob] = ["a", "b"].map((digit) => digit.repeat(32)) as [NodeId, NodeId];
 const secret = new Uint8Array(32);
 
 /** Two runners on two channels, in virtual time. Turns and frames advance only when the test says so. */
 class Pair {
-  nowMs = 0;
-  timersSet = 0;
-  #timers: { atMs: number; callback: () => void }[] = [];
+  readonly clock = new ManualClock();
   readonly #turns: (() => void)[] = [];
   readonly story: string[] = [];
   readonly put: { to: "a" | "b"; bytes: number }[] = [];
@@ -19,17 +17,6 @@ class Pair {
   onMessage: (text: string) => void = () => {};
   readonly a: LinkRunner;
   readonly b: LinkRunner;
-
-  readonly #clock: Clock = {
-    now: () => this.nowMs,
-    wall: () => this.nowMs,
-    after: (delayMs, callback) => {
-      this.timersSet++;
-      const timer = { atMs: this.nowMs + delayMs, callback };
-      this.#timers.push(timer);
-      return () => (this.#timers = this.#timers.filter((each) => each !== timer));
-    },
-  };
 
   constructor() {
     const flusher = new TurnFlusher((callback) => this.#turns.push(callback));
@@ -58,7 +45,7 @@ class Pair {
           frameBytesMax: 65_536,
         },
         channel,
-        this.#clock,
+        this.clock,
         flusher,
         {
           up: (other) => this.story.push(`${name} up with ${other.slice(0, 1)}`),
@@ -77,21 +64,9 @@ class Pair {
   }
 
   run(forMs = 0): void {
-    const untilMs = this.nowMs + forMs;
-    for (;;) {
-      const turn = this.#turns.shift();
-      if (turn !== undefined) {
-        turn();
-        continue;
-      }
-      this.#timers.sort((x, y) => x.atMs - y.atMs);
-      const next = this.#timers[0];
-      if (next === undefined || next.atMs > untilMs) break;
-      this.#timers.shift();
-      this.nowMs = next.atMs;
-      next.callback();
-    }
-    this.nowMs = untilMs;
+    this.clock.advance(forMs, () => {
+      while (this.#turns.length > 0) this.#turns.shift()!();
+    });
   }
 
   say(text: string): boolean {
@@ -123,13 +98,13 @@ test("all messages of one turn are sent as one frame at its end", () => {
 
 test("sending frames does not set a new timer for each frame", () => {
   const pair = new Pair();
-  const before = pair.timersSet;
+  const setTimer = vi.spyOn(pair.clock, "after");
   for (let i = 0; i < 200; i++) {
     pair.say("again");
     pair.run(10);
   }
   // Expect about one timer per second at each end for two seconds, not one for each of the 200 frames.
-  expect(pair.timersSet - before).toBeLessThan(12);
+  expect(setTimer.mock.calls.length).toBeLessThan(12);
 });
 
 test("a full channel holds frames back until it has drained", () => {

@@ -6,8 +6,10 @@ import { QUEUE_BYTES_MAX } from "../wire/frame.ts";
 import { LARGE_MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { ANSWER_MS_MAX, HANDSHAKE_MS_MAX, PING_AFTER_MS } from "../wire/link.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
-import type { Clock, TransportHandlers } from "./ports.ts";
+import type { TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./testing/transport-contract.ts";
+import { ManualClock } from "./testing/manual-clock.ts";
+import { pageClock } from "../browser/page-clock.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];
@@ -15,19 +17,10 @@ const filled = (byte: number) => new Uint8Array(32).fill(byte);
 const prng = Prng.fromNumber(7);
 const random = (bytes: number) => Uint8Array.from({ length: bytes }, () => prng.uint32());
 
-const realClock: Clock = {
-  now: () => performance.now(),
-  wall: () => Date.now(),
-  after: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-};
-
 describeTransportContract("memory", async () => {
   const hub = new MemoryHub();
   const make = (self: NodeId, secret: Uint8Array) =>
-    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: realClock, random });
+    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: pageClock, random });
   return {
     a: make(ada, filled(1)),
     b: make(bob, filled(1)),
@@ -39,9 +32,9 @@ describeTransportContract("memory", async () => {
 });
 
 describeTransportContract("memory, each delivery 1 ms later", async () => {
-  const hub = new MemoryHub((task) => void realClock.after(1, task));
+  const hub = new MemoryHub((task) => void pageClock.after(1, task));
   const make = (self: NodeId, secret: Uint8Array) =>
-    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: realClock, random });
+    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: pageClock, random });
   // Here the node with the lower id accepts the connection; in the suite above, it dials.
   return {
     a: make(bob, filled(1)),
@@ -55,25 +48,9 @@ describeTransportContract("memory, each delivery 1 ms later", async () => {
 
 /** A hub and a clock that advance only when the test says so. */
 class HandCranked {
-  nowMs = 0;
   readonly #tasks: (() => void)[] = [];
-  #alarms: { readonly at: number; readonly callback: () => void }[] = [];
   readonly hub = new MemoryHub((task) => this.#tasks.push(task));
-  readonly clock: Clock = {
-    now: () => this.nowMs,
-    wall: () => this.nowMs,
-    after: (delayMs, callback) => {
-      const alarm = { at: this.nowMs + delayMs, callback };
-      this.#alarms.push(alarm);
-      return () => {
-        this.#alarms = this.#alarms.filter((each) => each !== alarm);
-      };
-    },
-  };
-
-  get alarms(): number {
-    return this.#alarms.length;
-  }
+  readonly clock = new ManualClock();
 
   run(): void {
     for (let task = this.#tasks.shift(); task !== undefined; task = this.#tasks.shift()) task();
@@ -81,17 +58,7 @@ class HandCranked {
 
   /** Deliveries take no time. Timers fire in order. */
   pass(ms: number): void {
-    const until = this.nowMs + ms;
-    this.run();
-    for (;;) {
-      const next = this.#alarms.toSorted((a, b) => a.at - b.at)[0];
-      if (next === undefined || next.at > until) break;
-      this.#alarms = this.#alarms.filter((each) => each !== next);
-      this.nowMs = next.at;
-      next.callback();
-      this.run();
-    }
-    this.nowMs = until;
+    this.clock.advance(ms, () => this.run());
   }
 
   /** Adds a member that reports its events as lines of text. */
@@ -142,10 +109,10 @@ describe("step by step", () => {
     a.transport.connect(bob);
     world.pass(60_000);
     expect([a.log.length, b.log.length]).toEqual([1, 1]);
-    expect(world.alarms).toBe(2);
+    expect(world.clock.pending).toBe(2);
     a.transport.disconnect(bob);
     world.run();
-    expect(world.alarms).toBe(0);
+    expect(world.clock.pending).toBe(0);
   });
 
   test("a short partition delays messages, a long one closes the link, and a new link then works", async () => {
@@ -193,7 +160,7 @@ describe("step by step", () => {
     a.transport.connect(ada);
     a.transport.connect(bob);
     world.run();
-    expect(world.alarms).toBe(0);
+    expect(world.clock.pending).toBe(0);
     await world.join(bob);
     a.transport.connect(bob);
     world.run();

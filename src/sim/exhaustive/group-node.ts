@@ -1,6 +1,6 @@
 /**
  * A real `Group` on a minimal host: two clocks, a disk, and a set of reachable peers. Like a full node it takes events
- * and returns effects, but at a fraction of the cost. The model checker and `npm run tables:bell` use it.
+ * and returns effects, but at a fraction of the cost. The model checker uses it.
  */
 
 import { assert, unreachable } from "../../base/assert.ts";

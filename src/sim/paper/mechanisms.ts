@@ -648,7 +648,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
       "src/core/tables/raft/voter-selection.ts",
     ],
     invariants: ["one-leader", "committed-stays", "linearizable"],
-    commands: ["sim", "sim:explore", "tables:bell"],
+    commands: ["sim", "sim:explore"],
     limits:
       "Only for tables; buckets work without consensus. The log follows Raft, not Multi-Paxos. Tables share one " +
       "group unless they ask for partitions, and no replica keeps only the log. Zones are preferred when a " +

@@ -3,32 +3,25 @@
 import { expect, test } from "vitest";
 import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Item, ItemWrite, TableRequest, TableResult } from "../../core/tables/table-request.ts";
-import { RoomOfNodes } from "../tables/bell-rooms.ts";
+import type { Item, ItemWrite } from "../../core/tables/table-request.ts";
+import { RoomOfNodes } from "../tables/room-of-nodes.ts";
 
 /** Starts one node per entry of `zones`, and creates a table of orders. The first node is the leader. */
 function shop(zones: readonly string[]) {
   const room = new RoomOfNodes(1);
   const simulator = room.time;
   const nodes = room.open(zones);
-  let operations = 0;
-  const operation = (): string => String(++operations).padStart(32, "0");
-  const resultOf = (node: NodeId, request: TableRequest): TableResult | undefined => {
-    const results: (TableResult | undefined)[] = [];
-    room.ask(node, request, (result) => void results.push(result));
-    while (results.length === 0) simulator.step();
-    return results[0];
-  };
   const settings = { partition: "customer", sort: "at" };
-  resultOf(nodes[0]!, { kind: "define", table: "orders", settings, operation: operation() });
+  room.resultOf(nodes[0]!, { kind: "define", table: "orders", settings, operation: room.operation() });
   simulator.runUntil(simulator.now + 5_000);
   return {
     simulator,
     nodes,
-    write: (node: NodeId, ...writes: ItemWrite[]) => resultOf(node, { kind: "write", writes, operation: operation() }),
+    write: (node: NodeId, ...writes: ItemWrite[]) =>
+      room.resultOf(node, { kind: "write", writes, operation: room.operation() }),
     orders: (node: NodeId, partition: string, isEventual = false) => {
       const request = { kind: "query", table: "orders", partition, isReverse: false, limit: 10, isEventual } as const;
-      const result = resultOf(node, request);
+      const result = room.resultOf(node, request);
       if (result?.outcome !== "read") return undefined;
       return { at: result.items.map(({ text }) => (JSON.parse(text!) as Item)["at"]), ...result.report };
     },

@@ -16,9 +16,8 @@
  *               a server, more tabs and zones      two votes for the server, and one each for three tabs
  *
  * Tabs do not vote alongside a server if they are likely to vanish together and take the majority with them, such as
- * the last two tabs of a class or the tabs of one browser. A server comes back with its disk. `npm run tables:bell`
- * measures the effect. Tables created before the setting existed behave as "shared", except that the tabs of one
- * browser still get votes.
+ * the last two tabs of a class or the tabs of one browser. A server comes back with its disk. Tables created before
+ * the setting existed behave as "shared", except that the tabs of one browser still get votes.
  *
  * Where one of two servers would have the only vote, a log-only node makes them three voters with one vote each.
  *

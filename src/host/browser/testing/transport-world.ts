@@ -5,56 +5,29 @@ import { utf8Encode } from "../../../base/bytes.ts";
 import { Prng } from "../../../base/prng.ts";
 import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { codeLoading } from "../../driver/on-demand.ts";
-import type { Clock } from "../../driver/ports.ts";
 import { issuer } from "../../wire/testing/guest-ends.ts";
 import type { Signaling } from "../signaling.ts";
 import { VirtualRtc } from "./virtual-rtc.ts";
 import { WebRtcTransport, type WebRtcTransportOptions } from "../webrtc-transport.ts";
 import { InMemoryRoom } from "./in-memory-room.ts";
+import { ManualClock } from "../../driver/testing/manual-clock.ts";
 
 /** Event loop turns and timers in virtual time. */
 class VirtualTime {
-  nowMs = 1_000;
-  #turns: (() => void)[] = [];
-  #timers: { atMs: number; callback: () => void }[] = [];
+  readonly clock = new ManualClock();
+  readonly #turns: (() => void)[] = [];
 
   readonly post = (callback: () => void): void => void this.#turns.push(callback);
-  readonly clock: Clock = {
-    now: () => this.nowMs,
-    wall: () => 1_700_000_000_000 + this.nowMs,
-    after: (delayMs, callback) => {
-      const timer = { atMs: this.nowMs + delayMs, callback };
-      this.#timers.push(timer);
-      return () => (this.#timers = this.#timers.filter((each) => each !== timer));
-    },
-  };
-
-  /** Pauses the page for `forMs`. Due timers then run before anything that arrived in the meantime. */
-  holdUp(forMs: number): void {
-    this.nowMs += forMs;
-    const due = this.#timers.filter(({ atMs }) => atMs <= this.nowMs).sort((a, b) => a.atMs - b.atMs);
-    this.#timers = this.#timers.filter((timer) => !due.includes(timer));
-    for (const { callback } of due) callback();
-  }
 
   /** Runs everything that happens within `forMs`, including promise callbacks. */
   async run(forMs = 100): Promise<void> {
-    const untilMs = this.nowMs + forMs;
+    const untilMs = this.clock.time + forMs;
     for (;;) {
       await codeLoading();
       const turn = this.#turns.shift();
-      if (turn !== undefined) {
-        turn();
-        continue;
-      }
-      this.#timers.sort((a, b) => a.atMs - b.atMs);
-      const next = this.#timers[0];
-      if (next === undefined || next.atMs > untilMs) break;
-      this.#timers.shift();
-      this.nowMs = next.atMs;
-      next.callback();
+      if (turn !== undefined) turn();
+      else if (!this.clock.leap(untilMs)) return;
     }
-    this.nowMs = untilMs;
   }
 }
 
