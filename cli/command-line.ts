@@ -10,7 +10,7 @@ import { CommandFailure, EXIT, exitOf } from "./exit-codes.ts";
 import { jsonLine } from "./printable.ts";
 import { ClosedOutput, type Streams, Terminal } from "./terminal.ts";
 
-const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   create: async () => (await import("./create.ts")).create,
   status: async () => (await import("./status.ts")).status,
   invite: async () => (await import("./invite.ts")).invite,

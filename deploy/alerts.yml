@@ -1,4 +1,4 @@
-# Alert rules for Prometheus, for a scrape job named "tabring". See docs/deployment.md.
+# Alert rules for Prometheus, for a scrape job named "tabring". See docs/monitoring.md.
 # TabringBackupIsOld also fires until the first backup succeeds. With several servers, repeat its `absent` for each
 # `instance`.
 groups:

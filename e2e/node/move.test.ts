@@ -1,5 +1,5 @@
 /**
- * The recipe "Move to a new address" of docs/deployment.md, with the real command and with devices that keep writing.
+ * The steps of docs/moving.md, with the real command and with devices that keep writing.
  * A device that opens another address gets a new store with an empty disk, as a browser gives it to another origin.
  */
 

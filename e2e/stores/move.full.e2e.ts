@@ -1,4 +1,4 @@
-/** The recipe "Move to a new address" of docs/deployment.md in real tabs, where another port is another origin. */
+/** The steps of docs/moving.md in real tabs, where another port is another origin. */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -54,7 +54,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
     "RECEIPTS_MS",
     "RECEIPTS_BYTES_MAX",
   ),
-  "their earlier steps, in buckets that a check judges or reads": [
+  "earlier writes to the same keys, kept for [checks](checks.md#after-a-restore)": [
     from("client/offline/receipt-trimming", "RECEIPTS_MS", "STEPS_BYTES_MAX"),
     from("client/offline/receipt-steps", "STEPS_MAX"),
   ],
@@ -64,7 +64,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
     "BYTES_PER_MS",
   ),
   outbox: from("client/offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
-  "unsent steps of one key": from("client/offline/outbox", "STEPS_MAX"),
+  "unsent edits of one key": from("client/offline/outbox", "STEPS_MAX"),
   "files on the device": from("client/offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
   file: from("client/files/formats", "FILE_BYTES_MAX"),
   "file name": from("client/files/file-calls", "NAME_BYTES_MAX"),
@@ -100,11 +100,11 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
     "GUEST_CLOCK_ENTRIES_MAX",
   ),
 
-  "all ordinary tables together, and each partition": [
+  "all unpartitioned tables together, and each partition": [
     from("core/tables/raft/public-terms", "GROUP_BYTES_MAX"),
     from("core/tables/raft/public-terms", "SERVERS_BYTES_MAX"),
   ],
-  tables: tables("TABLES_MAX", "INDEXES_MAX"),
+  "plain tables": tables("TABLES_MAX", "INDEXES_MAX"),
   item: tables("ITEM_BYTES_MAX", "ITEM_DEPTH_MAX"),
   "item's key": tables("TABLE_KEY_BYTES_MAX"),
   transaction: tables("TRANSACTION_ITEMS_MAX", "PAGE_BYTES_MAX"),
@@ -115,12 +115,12 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "log of a log replica": [config.logReplicaBytesMax],
   "remembered operation ids": [config.tableOperationsMax],
 
-  "typed tables": [
+  "DynamoDB tables": [
     dynamodb("catalog/create-table", "TYPED_TABLES_MAX"),
     dynamodb("catalog/key-schema", "GLOBAL_INDEXES_MAX", "LOCAL_INDEXES_MAX"),
     dynamodb("catalog/tags", "TAGS_MAX"),
   ],
-  "typed item": [
+  "item of a DynamoDB table": [
     dynamodb("values/attribute-value", "TYPED_ITEM_BYTES_MAX", "VALUE_DEPTH_MAX"),
     dynamodb("message-size", "ITEM_LENGTH_MAX"),
   ],
@@ -157,7 +157,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
 
   "tabs and guests of the server's cluster": from("server/connection-limits", "DEFAULT_MAX", "DEFAULT_MIN"),
   "tabs of another cluster": from("signaling/rooms/admission", "foreignRoomMax"),
-  "strangers that are listed to a room's tabs": from("signaling/rooms/admission", "listedStrangersMax"),
+  "strangers that are introduced to a cluster's tabs": from("signaling/rooms/admission", "listedStrangersMax"),
   clusters: from("signaling/rooms/admission", "roomsMax"),
   "lists and live values of all guests": from("server/connection-limits", "FOLLOWS_PER_GUEST"),
   "memory for guests' lists": [],

@@ -5,7 +5,7 @@ import { posix } from "node:path";
 /** The page that now covers the topic of each removed page. */
 const MOVED: Readonly<Record<string, string>> = {
   "docs/large-rings.html": "docs/limits.html#clusters",
-  "docs/point-in-time.html": "docs/backups.html#restore-a-table-to-a-past-moment",
+  "docs/point-in-time.html": "docs/history.html#restore-a-table-to-a-past-moment",
 };
 
 /** Returns the path and HTML of each redirecting page. Each also has a link, which the check for dead links follows. */

@@ -12,15 +12,17 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Build: [
     ...docs("api", "concurrent-writes", "offline", "access", "groups", "files", "schemas", "checks", "channels"),
     ...docs("reactions", "sealed", "queries", "frameworks", "playwright", "inspector"),
-    ...docs("tables", "partitions", "capacity"),
+    ...docs("tables", "table-queries", "partitions", "capacity"),
     ...docs("dynamodb", "dynamodb-local", "dynamodb-faults", "streams", "partiql"),
   ],
   Operate: [
     ...docs("operations", "deployment", "servers", "backups", "restoring", "troubleshooting", "table-availability"),
     ...docs("forgetting", "cli", "node", "upgrades"),
+    ...docs("monitoring", "history", "moving"),
   ],
   Reference: [
     ...docs("reference", "guarantees", "limits", "security", "errors", "compatibility", "performance", "comparison"),
+    ...docs("server-options", "server-api", "commands", "edge-cases", "table-edge-cases", "older-members"),
     "CHANGELOG.md",
     "SECURITY.md",
   ],

@@ -1,4 +1,4 @@
-/** Types for restoring a table to a past moment. See `docs/backups.md`. */
+/** Types for restoring a table to a past moment. See `docs/history.md`. */
 
 /** The options of `store.restoreTable`. */
 export interface RestoreTableOptions {
