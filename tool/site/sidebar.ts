@@ -7,30 +7,42 @@ import { ROOT } from "./paths.ts";
 
 const docs = (...names: string[]): string[] => names.map((name) => `docs/${name}.md`);
 
+/** The five reader paths of the README come in its order. The topics that both ways of building share follow them. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  Start: ["README.md", ...docs("concepts", "tutorial", "applications")],
-  Build: [
-    ...docs("api", "concurrent-writes", "offline", "access", "groups", "files", "schemas", "checks", "channels"),
-    ...docs("reactions", "sealed", "queries", "frameworks", "playwright", "inspector"),
-    ...docs("tables", "table-queries", "partitions", "capacity"),
-    ...docs("dynamodb", "dynamodb-local", "dynamodb-faults", "streams", "partiql"),
+  Start: ["README.md", ...docs("concepts", "glossary")],
+  "Learn Dynamo": [
+    ...docs("shop", "get-and-put", "paper"),
+    "src/core/dynamo/README.md",
+    ...docs("design", "lab", "course"),
   ],
-  Operate: [
-    ...docs("operations", "deployment", "servers", "backups", "restoring", "troubleshooting", "table-availability"),
-    ...docs("forgetting", "cli", "node", "upgrades"),
-    ...docs("monitoring", "history", "moving"),
+  "Build on tabs alone": docs("tabs", "stores", "api", "concurrent-writes", "offline"),
+  "Build with a server and a login": docs("tutorial", "access", "groups", "checks", "reactions", "applications"),
+  "Run a server": [
+    ...docs("operations", "deployment", "monitoring", "servers", "backups", "restoring", "history", "moving"),
+    ...docs("troubleshooting", "forgetting", "cli", "upgrades"),
   ],
+  "Use DynamoDB locally": docs("dynamodb-local", "dynamodb-faults", "dynamodb", "streams", "partiql"),
+  "Kinds of data": docs("crdts", "schemas", "files", "sealed", "channels"),
+  Tables: docs("tables", "table-queries", "partitions", "capacity", "table-availability"),
+  Integrations: docs("frameworks", "sveltekit", "queries", "node", "adapters"),
+  "Test your application": docs("playwright", "playwright-reference", "test-cluster", "inspector"),
   Reference: [
-    ...docs("reference", "guarantees", "limits", "security", "errors", "compatibility", "performance", "comparison"),
-    ...docs("server-options", "server-api", "commands", "edge-cases", "table-edge-cases", "older-members"),
+    ...docs("reference", "store-options", "bucket-options", "events", "errors", "error-reasons"),
+    ...docs("server-options", "server-api", "commands"),
+    ...docs("guarantees", "limits", "security", "compatibility", "performance", "comparison"),
     "CHANGELOG.md",
     "SECURITY.md",
   ],
-  Teach: docs("shop", "lab", "course", "exercises", "teaching", "homework", "checker", "writing-exercises"),
+  "Details and edge cases": [
+    ...docs("guarantee-details", "conflict-details", "offline-details"),
+    ...docs("edge-cases", "table-edge-cases", "older-members"),
+  ],
+  Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
-    ...docs("design", "glossary", "storage", "testing", "paper"),
+    ...docs("internal-terms", "storage", "testing"),
     "src/README.md",
     "src/core/README.md",
+    "signaling/README.md",
     "src/core/tables/README.md",
     "src/core/tables/partitions/README.md",
     "src/sim/README.md",
@@ -44,6 +56,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
 /** A page is labelled with its first heading, unless that heading would be unclear in the sidebar. */
 const LABELS: Readonly<Record<string, string>> = {
   "README.md": "Overview",
+  "src/core/dynamo/README.md": "From the paper to the code",
   "src/core/tables/README.md": "The protocol of tables",
   "src/core/tables/partitions/README.md": "The protocol of partitions",
   "docs/reference.md": "API reference",

@@ -33,9 +33,6 @@ export function sourceUrl(page: string, href: string, environment: Environment):
   if (PAGES.includes(path)) return undefined;
   if (path.startsWith("..") || !existsSync(ROOT + path))
     throw new Error(`${page} links to ${href}, which does not exist.`);
-  // The index of entry points links to their source files. The site has generated pages for them instead.
-  const entry = Object.keys(ENTRY_POINTS).find((name) => ENTRY_POINTS[name] === path);
-  if (page === "docs/reference.md" && entry !== undefined) return `../reference/${entry}/index.md`;
   const repository = repositoryUrl(environment);
   // GitHub redirects from `blob` to `tree` if the path is a folder.
   if (repository !== undefined)
@@ -46,8 +43,19 @@ export function sourceUrl(page: string, href: string, environment: Environment):
   return posix.relative(posix.dirname(page), copy);
 }
 
+/** Links each row of the index of entry points to its generated page, which only the site has. */
+function withReferenceLinks(index: string): string {
+  return index.replace(/^\| `(\S+)` /gm, (row, entry: string) =>
+    Object.hasOwn(ENTRY_POINTS, entry) ? `| [\`${entry}\`](/reference/${entry}/index.md) ` : row,
+  );
+}
+
 /** A Markdown plugin that rewrites the links of the hand-written pages. */
 export function sourceLinks(markdown: MarkdownRenderer): void {
+  markdown.core.ruler.before("block", "reference-links", (state) => {
+    const { relativePath: page } = state.env as { relativePath: string };
+    if (page === "docs/reference.md") state.src = withReferenceLinks(state.src);
+  });
   markdown.core.ruler.push("source-links", ({ tokens, env }) => {
     const { relativePath: page } = env as { relativePath: string };
     if (!PAGES.includes(page)) return;
@@ -56,7 +64,7 @@ export function sourceLinks(markdown: MarkdownRenderer): void {
       if (url === undefined) continue;
       link.attrSet("href", url);
       // With a target, VitePress leaves the link to the browser instead of treating it as a page.
-      if (!url.endsWith("/index.md")) link.attrSet("target", "_blank");
+      link.attrSet("target", "_blank");
     }
   });
 }

@@ -11,6 +11,8 @@ interface Documented {
   readonly doc: string;
   readonly isCall: boolean;
   readonly members: readonly Documented[];
+  /** Returns the strings of a type that is a union of strings, or that has such a `kind`. */
+  readonly strings: () => string[];
 }
 
 interface Export extends Documented {
@@ -50,19 +52,27 @@ export function readExports(): Export[] {
   return Object.entries(ENTRY_POINTS).flatMap(([entry, path]) =>
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(ROOT + path)!)!).map((symbol) => {
       const { declarations = [] } = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-      return { ...documented(declarations[0]!), entry, isDefault: symbol.name === "default" };
+      return { ...documented(declarations[0]!, checker), entry, isDefault: symbol.name === "default" };
     }),
   );
 }
 
-function documented(node: ts.Declaration): Documented {
+function stringsOf(node: ts.Declaration, checker: ts.TypeChecker): string[] {
+  const type = checker.getTypeAtLocation(node);
+  const kind = type.isUnion() ? undefined : type.getProperty("kind");
+  const union = kind === undefined ? type : checker.getTypeOfSymbol(kind);
+  return union.isUnion() ? union.types.flatMap((each) => (each.isStringLiteral() ? [each.value] : [])) : [];
+}
+
+function documented(node: ts.Declaration, checker: ts.TypeChecker): Documented {
   const members = ts.isInterfaceDeclaration(node) || ts.isClassDeclaration(node) ? [...node.members] : [];
   const comment = ts.getJSDocCommentsAndTags(node).at(-1)?.getText() ?? "";
   return {
     name: ts.getNameOfDeclaration(node)?.getText() ?? "constructor",
     doc: comment.replace(/^\/\*\*|\*\/$|^ *\*(?!\/) ?/gm, "").trim(),
     isCall: ts.isFunctionDeclaration(node) || ts.isMethodSignature(node) || ts.isMethodDeclaration(node),
-    members: members.map(documented).filter(({ name }) => !name.startsWith("#")),
+    members: members.map((member) => documented(member, checker)).filter(({ name }) => !name.startsWith("#")),
+    strings: () => stringsOf(node, checker),
   };
 }
 

@@ -1,8 +1,10 @@
-/** Checks the doc comments from which `tool/site/reference.ts` generates the API reference. */
+/**
+ * Checks the doc comments from which `tool/site/reference.ts` generates the API reference, and that the manual's lists
+ * of the client's options, events and reasons are complete.
+ */
 
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { codeBlocks } from "../page-snippets.ts";
+import { codeBlocks, textOf } from "../page-snippets.ts";
 import { ENTRY_POINTS } from "../../package/entry-points.ts";
 import { compile, readExports } from "./exports.ts";
 
@@ -34,8 +36,8 @@ function moduleOf(entry: string, code: string): string {
 }
 
 test("docs/reference.md lists every entry point and its functions", () => {
-  const rows = readFileSync(new URL("../../../docs/reference.md", import.meta.url), "utf8").split("\n");
-  const rowOf = (entry: string): string => rows.find((row) => row.startsWith(`| [\`${entry}\`]`)) ?? "";
+  const rows = textOf("docs/reference.md").split("\n");
+  const rowOf = (entry: string): string => rows.find((row) => row.startsWith(`| \`${entry}\` `)) ?? "";
   expect(Object.keys(ENTRY_POINTS).filter((entry) => rowOf(entry) === "")).toEqual([]);
   const unlisted = exported.filter(({ entry, name, isCall }) => isCall && !rowOf(entry).includes(`\`${name}\``));
   expect(unlisted.map(({ name }) => name)).toEqual([]);
@@ -55,4 +57,37 @@ test("every example compiles", () => {
   );
   const wrong = ["wrong", moduleOf("tabring", 'await notes.put("today", 1);')] as const;
   expect(compile(new Map([wrong, ...examples]))).toEqual([expect.stringMatching(/^wrong: .*'number'/)]);
+});
+
+/** The types whose members each page lists. For a union of strings, or a property that is one, it lists the strings. */
+const LISTED: Readonly<Record<string, readonly string[]>> = {
+  "store-options": ["OpenStoreOptions", "GuestStoreOptions", "ClusterParameters"],
+  "bucket-options": [
+    ...["BucketOptions", "SchemaOptions", "BucketSettings", "GetOptions", "PutOptions", "ListOptions", "ClearOptions"],
+    ...["GetResult", "BucketGetResult", "Entry"],
+  ],
+  events: ["StoreEvents", "StoreEvents.warning", "StoreStatus", "StoreStatus.state", "GuestStatus"],
+  "concurrent-writes": ["ConflictEvent"],
+  "error-reasons": ["AccessReason", "SealError.reason", "TableRestoreError.reason", "MembershipChangeError.reason"],
+  channels: ["ProviderOptions", "ProviderEvents"],
+  queries: ["TabringCollectionConfig", "RowState"],
+  "test-cluster": ["TestClusterTimes", "TestClusterChecks", "TestClusterServers"],
+  "playwright-reference": ["TabringOptions", "Tabring", "DeviceOptions", "Device", "TestServer", "RandomFaultsOptions"],
+};
+
+/** Returns the names that appear as code in the first column of the page's tables, without quotes or arguments. */
+function namesListedOn(page: string): string[] {
+  const cells = [...textOf(`docs/${page}.md`).matchAll(/^\| (.*?) \|/gm)].map(([, cell = ""]) => cell);
+  return cells.flatMap((cell) => [...cell.matchAll(/(?<![^ ])`"?([\w$-]+)/g)].map(([, name = ""]) => name));
+}
+
+test.each(Object.entries(LISTED))("the tables of docs/%s.md list every member of %s", (page, types) => {
+  const listed = namesListedOn(page);
+  for (const type of types) {
+    const { members = [], strings = () => [] } = all.find(({ name }) => name === type) ?? {};
+    const names = members.length > 0 ? members.map(({ name }) => name.replaceAll('"', "")) : strings();
+    expect(names, `${type} is not exported, or has no members`).not.toEqual([]);
+    const missing = names.filter((name) => !listed.includes(name));
+    expect(missing, type).toEqual([]);
+  }
 });

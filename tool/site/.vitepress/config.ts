@@ -57,7 +57,7 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
-      { text: "Manual", link: "/docs/tutorial", activeMatch: "^/docs/(?!reference)" },
+      { text: "Manual", link: "/docs/tabs", activeMatch: "^/docs/(?!reference)" },
       { text: "Reference", link: "/reference/tabring/", activeMatch: "/reference" },
       // The demo is a separate application. A target keeps VitePress from opening it as one of its own pages.
       { text: "Demo", link: "/demo/index.html", target: "_self" },
