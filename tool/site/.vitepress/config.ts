@@ -53,7 +53,7 @@ export default defineConfig({
     publicDir: `${ROOT}${GENERATED}/public`,
     plugins: [sourceCopies()],
     // The search index is one large chunk, which is loaded when the reader opens the search.
-    build: { chunkSizeWarningLimit: 2_000 },
+    build: { chunkSizeWarningLimit: 3_000 },
   },
   themeConfig: {
     nav: [
