@@ -3,7 +3,7 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const by = (name: string, title: string) =>
-  ({ caughtBy: ["test"], test: { file: `bindings/${name}.test.ts`, title } }) as const;
+  ({ caughtBy: ["test"], test: { file: `client/bindings/${name}.test.ts`, title } }) as const;
 
 export const bindingMutants = mutantsIn<Mutant>({
   "yjs.ts": {

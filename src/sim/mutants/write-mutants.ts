@@ -3,7 +3,7 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const by = (name: string, title: string) =>
-  ({ caughtBy: ["test"], test: { file: `offline/${name}.test.ts`, title } }) as const;
+  ({ caughtBy: ["test"], test: { file: `client/offline/${name}.test.ts`, title } }) as const;
 
 export const writeMutants = mutantsIn<Mutant>({
   "client/offline/kept-requests.ts": {
