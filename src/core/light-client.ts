@@ -326,6 +326,7 @@ export class LightClient {
       epochOf: (peer) => this.#sender.epochOf(peer),
       send: (to, message, lane, asked) => this.#sender.send(to, message, lane, asked),
       emit: (effect) => this.#effects.push(effect),
+      askDisk: () => noDisk(),
       store: () => noDisk(),
       complete: () => noDisk(),
       note: (note) => this.#note(note),

@@ -51,7 +51,7 @@ import { Overlay } from "./extensions/overlay/overlay.ts";
 import { Router } from "./extensions/overlay/router.ts";
 import { SpareLinks } from "./extensions/overlay/spare-links.ts";
 import type { Config } from "./dynamo/protocol/config.ts";
-import type { NodeMeta } from "./dynamo/protocol/effect.ts";
+import type { NodeMeta, ScannedRecord } from "./dynamo/protocol/effect.ts";
 import type { NodePhase } from "./dynamo/protocol/note.ts";
 import type { BackgroundWork } from "./dynamo/protocol/environment.ts";
 import type { NodeEnvironment } from "./protocol/environment.ts";
@@ -432,12 +432,14 @@ export class NodeParts {
     });
     const corrected: LeafCorrected = (leaf, digest) => this.#correct(leaf, digest);
     const isSending = (key: Key, peer: NodeId): boolean => this.puts.isSending(key, peer, Infinity);
+    const scanned = (entries: readonly ScannedRecord[]) => void this.sweep.onScanned(entries);
     this.exchange = new TreeExchange(env, this.forest, this.replica, {
+      scanned,
       corrected,
       isSending,
       ended: (end) => this.#onExchanged(end),
     });
-    this.treeServer = new TreeExchangeServer(env, this.forest, this.replica, { corrected, isSending });
+    this.treeServer = new TreeExchangeServer(env, this.forest, this.replica, { corrected, isSending, scanned });
     const caughtUp = options.meta?.caughtUp ?? [];
     this.recentWrites = new RecentWrites(env, this.forest, this.writeLog, this.replica, this.exchange, caughtUp, {
       advanced: () => this.membership.onCaughtUp(),
@@ -446,7 +448,13 @@ export class NodeParts {
     });
     this.antiEntropy = new AntiEntropy(env, this.recentWrites, this.exchange);
     this.audit = new ValueAudit(env, this.exchange);
-    this.scrub = new Scrub(env, this.forest, this.replica, corrected, (leaves) => this.audit.onScanned(leaves));
+    this.scrub = new Scrub(env, this.forest, this.replica, corrected, {
+      onLeaves: (leaves) => this.audit.onScanned(leaves),
+      onPage: (entries, inRound) => {
+        this.reaping?.onSeen(entries);
+        this.sweep.onScrubbed(entries, inRound);
+      },
+    });
     assert(keeper !== undefined || !isKeeper(options.config), "the host must load the parts of a keeping server");
     const marking =
       keeper &&

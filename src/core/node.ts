@@ -34,15 +34,15 @@ import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
 import { sendAbsentMembers } from "./extensions/overlay/absent-members.ts";
 import { NO_ACCESS, NO_TABLES } from "./protocol/answer.ts";
+import type { DiskOwner } from "./dynamo/protocol/disk-owner.ts";
 import { type Config, durabilityOf } from "./dynamo/protocol/config.ts";
-import type { ScannedRecord } from "./dynamo/protocol/effect.ts";
 import type { NodePhase, Note } from "./dynamo/protocol/note.ts";
 import type { Effect } from "./protocol/effect.ts";
 import type { Completion, Origin } from "./dynamo/protocol/environment.ts";
 import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { Happening, NodeEvent } from "./protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId, Ticket } from "./dynamo/protocol/identifiers.ts";
-import type { ArchivePage, Message, Ping, Pong, NoRoom } from "./dynamo/protocol/message.ts";
+import type { ArchivePage, Message, Ping, Pong } from "./dynamo/protocol/message.ts";
 import { PROTOCOL_VERSION, reads } from "./dynamo/protocol/protocol-versions.ts";
 import { type NodeTimer, parseTimerName, type RequestTimer, TimerTable } from "./dynamo/protocol/timers.ts";
 import type { DvvSet } from "./dynamo/replica/dvvset.ts";
@@ -86,6 +86,8 @@ export class MemberNode {
   #ownPages: ArchivePage[] = [];
   #lastRequest = 0;
   #lastTicket = 0;
+  /** The owner of each disk operation in flight. Each owner limits its own operations. */
+  readonly #diskOwners = new Map<Ticket, DiskOwner>();
   #ringChanged = false;
   /** The shared protocol version that was last reported in the trace. */
   #protocol = PROTOCOL_VERSION;
@@ -300,18 +302,21 @@ export class MemberNode {
       nextTicket: () => ++this.#lastTicket,
       epochOf: (peer) => this.#parts.sender.epochOf(peer),
       send: (to, message, lane, asked) => this.#parts.sender.send(to, message, lane, asked),
-      emit: (effect) => {
-        if (effect.kind === "load") this.#parts.admission.onDiskAsked(effect.ticket);
+      emit: (effect) => this.#effects.push(effect),
+      askDisk: (owner, operation) => {
+        const { kind, ticket } = operation;
+        if (kind === "load") this.#parts.admission.onDiskAsked(ticket);
         // These reads must see every earlier write, including those that are still in the write buffer.
-        if (effect.kind === "scan" || effect.kind === "load-leaves") this.#parts.replica.flush();
-        if (effect.kind === "list-keys") this.#parts.replica.flush();
-        this.#effects.push(effect);
+        if (kind === "scan" || kind === "load-leaves" || kind === "list-keys") this.#parts.replica.flush();
+        this.#diskOwners.set(ticket, owner);
+        this.#effects.push(operation);
       },
-      store: (ticket, writes, asked) => {
+      store: (owner, ticket, writes, asked) => {
         this.#parts.replica.flush();
         this.#parts.admission.onDiskAsked(ticket);
         this.access?.ledger.onWrites(writes);
         const durability = durabilityOf(this.#config) === "strict" ? "strict" : asked;
+        this.#diskOwners.set(ticket, owner);
         this.#effects.push({ kind: "store", ticket, writes, durability });
       },
       complete: (completion) => this.#completions.push(completion),
@@ -407,31 +412,35 @@ export class MemberNode {
     },
     loaded: ({ ticket, records }) => {
       this.#parts.admission.onDiskAnswered(ticket, records.includes("failed"));
-      if (this.#parts.historyPruner?.onLoaded(ticket, records) === true) this.#maybeReady();
-      else this.#parts.replica.onLoaded(ticket, records);
+      this.#takeOwner(ticket)?.onLoaded?.(ticket, records);
+      this.#maybeReady();
     },
     stored: ({ ticket }) => {
       this.#parts.admission.onDiskAnswered(ticket, false);
-      this.#parts.membership.onStored(ticket);
+      this.#takeOwner(ticket)?.onStored?.(ticket);
+      // Both wait for the membership's metadata to become durable.
       this.#parts.knownServer.onStoreEnded();
       this.#parts.fence.onStored();
-      this.#parts.replica.onStored(ticket);
-      this.#parts.scrub.onStored(ticket);
-      this.#parts.generations?.onStored(ticket, true);
-      this.#parts.historyPruner?.onStored(ticket);
-      this.access?.lists.onStored(ticket, true);
-      this.access?.ledger.onStored(ticket);
       this.#maybeReady();
     },
-    "storage-failed": ({ ticket, reason, noRoom }) => this.#onStorageFailed(ticket, reason, noRoom),
-    scanned: ({ ticket, entries, done }) => this.#onScanned(ticket, entries, done),
-    "keys-listed": ({ ticket, keys }) => {
-      this.#parts.followServer.reader.onListed(ticket, keys);
-      this.#parts.diskLists?.reader.onListed(ticket, keys);
+    "storage-failed": ({ ticket, reason, noRoom }) => {
+      this.#note({ what: "storage-failed", reason });
+      this.#parts.admission.onDiskAnswered(ticket, true);
+      const owner = this.#takeOwner(ticket);
+      // The replica may have sent the record to peers already, and the fence must not count it as stored here.
+      if (owner === this.#parts.replica) this.#parts.fence.onStoreFailed();
+      owner?.onFailed(ticket, noRoom);
+      this.#parts.knownServer.onStoreEnded();
     },
-    "table-loaded": () => undefined,
+    scanned: ({ ticket, entries, done }) => {
+      this.#takeOwner(ticket)?.onScanned?.(ticket, entries, done);
+      if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
+      this.#maybeReady();
+    },
+    "keys-listed": ({ ticket, keys }) => this.#takeOwner(ticket)?.onListed?.(ticket, keys),
+    "table-loaded": ({ ticket, texts }) => this.#takeOwner(ticket)?.onTableLoaded?.(ticket, texts),
     "leaves-loaded": ({ ticket, leaves }) => {
-      this.#parts.scrub.onLeavesLoaded(ticket, leaves);
+      this.#takeOwner(ticket)?.onLeavesLoaded?.(ticket, leaves);
       this.#maybeReady();
     },
     wake: () => undefined,
@@ -523,6 +532,13 @@ export class MemberNode {
     }
   }
 
+  /** The disk answers each operation once, so its owner is forgotten here. */
+  #takeOwner(ticket: Ticket): DiskOwner | undefined {
+    const owner = this.#diskOwners.get(ticket);
+    this.#diskOwners.delete(ticket);
+    return owner;
+  }
+
   #onCompletion(completion: Completion): void {
     if (completion.kind === "stored" && completion.durability === "buffered") this.#parts.recorder.count("buffered");
     dispatch(this.#onCompleted, completion.origin, completion);
@@ -563,75 +579,15 @@ export class MemberNode {
     this.#parts.scrub.start();
   }
 
-  #onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
-    const known =
-      this.#parts.handoff.onScanned(ticket, entries, done) ||
-      this.#parts.transferServer.onScanned(ticket, entries, done) ||
-      this.#parts.pageServer.onScanned(ticket, entries, done) ||
-      this.#parts.historyPruner?.onScanned(ticket, entries, done) === true ||
-      this.#onCompared(ticket, entries, done) ||
-      this.#parts.sizes.onScanned(ticket, entries, done) ||
-      this.#parts.fence.judge?.onScanned(ticket, entries, done) === true ||
-      this.#onScrubbed(ticket, entries, done) ||
-      this.access?.ledger.onScanned(ticket, entries, done) === true ||
-      this.#parts.release.onScanned(ticket, entries, done);
-    if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
-    if (known) this.#maybeReady();
-  }
-
-  #onCompared(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
-    const { treeServer, exchange, sweep } = this.#parts;
-    const compared = treeServer.onScanned(ticket, entries, done) || exchange.onScanned(ticket, entries, done);
-    if (compared) sweep.onScanned(entries);
-    return compared;
-  }
-
   #purge(since: Generation): void {
     this.#parts.membership.setReserved(purgeEntries(this.view, since, this.#id));
   }
 
-  #onScrubbed(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
-    const inRound = this.#parts.scrub.isInRound(ticket);
-    const scrubbed = this.#parts.scrub.onScanned(ticket, entries, done);
-    if (!scrubbed) return false;
-    this.#parts.reaping?.onSeen(entries);
-    this.#parts.sweep.onScrubbed(entries, inRound);
-    return true;
-  }
-
-  #onStorageFailed(ticket: Ticket, reason: string, noRoom: NoRoom | undefined): void {
-    this.#note({ what: "storage-failed", reason });
-    this.#parts.admission.onDiskAnswered(ticket, true);
-    const known =
-      this.#parts.membership.onFailed(ticket) ||
-      this.#parts.handoff.onScanFailed(ticket) ||
-      this.#parts.transferServer.onFailed(ticket) ||
-      this.#parts.pageServer.onFailed(ticket) ||
-      this.#parts.followServer.reader.onFailed(ticket) ||
-      this.#parts.diskLists?.reader.onFailed(ticket) === true ||
-      this.#parts.historyPruner?.onFailed(ticket) === true ||
-      this.#parts.treeServer.onFailed(ticket) ||
-      this.#parts.exchange.onFailed(ticket) ||
-      this.#parts.sizes.onFailed(ticket) ||
-      this.#parts.fence.judge?.onFailed(ticket) === true ||
-      this.#parts.scrub.onFailed(ticket) ||
-      this.#parts.generations?.onStored(ticket, false) === true ||
-      this.access?.lists.onStored(ticket, false) === true ||
-      this.access?.ledger.onFailed(ticket) === true ||
-      this.#parts.release.onFailed(ticket);
-    this.#parts.knownServer.onStoreEnded();
-    if (known) return;
-    this.#parts.fence.onStoreFailed();
-    this.#parts.replica.onStorageFailed(ticket, noRoom);
-  }
-
+  /** Ends the phase "starting" once the disk has answered everything that `#start` asked. */
   #maybeReady(): void {
-    const known =
-      this.#parts.membership.started &&
-      this.#parts.handoff.started &&
-      this.#parts.scrub.started &&
-      this.#parts.historyPruner?.started !== false;
-    if (this.#phase !== "starting" || !known) return;
+    if (this.#phase !== "starting") return;
+    const { membership, handoff, scrub, historyPruner } = this.#parts;
+    if (!membership.started || !handoff.started || !scrub.started || historyPruner?.started === false) return;
     this.#setPhase("waiting");
     if (this.#parts.forest.size + this.#parts.hints.size > 0) this.#parts.fence.onRecordsFound();
     this.#parts.antiEntropy.start();

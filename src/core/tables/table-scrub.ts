@@ -9,7 +9,7 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import type { Effect } from "../protocol/effect.ts";
+import type { DiskOperation, DiskOwner } from "../dynamo/protocol/disk-owner.ts";
 import type { Millis, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { SavedTables } from "./raft/replica.ts";
 
@@ -25,7 +25,7 @@ interface ScrubHost {
   readonly now: Millis;
   readonly config: { readonly scrubMs: Millis };
   nextTicket(): Ticket;
-  emit(effect: Effect & { readonly kind: "load-table" }): void;
+  askDisk(owner: DiskOwner, operation: DiskOperation): void;
 }
 
 interface Expected {
@@ -61,7 +61,8 @@ export class TableScrub {
     if (this.#reading?.ticket === ticket) this.#reading = undefined;
   }
 
-  advance(): void {
+  /** `owner` passes the result of the read to `onLoaded` or `onEnded`. */
+  advance(owner: DiskOwner): void {
     const host = this.#host;
     if (host.now < (this.#dueAt ??= host.now + PAUSE_MS) || this.#reading !== undefined) return;
     if (this.#unread.length === 0) this.#unread = [...this.#expected.keys()];
@@ -74,7 +75,7 @@ export class TableScrub {
     this.#dueAt = host.now + (this.#unread.length > 0 ? host.config.scrubMs : PAUSE_MS);
     if (values.length === 0) return;
     this.#reading = { ticket: host.nextTicket(), values };
-    host.emit({ kind: "load-table", ticket: this.#reading.ticket, keys: values.map(({ key }) => key) });
+    host.askDisk(owner, { kind: "load-table", ticket: this.#reading.ticket, keys: values.map(({ key }) => key) });
   }
 
   /** Returns the keys whose values are wrong. A key that has been written since the read began is not judged. */

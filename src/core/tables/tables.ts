@@ -12,9 +12,10 @@ import { type View, hasDeparted, isKeeper, memberOf } from "../dynamo/membership
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../dynamo/protocol/note.ts";
 import { BACKLOG_MS_MAX } from "../dynamo/load/silence.ts";
+import type { DiskOwner } from "../dynamo/protocol/disk-owner.ts";
 import type { NodeEnvironment } from "../protocol/environment.ts";
 import type { Happening } from "../protocol/event.ts";
-import type { Millis, NodeId } from "../dynamo/protocol/identifiers.ts";
+import type { Millis, NodeId, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { Traffic } from "../dynamo/protocol/link-progress.ts";
 import type { TableMessage } from "../dynamo/protocol/message.ts";
 import { reads } from "../dynamo/protocol/protocol-versions.ts";
@@ -48,7 +49,7 @@ interface MemberCode extends MemberParts {
   readonly TableScrub: typeof TableScrub;
 }
 
-export class Tables {
+export class Tables implements DiskOwner {
   /** Created when something first concerns tables. */
   hosted: Groups | undefined;
   /** Counts the link and membership changes that have been passed to the group. */
@@ -126,28 +127,38 @@ export class Tables {
   }
 
   onEvent(event: Happening): void {
-    const { hosted } = this;
+    // All parts share one disk, so any failed write can show that it is full.
     if (event.kind === "storage-failed") this.#isDiskFull = event.noRoom === "disk-full";
-    if (event.kind === "stored" || event.kind === "storage-failed")
-      this.#scrub?.onEnded(event.ticket, event.kind === "stored");
     if (event.kind === "client-table") {
       const { request, ask, timeoutMs = this.#env.config.requestTimeoutMs } = event;
       const limitMs = Math.min(event.limitMs ?? event.timeoutMs ?? Infinity, BACKLOG_MS_MAX);
       if (!this.#node.isStarted()) this.#env.emit({ kind: "answer", request, what: NO_TABLES });
       else if (ask.kind === "resign") this.#touch().resign(request, timeoutMs);
       else this.#touch().main.onClient(request, ask, timeoutMs, limitMs);
-    } else if (hosted === undefined) return;
-    else if (event.kind === "stored" || event.kind === "storage-failed")
-      this.#isTouched = hosted.onStored(event.ticket, event.kind === "stored") || this.#isTouched;
+    } else if (this.hosted === undefined) return;
     else if (event.kind === "link-progress") this.#onProgress(event.peer, false);
     else if (event.kind === "message-received" && event.message.kind === "still-working")
       this.#onProgress(event.from, true);
     else if (event.kind === "client-abandoned") this.#touch().main.onAbandoned(event.request);
     else if (event.kind === "closing") this.#touch().each((group) => group.onClosing());
-    else if (event.kind === "table-loaded") {
-      const wrong = this.#scrub?.onLoaded(event.ticket, event.texts) ?? [];
-      if (wrong.length > 0) this.#touch().repair(wrong);
-    }
+  }
+
+  onStored(ticket: Ticket): void {
+    this.#onDiskAnswered(ticket, true);
+  }
+
+  onFailed(ticket: Ticket): void {
+    this.#onDiskAnswered(ticket, false);
+  }
+
+  #onDiskAnswered(ticket: Ticket, isStored: boolean): void {
+    this.#scrub?.onEnded(ticket, isStored);
+    if (this.hosted?.onStored(ticket, isStored) === true) this.#isTouched = true;
+  }
+
+  onTableLoaded(ticket: Ticket, texts: readonly (string | undefined)[]): void {
+    const wrong = this.#scrub?.onLoaded(ticket, texts) ?? [];
+    if (wrong.length > 0) this.#touch().repair(wrong);
   }
 
   #onProgress(peer: NodeId, isTold: boolean): void {
@@ -189,7 +200,7 @@ export class Tables {
 
   settle(): void {
     const { now, timers } = this.#env;
-    if (this.hosted !== undefined) this.#scrub?.advance();
+    if (this.hosted !== undefined) this.#scrub?.advance(this);
     // A split's copy travels in the background, but requests wait for it.
     if (this.#hasMoved || this.#isTouched)
       for (const { copiedAt } of this.groups.values())
@@ -315,7 +326,7 @@ export class Tables {
         const ticket = env.nextTicket();
         this.#scrub?.onStoring(ticket, writes);
         const rows = writes.map(([key, text]) => ({ store: "table", key, text }) as const);
-        env.store(ticket, rows, isStrict ? "strict" : "relaxed");
+        env.store(this, ticket, rows, isStrict ? "strict" : "relaxed");
         return ticket;
       },
       answer: (request, result) => env.emit({ kind: "answer", request, what: { kind: "table-result", result } }),

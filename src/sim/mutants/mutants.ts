@@ -230,8 +230,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A power failure loses a put that was acknowledged with dw.",
       bug: "A strict commit is reported, but the disk is not told to flush.",
       caughtBy: ["durable-before-ack", "no-lost-write"],
-      find: "    this.#env.store(ticket, writes, durability);",
-      replace: '    this.#env.store(ticket, writes, "relaxed");',
+      find: "    this.#env.store(this, ticket, writes, durability);",
+      replace: '    this.#env.store(this, ticket, writes, "relaxed");',
     },
     "unflushed-taken-for-flushed": {
       trap: "A power failure loses a put that was acknowledged with dw.",
@@ -586,7 +586,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A node accepts requests before it has read its list of hints.",
       caughtBy: ["test"],
       test: { file: "core/node.test.ts", title: "until it has listed the hints on its disk" },
-      find: "      this.#parts.handoff.started &&\n",
+      find: " || !handoff.started",
     },
     "answer-crosses-a-restart": {
       trap: "A restarted node takes an old reply for that of a new request.",
@@ -604,8 +604,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Buffered writes are missing in copies of a partition.",
       bug: "A scan starts before the buffer is written, although the leaf sums already include it.",
       caughtBy: ["convergence", "no-lost-write", "placement", "copies-kept", "durable-before-ack"],
-      find: 'if (effect.kind === "scan" || effect.kind === "load-leaves") this.#parts.replica.flush();',
-      replace: 'if (effect.kind === "load-leaves") this.#parts.replica.flush();',
+      find: 'kind === "scan" || ',
     },
   },
   "core/dynamo/requests/forwarding.ts": {
@@ -1055,8 +1054,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A node's own state is not flushed.",
       caughtBy: ["scenario"],
       scenario: "power-fails-after-a-change",
-      find: '    this.#env.store(ticket, [{ store: "meta", meta: this.#meta() }], "strict");',
-      replace: '    this.#env.store(ticket, [{ store: "meta", meta: this.#meta() }], "relaxed");',
+      find: '    this.#env.store(this, ticket, [{ store: "meta", meta: this.#meta() }], "strict");',
+      replace: '    this.#env.store(this, ticket, [{ store: "meta", meta: this.#meta() }], "relaxed");',
     },
     "buffer-loses-silently": {
       trap: "A crash loses acknowledged writes without a report.",

@@ -469,20 +469,21 @@ test("handoff is not ready at startup until it has listed all hints on the disk"
   const first = scan();
   expect(first).toMatchObject({ store: "hints", after: "" });
   const entry = (key: Key, target: NodeId) => ({ address: hintAddress(key, positionOf(key), target) });
-  expect(keeper.handoff.onScanned(first.ticket + 1, [entry(KEY, ONE)], true)).toBe(false);
-  expect(keeper.handoff.onScanFailed(first.ticket + 1)).toBe(false);
-  expect(keeper.index.size).toBe(0);
+  keeper.handoff.onScanned(first.ticket + 1, [entry(KEY, ONE)], true);
+  keeper.handoff.onFailed(first.ticket + 1);
+  expect([keeper.index.size, keeper.env.timers.has("start")]).toEqual([0, false]);
 
-  expect(keeper.handoff.onScanFailed(first.ticket)).toBe(true);
+  keeper.handoff.onFailed(first.ticket);
   expect(keeper.env.pass(1_000)).toEqual(["start"]);
   keeper.handoff.start();
   const again = scan();
-  expect(keeper.handoff.onScanned(first.ticket, [entry(KEY, ONE)], true)).toBe(false);
-  expect(keeper.handoff.onScanned(again.ticket, [entry(KEY, ONE), entry(KEY, TWO)], false)).toBe(true);
+  keeper.handoff.onScanned(first.ticket, [entry(KEY, ONE)], true);
+  expect(keeper.index.size).toBe(0);
+  keeper.handoff.onScanned(again.ticket, [entry(KEY, ONE), entry(KEY, TWO)], false);
   expect(keeper.handoff.started).toBe(false);
   const rest = scan();
   expect(rest).toMatchObject({ after: entry(KEY, TWO).address });
-  expect(keeper.handoff.onScanned(rest.ticket, [entry(OWN_KEY, ONE)], true)).toBe(true);
+  keeper.handoff.onScanned(rest.ticket, [entry(OWN_KEY, ONE)], true);
   expect(keeper.handoff.started).toBe(true);
   expect([...keeper.index.keysFor(ONE)]).toEqual([KEY, OWN_KEY]);
   expect([...keeper.index.keysFor(TWO)]).toEqual([KEY]);

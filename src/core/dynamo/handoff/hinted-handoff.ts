@@ -25,6 +25,7 @@ import { LARGE_BYTES, PUSHED_BYTES_MAX, silentMs } from "../load/silence.ts";
 import { contentHash } from "../replica/forks.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { Tally } from "../requests/quorum.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import { type Completion, type Environment, scan } from "../protocol/environment.ts";
 import type { Replica } from "../replica/replica.ts";
 
@@ -66,7 +67,7 @@ const SLICES_PER_HINT = 0.25;
 /** 100 kbit. The sender of a routed message sees no progress beyond its own link, so it allows for this rate. */
 const ROUTED_BYTES_PER_MS = 12;
 
-export class HintedHandoff {
+export class HintedHandoff implements DiskOwner {
   readonly #env: Environment;
   readonly #index: HintIndex;
   readonly #replica: Pick<Replica, "readHint" | "keepHint" | "dropHint" | "merge">;
@@ -112,12 +113,11 @@ export class HintedHandoff {
 
   /** Reads the list of all hints on the disk. Until then, the node does not know which keys it has hints for. */
   start(after = ""): void {
-    this.#scanning = scan(this.#env, "hints", { after, before: "g" }, HINTS_PER_SCAN, HINT_BYTES_PER_SCAN);
+    this.#scanning = scan(this.#env, this, "hints", { after, before: "g" }, HINTS_PER_SCAN, HINT_BYTES_PER_SCAN);
   }
 
-  /** True if the scan belongs to this mechanism. */
-  onScanned(ticket: Ticket, entries: readonly { readonly address: string }[], done: boolean): boolean {
-    if (ticket !== this.#scanning) return false;
+  onScanned(ticket: Ticket, entries: readonly { readonly address: string }[], done: boolean): void {
+    if (ticket !== this.#scanning) return;
     for (const { address } of entries) {
       const { key, target } = parseHintAddress(address);
       this.#index.add(key, target);
@@ -125,13 +125,11 @@ export class HintedHandoff {
     const last = entries.at(-1);
     if (!done && last !== undefined) this.start(last.address);
     else this.#scanning = undefined;
-    return true;
   }
 
-  onScanFailed(ticket: Ticket): boolean {
-    if (ticket !== this.#scanning) return false;
+  onFailed(ticket: Ticket): void {
+    if (ticket !== this.#scanning) return;
     this.#env.timers.set("start", this.#env.now + SCAN_AGAIN_MS);
-    return true;
   }
 
   onPeerUp(peer: NodeId): void {

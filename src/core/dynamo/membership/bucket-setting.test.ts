@@ -35,7 +35,7 @@ class Fixture extends StubEnvironment {
     });
   }
 
-  override store(ticket: Ticket, writes: readonly Write[]): void {
+  override store(_owner: unknown, ticket: Ticket, writes: readonly Write[]): void {
     this.stores.push({ ticket, writes });
   }
 
@@ -86,7 +86,7 @@ describe("setting a bucket", () => {
   test("is answered after a failed write once a later one succeeds", () => {
     const f = new Fixture().founded();
     f.set(1, "carts", { w: 3 });
-    expect(f.membership.onFailed(f.stores.pop()!.ticket)).toBe(true);
+    f.membership.onFailed(f.stores.pop()!.ticket);
     expect(f.answerTo(1)).toBe("waits");
     f.membership.onPersistTimer();
     f.membership.persist();

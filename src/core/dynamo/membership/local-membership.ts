@@ -32,6 +32,7 @@ import {
 import { type Verdict, dormantEntries, mayBeForgotten, versionAfter } from "./dormant-entries.ts";
 import { type ClusterParameters, parametersFault, profileOf } from "../protocol/config.ts";
 import type { BucketRefusal } from "../protocol/answer.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { NodeMeta } from "../protocol/effect.ts";
 import type { Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import {
@@ -113,7 +114,7 @@ interface Writing {
   readonly fence?: NonNullable<NodeMeta["fence"]>;
 }
 
-export class LocalMembership {
+export class LocalMembership implements DiskOwner {
   readonly #env: Environment;
   readonly #node: LocalMembershipActions;
   #incarnation: number;
@@ -276,7 +277,7 @@ export class LocalMembership {
     if (this.#mayHaveLost) this.#env.note({ what: "buffer-lost", key: undefined });
     this.#mayHaveLost = false;
     this.#startStore = { ticket: this.#env.nextTicket(), view: this.#ring?.view };
-    this.#env.store(this.#startStore.ticket, [{ store: "meta", meta: this.#meta() }], "strict");
+    this.#env.store(this, this.#startStore.ticket, [{ store: "meta", meta: this.#meta() }], "strict");
   }
 
   found(parameters: ClusterParameters): void {
@@ -622,7 +623,7 @@ export class LocalMembership {
     this.#stores.set(ticket, { ...writing, ...(fence && { fence }) });
     // The write is strict, because peers rely on what is announced next. It also flushes all earlier stores, in
     // particular the records of copied partitions.
-    this.#env.store(ticket, [{ store: "meta", meta: this.#meta() }], "strict");
+    this.#env.store(this, ticket, [{ store: "meta", meta: this.#meta() }], "strict");
   }
 
   onStored(ticket: Ticket): void {
@@ -639,19 +640,18 @@ export class LocalMembership {
     for (const announcement of writing.announcements) this.#announce(announcement);
   }
 
-  /** Returns true if the ticket is of a metadata write. Its announcements then wait for the next attempt. */
-  onFailed(ticket: Ticket): boolean {
+  /** A write of the metadata has failed. Its announcements wait for the next attempt. */
+  onFailed(ticket: Ticket): void {
     if (ticket === this.#startStore?.ticket) {
       this.#env.timers.set("start", this.#env.now + WRITE_AGAIN_MS);
-      return true;
+      return;
     }
     const writing = this.#stores.get(ticket);
-    if (writing === undefined) return false;
+    if (writing === undefined) return;
     this.#stores.delete(ticket);
     this.#failures++;
     this.#onceDurable.unshift(...writing.announcements);
     this.#env.timers.set("persist", this.#env.now + WRITE_AGAIN_MS);
-    return true;
   }
 
   #announce(announcement: Announcement): void {

@@ -2,11 +2,12 @@
  * What all mechanisms of a node share: its identity, the time, the ring, and the destination of effects.
  *
  * The replica is asynchronous. A mechanism passes it an {@link Origin}, and `node.ts` delivers the resulting {@link
- * Completion} to the mechanism that the origin names.
+ * Completion} to the mechanism that the origin names. The disk's answers likewise go to a {@link DiskOwner}.
  */
 
 import type { Prng } from "../../../base/prng.ts";
 import type { Config } from "./config.ts";
+import type { DiskOperation, DiskOwner } from "./disk-owner.ts";
 import type { Dot, DvvSet } from "../replica/dvvset.ts";
 import type { DynamoEffect, Lane, RecordStore, Write } from "./effect.ts";
 import type { Note } from "./note.ts";
@@ -164,8 +165,11 @@ export interface Environment {
    * reused the request id.
    */
   send(to: NodeId, message: Message, lane: Lane, asked?: Epoch): boolean;
-  emit(effect: DynamoEffect): void;
-  store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void;
+  emit(effect: Exclude<DynamoEffect, DiskOperation>): void;
+  /** Starts a disk operation, whose result goes to `owner`. To write records or rows, use `store`. */
+  askDisk(owner: DiskOwner, operation: DiskOperation): void;
+  /** Writes one transaction, after everything that is still in the write buffer. The result goes to `owner`. */
+  store(owner: DiskOwner, ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void;
   complete(completion: Completion): void;
   note(note: Note): void;
   /** True if nothing consumes the trace events that every write produces, so they may be omitted. */
@@ -175,12 +179,13 @@ export interface Environment {
 /** Requests the next page of a range from the disk. Returns the ticket that the result will carry. */
 export function scan(
   env: Environment,
+  owner: DiskOwner,
   store: RecordStore,
   { after, before }: AddressRange,
   countMax: number,
   bytesMax: number,
 ): Ticket {
   const ticket = env.nextTicket();
-  env.emit({ kind: "scan", ticket, store, after, before, countMax, bytesMax });
+  env.askDisk(owner, { kind: "scan", ticket, store, after, before, countMax, bytesMax });
   return ticket;
 }

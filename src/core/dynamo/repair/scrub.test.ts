@@ -97,16 +97,14 @@ class Fixture {
     this.env.effects.splice(this.env.effects.indexOf(ask), 1);
     const { ticket } = ask;
     if (ask.kind === "scan") this.scans.push(ask);
-    if (how === "failed") {
-      if (!this.scrub.onFailed(ticket)) this.replica.onStorageFailed(ticket);
-    } else if (ask.kind === "scan") {
+    if (how === "failed") this.env.ownerOf(ticket).onFailed(ticket);
+    else if (ask.kind === "scan") {
       const { entries, done } = this.disk.scan(ask);
-      expect(this.scrub.onScanned(ticket, entries, done)).toBe(true);
+      this.scrub.onScanned(ticket, entries, done);
     } else if (ask.kind === "load") this.replica.onLoaded(ticket, this.disk.load(ask));
     else if (ask.kind === "store") {
       this.disk.write(ask.writes);
-      this.replica.onStored(ticket);
-      this.scrub.onStored(ticket);
+      this.env.ownerOf(ticket).onStored!(ticket);
     } else
       this.scrub.onLeavesLoaded(
         ticket,

@@ -11,6 +11,7 @@
  */
 
 import { partitionRange } from "../ring/address.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Ticket } from "../protocol/identifiers.ts";
 import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
@@ -37,12 +38,19 @@ interface Page {
   readonly inRound: boolean;
 }
 
-export class Scrub {
+/** Other mechanisms use what the scrub has read, so that they need not read all records themselves. */
+interface ScrubReaders {
+  onLeaves(leaves: readonly ScannedLeaf[]): void;
+  /** `inRound` is false for a suspect leaf, which is read out of turn. */
+  onPage(entries: readonly ScannedRecord[], inRound: boolean): void;
+}
+
+export class Scrub implements DiskOwner {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
   readonly #replica: Pick<Replica, "repairCorrupt">;
   readonly #corrected: LeafCorrected;
-  readonly #scanned: ((leaves: readonly ScannedLeaf[]) => void) | undefined;
+  readonly #readers: ScrubReaders | undefined;
   #page: Page | undefined;
   /** The leaf at which the round continues. */
   #cursor: Leaf = 0;
@@ -59,13 +67,13 @@ export class Scrub {
     forest: MerkleForest,
     replica: Pick<Replica, "repairCorrupt">,
     corrected: LeafCorrected,
-    scanned?: (leaves: readonly ScannedLeaf[]) => void,
+    readers?: ScrubReaders,
   ) {
     this.#env = env;
     this.#forest = forest;
     this.#replica = replica;
     this.#corrected = corrected;
-    this.#scanned = scanned;
+    this.#readers = readers;
   }
 
   get memory(): unknown {
@@ -85,7 +93,7 @@ export class Scrub {
 
   start(): void {
     this.#loading = this.#env.nextTicket();
-    this.#env.emit({ kind: "load-leaves", ticket: this.#loading });
+    this.#env.askDisk(this, { kind: "load-leaves", ticket: this.#loading });
   }
 
   onLeavesLoaded(ticket: Ticket, leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[]): void {
@@ -99,7 +107,7 @@ export class Scrub {
     const ticket = this.#env.nextTicket();
     this.#corrections.set(ticket, leaf);
     this.#env.note({ what: "leaf-corrected", leaf });
-    this.#env.store(ticket, [{ store: "leaves", leaf, change: "set", digest }], "relaxed");
+    this.#env.store(this, ticket, [{ store: "leaves", leaf, change: "set", digest }], "relaxed");
   }
 
   onStored(ticket: Ticket): void {
@@ -156,36 +164,29 @@ export class Scrub {
     if (!timers.has("scrub-doubt")) timers.set("scrub-doubt", now + SUSPECT_DELAY_MS);
   }
 
-  /** Whether the ticket is that of a page of the round, and not of a suspect leaf. */
-  isInRound(ticket: Ticket): boolean {
-    return this.#page?.ticket === ticket && this.#page.inRound;
-  }
-
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const page = this.#page;
-    if (page?.ticket !== ticket) return false;
+    if (page?.ticket !== ticket) return;
     this.#page = undefined;
     this.#evaluate(page, entries, done);
     this.#forest.close(page.observation);
-    return true;
+    this.#readers?.onPage(entries, page.inRound);
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     if (ticket === this.#loading) {
       this.#env.timers.set("start", this.#env.now + LOAD_RETRY_MS);
-      return true;
+      return;
     }
     const corrected = this.#corrections.get(ticket);
     if (corrected !== undefined) {
       this.#corrections.delete(ticket);
       this.#forest.doubt(corrected);
-      return true;
+      return;
     }
-    if (this.#page?.ticket !== ticket) return false;
+    if (this.#page?.ticket !== ticket) return;
     this.#forest.close(this.#page.observation);
     this.#page = undefined;
-    return true;
   }
 
   get #leaves(): number {
@@ -197,7 +198,7 @@ export class Scrub {
     const { after } = partitionRange(first, this.#leaves);
     const { before } = partitionRange(last, this.#leaves);
     const [countMax, bytesMax] = first === last ? [UNLIMITED, UNLIMITED] : [RECORDS_PER_PAGE, BYTES_PER_PAGE];
-    const ticket = scan(this.#env, "records", { after, before }, countMax, bytesMax);
+    const ticket = scan(this.#env, this, "records", { after, before }, countMax, bytesMax);
     this.#page = { ticket, observation, first, last, inRound };
   }
 
@@ -215,7 +216,7 @@ export class Scrub {
       if (records !== undefined) checkLeaf(this.#forest, leaf, records, observation, this.#replica, this.#corrected);
     }
     if (!inRound) return;
-    this.#scanned?.([...byLeaf].filter(([leaf]) => leaf < end));
+    this.#readers?.onLeaves([...byLeaf].filter(([leaf]) => leaf < end));
     this.#large = !done && end === first;
     this.#cursor = end < this.#leaves ? end : 0;
     // The cursor also stays at 0 if the first leaf is larger than a page.

@@ -12,6 +12,7 @@
  */
 
 import { partitionOf, partitionRange, positionOf, rangeFrom } from "../ring/address.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
 import { checkLeaf, listedRecords } from "./leaf-check.ts";
@@ -56,7 +57,7 @@ interface Fetch {
   readonly found: Map<Key, FetchReply["records"][number]["set"] | undefined>;
 }
 
-export class TreeExchangeServer {
+export class TreeExchangeServer implements DiskOwner {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
   readonly #replica: Pick<Replica, "readRecord" | "repairCorrupt">;
@@ -129,33 +130,30 @@ export class TreeExchangeServer {
     }
     const listing = { to: from, epoch: this.#env.epochOf(from), asked, observation: this.#forest.observe() };
     const range = rangeFrom(asked.after, partitionRange(asked.leaf, partitions * LEAVES_PER_PARTITION));
-    this.#listings.set(scan(this.#env, "records", range, LISTED_MAX, LISTED_BYTES_MAX), listing);
+    this.#listings.set(scan(this.#env, this, "records", range, LISTED_MAX, LISTED_BYTES_MAX), listing);
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const listing = this.#listings.get(ticket);
-    if (listing === undefined) return false;
+    if (listing === undefined) return;
     const { to, epoch, asked, observation } = listing;
     const records = listedRecords(entries);
     if (records !== undefined && done && asked.after === "")
       checkLeaf(this.#forest, asked.leaf, records, observation, this.#replica, this.#node.corrected);
     this.#take(ticket);
-    if (records === undefined) {
-      this.#refuse(to, asked, epoch);
-      return true;
+    if (records === undefined) this.#refuse(to, asked, epoch);
+    else {
+      const next = done ? undefined : entries.at(-1)?.address;
+      const reply = { kind: "leaf-reply", request: asked.request, outcome: "listed", records, next } as const;
+      this.#env.send(to, reply, "background", epoch);
     }
-    const next = done ? undefined : entries.at(-1)?.address;
-    const reply = { kind: "leaf-reply", request: asked.request, outcome: "listed", records, next } as const;
-    this.#env.send(to, reply, "background", epoch);
-    return true;
+    this.#node.scanned?.(entries);
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     const listing = this.#take(ticket);
-    if (listing === undefined) return false;
+    if (listing === undefined) return;
     this.#refuse(listing.to, listing.asked, listing.epoch);
-    return true;
   }
 
   onFetchRequest(from: NodeId, asked: FetchRequest): void {

@@ -16,9 +16,10 @@
 
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { partitionRange, rangeFrom } from "../ring/address.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Key, Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
-import { type LeafCorrected, checkLeaf, listedRecords } from "./leaf-check.ts";
+import { type LeafCorrected, type ListedRecord, checkLeaf, listedRecords } from "./leaf-check.ts";
 import { DEPTH, FANOUT, LEAVES_PER_PARTITION, recordDigest } from "./merkle-forest.ts";
 import type { Digest, Leaf, MerkleForest, Observation } from "./merkle-forest.ts";
 import type { FetchReply, LeafReply, PutPurpose, ReplicaGetReply, TreeReply } from "../protocol/message.ts";
@@ -69,6 +70,8 @@ export interface ExchangeActions {
   corrected: LeafCorrected;
   isSending: IsSending;
   ended(end: ExchangeEnd): void;
+  /** Receives the records that a comparison has read, so that other mechanisms need not read them again. */
+  scanned?(entries: readonly ScannedRecord[]): void;
 }
 
 /** A leaf that differs, with each side's records in it. */
@@ -130,7 +133,7 @@ interface Exchange {
   waits: boolean;
 }
 
-export class TreeExchange {
+export class TreeExchange implements DiskOwner {
   readonly #env: Environment;
   readonly #forest: MerkleForest;
   readonly #replica: Pick<Replica, "readRecord" | "merge" | "repairCorrupt">;
@@ -387,21 +390,22 @@ export class TreeExchange {
     }
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const found = this.#byScan.get(ticket);
-    if (found === undefined) return false;
+    if (found === undefined) return;
     this.#byScan.delete(ticket);
     const { exchange, listing } = found;
     listing.scan = undefined;
     const records = listedRecords(entries);
-    if (records === undefined) {
-      this.#end(exchange, "failed");
-      return true;
-    }
+    if (records === undefined) this.#end(exchange, "failed");
+    else this.#onOwnPage(exchange, listing, records, done ? undefined : entries.at(-1)?.address);
+    this.#node.scanned?.(entries);
+  }
+
+  /** Adds a page of this node's records to the listing of a leaf. `next` is undefined after the last page. */
+  #onOwnPage(exchange: Exchange, listing: Listing, records: readonly ListedRecord[], next: string | undefined): void {
     for (const { key, digest } of records) listing.mine.set(key, digest);
-    const last = entries.at(-1);
-    if (!done && last !== undefined) this.#scan(exchange, listing, last.address);
+    if (next !== undefined) this.#scan(exchange, listing, next);
     else {
       // A leaf's sum can be verified only if the leaf was read in a single scan.
       if (listing.pages === 1)
@@ -409,14 +413,12 @@ export class TreeExchange {
       this.#forest.close(listing.observation);
     }
     this.#listed(exchange, listing);
-    return true;
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     const found = this.#byScan.get(ticket);
-    if (found === undefined) return false;
+    if (found === undefined) return;
     this.#end(found.exchange, "failed");
-    return true;
   }
 
   /** Returns the exchange that a reply belongs to, and marks the request as answered. */
@@ -497,7 +499,7 @@ export class TreeExchange {
   #scan(exchange: Exchange, listing: Listing, from: string): void {
     const partitions = this.#env.ring?.view.claims.length ?? 1;
     const range = rangeFrom(from, partitionRange(listing.leaf, partitions * LEAVES_PER_PARTITION));
-    listing.scan = scan(this.#env, "records", range, RECORDS_PER_SCAN, BYTES_PER_SCAN);
+    listing.scan = scan(this.#env, this, "records", range, RECORDS_PER_SCAN, BYTES_PER_SCAN);
     listing.pages++;
     this.#byScan.set(listing.scan, { exchange, listing });
   }

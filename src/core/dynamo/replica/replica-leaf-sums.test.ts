@@ -116,7 +116,12 @@ class Fixture {
       const sum = this.actual(leaf);
       if (this.forest.verify(leaf, sum, observation) !== "wrong") return true;
       this.corrected.push(leaf);
-      this.env.store(this.env.nextTicket(), [{ store: "leaves", leaf, change: "set", digest: sum }], "relaxed");
+      this.env.store(
+        this.replica,
+        this.env.nextTicket(),
+        [{ store: "leaves", leaf, change: "set", digest: sum }],
+        "relaxed",
+      );
       this.replica.reread(leaf);
     } else {
       const ofRecords = ask.writes.some(({ store }) => store !== "leaves");
@@ -128,7 +133,7 @@ class Fixture {
           else if (write.store === "hints" && write.record !== null) this.hints.set(write.address, write.record);
       }
       if (fate === "stored") this.replica.onStored(ticket);
-      else this.replica.onStorageFailed(ticket);
+      else this.replica.onFailed(ticket);
     }
     return true;
   }

@@ -70,7 +70,7 @@ class Fixture extends StubEnvironment {
           else this.disk.set(`${item.store} ${item.address}`, item.record);
         }
       if (how === "well") this.replica.onStored(effect.ticket);
-      else this.replica.onStorageFailed(effect.ticket);
+      else this.replica.onFailed(effect.ticket);
     } else throw new Error("nothing to answer");
   }
 

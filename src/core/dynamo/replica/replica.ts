@@ -20,6 +20,7 @@ import { pruned } from "../horizon/markers.ts";
 import { type Generation, floorOf } from "../horizon/horizon.ts";
 import { isTooOld } from "../horizon/old-writes.ts";
 import { mergeCopies } from "./forks.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/effect.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "./history-ledger.ts";
@@ -112,7 +113,7 @@ export interface ReplicaEvents extends Buffering {
 }
 const NOBODY: ReplicaEvents = { begin: () => false, ended: () => {}, stored: () => {} };
 
-export class Replica {
+export class Replica implements DiskOwner {
   readonly #env: Environment;
   readonly #hints: HintIndex;
   readonly #node: ReplicaEvents;
@@ -148,7 +149,7 @@ export class Replica {
     this.#hints = hints;
     this.sharedFlush = new SharedFlush(env.timers, () => {
       const ticket = env.nextTicket();
-      env.store(ticket, [], "strict");
+      env.store(this, ticket, [], "strict");
       return ticket;
     });
     this.#sums = new LeafSums(forest, log, () => env.ring?.view.claims.length);
@@ -225,7 +226,7 @@ export class Replica {
   flush(): void {
     if (this.#buffer.size === 0) return;
     this.#env.timers.clear("buffer");
-    for (const [ticket, writes] of this.#buffer.take()) this.#env.store(ticket, writes, "relaxed");
+    for (const [ticket, writes] of this.#buffer.take()) this.#env.store(this, ticket, writes, "relaxed");
   }
 
   /** Schedules a flush of all stores so far, as if they had requested "soon". */
@@ -385,7 +386,7 @@ export class Replica {
    * A failed store may or may not have reached the disk. This node therefore stops using its earlier actors, and
    * reloads the key unless a later store overwrites the same record or hint.
    */
-  onStorageFailed(ticket: Ticket, noRoom?: NoRoom): void {
+  onFailed(ticket: Ticket, noRoom?: NoRoom): void {
     const store = this.#stores.get(ticket);
     if (store === undefined) {
       this.sharedFlush.onFailed(ticket, this.#env.now);
@@ -484,7 +485,7 @@ export class Replica {
     ];
     this.#loads.set(ticket, { state, reads: ["record", ...targets] });
     state.loadedAfter = this.#softTo;
-    this.#env.emit({ kind: "load", ticket, reads });
+    this.#env.askDisk(this, { kind: "load", ticket, reads });
   }
 
   #perform(state: State, work: Work): void {
@@ -740,7 +741,7 @@ export class Replica {
       this.#stores.set(ticket, { state, place, leafChange: undefined, durability, record, pastUntil, waiters });
       const address = hintAddress(state.key, state.position, place);
       this.flush();
-      this.#env.store(ticket, [{ store: "hints", address, record }, ...kept], durability);
+      this.#env.store(this, ticket, [{ store: "hints", address, record }, ...kept], durability);
       return;
     }
     const leafChange = this.#sums.begin(state);
@@ -760,7 +761,7 @@ export class Replica {
     if (durability === "relaxed") this.#softTo = ticket;
     this.#stores.set(ticket, { state, place, leafChange, durability, record, pastUntil, waiters });
     this.flush();
-    this.#env.store(ticket, writes, durability);
+    this.#env.store(this, ticket, writes, durability);
   }
 
   #mayBuffer(key: Key, record: StoredRecord): boolean {

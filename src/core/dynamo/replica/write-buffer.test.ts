@@ -117,7 +117,7 @@ class Fixture extends StubEnvironment {
           if (item.store === "records") this.log.push({ address: item.address, record: item.record });
         if (effect.durability === "strict") this.flushed = this.log.length;
         this.replica.onStored(effect.ticket);
-      } else this.replica.onStorageFailed(effect.ticket);
+      } else this.replica.onFailed(effect.ticket);
     } else return false;
     return true;
   }
@@ -128,7 +128,7 @@ class Fixture extends StubEnvironment {
     if (effect?.kind !== "store") throw new Error("nothing was stored");
     for (const item of effect.writes)
       if (item.store === "records") this.log.push({ address: item.address, record: item.record });
-    this.replica.onStorageFailed(effect.ticket);
+    this.replica.onFailed(effect.ticket);
   }
 
   /** The acknowledgements so far, by request. */

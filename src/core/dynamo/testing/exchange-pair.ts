@@ -12,7 +12,7 @@ import type { Config } from "../protocol/config.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { CaughtUp, DynamoEffect, ReadRecord, StoredRecord, Write } from "../protocol/effect.ts";
 import { HintIndex } from "../handoff/hint-index.ts";
-import type { Key, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
+import type { Key, Millis, NodeId, Partition } from "../protocol/identifiers.ts";
 import type { LeafCorrected } from "../repair/leaf-check.ts";
 import { MerkleForest, addDigests, leafOf, partitionOfLeaf, recordDigest } from "../repair/merkle-forest.ts";
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
@@ -176,7 +176,6 @@ export class Side {
   failsRead: (read: Load | Scan) => boolean = () => false;
   /** Keys that the test merged directly, grouped by whether the write became durable or was refused. */
   readonly done = { stored: [] as Key[], refused: [] as Key[] };
-  readonly #corrections = new Map<Ticket, Leaf>();
 
   constructor(
     self: NodeId,
@@ -193,9 +192,8 @@ export class Side {
     this.log = new WriteLog(logId, recentWritesMax, recentWriteBytesMax);
     this.replica = new Replica(this.env, new HintIndex(), this.forest, this.log);
     const corrected: LeafCorrected = (leaf, digest) => {
-      const ticket = this.env.nextTicket();
-      this.#corrections.set(ticket, leaf);
-      this.env.store(ticket, [{ store: "leaves", leaf, change: "set", digest }], "relaxed");
+      const owner = { onFailed: () => this.forest.doubt(leaf) };
+      this.env.store(owner, this.env.nextTicket(), [{ store: "leaves", leaf, change: "set", digest }], "relaxed");
       this.replica.reread(leaf);
     };
     const isSending = (key: Key): boolean => this.sending.has(key);
@@ -294,39 +292,27 @@ export class Side {
 
   perform(effect: Load | Scan | Store): void {
     const { ticket } = effect;
+    const owner = this.env.ownerOf(ticket);
     switch (effect.kind) {
       case "load":
-        this.replica.onLoaded(
-          ticket,
-          this.failsRead(effect) ? effect.reads.map(() => "failed") : this.disk.load(effect),
-        );
+        owner.onLoaded?.(ticket, this.failsRead(effect) ? effect.reads.map(() => "failed") : this.disk.load(effect));
         return;
       case "scan": {
-        if (this.failsRead(effect)) this.#failed(ticket);
-        else {
-          const { entries, done } = this.disk.scan(effect);
-          if (!this.exchange.onScanned(ticket, entries, done)) this.source.onScanned(ticket, entries, done);
-        }
+        if (this.failsRead(effect)) return owner.onFailed(ticket);
+        const { entries, done } = this.disk.scan(effect);
+        owner.onScanned?.(ticket, entries, done);
         return;
       }
       case "store": {
         const fate = this.fateOf(effect);
         if (fate !== "lost") this.disk.write(effect.writes);
-        if (fate !== "stored") this.#failed(ticket);
-        else if (!this.#corrections.delete(ticket)) this.replica.onStored(ticket);
+        if (fate === "stored") owner.onStored?.(ticket);
+        else owner.onFailed(ticket);
         return;
       }
       default:
         unreachable(effect);
     }
-  }
-
-  #failed(ticket: Ticket): void {
-    const corrected = this.#corrections.get(ticket);
-    if (corrected !== undefined) {
-      this.#corrections.delete(ticket);
-      this.forest.doubt(corrected);
-    } else if (!this.exchange.onFailed(ticket) && !this.source.onFailed(ticket)) this.replica.onStorageFailed(ticket);
   }
 
   /** Dispatches completions to the components that are waiting for them. */

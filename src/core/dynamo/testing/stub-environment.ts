@@ -8,6 +8,7 @@ import { partitionOf, positionOf } from "../ring/address.ts";
 import type { BucketProperties } from "../membership/buckets.ts";
 import type { DynamoAnswer } from "../protocol/answer.ts";
 import { type Config, defaultConfig, parametersFrom } from "../protocol/config.ts";
+import type { DiskOperation, DiskOwner } from "../protocol/disk-owner.ts";
 import { type DvvSet, EMPTY, update } from "../replica/dvvset.ts";
 import type { DynamoEffect, Lane, Write } from "../protocol/effect.ts";
 import type { Note } from "../protocol/note.ts";
@@ -118,6 +119,7 @@ export class StubEnvironment implements Environment {
   mayAnswerAnything = true;
   #requests = 0;
   #tickets = 0;
+  readonly #owners = new Map<Ticket, DiskOwner>();
 
   constructor(self: NodeId, view?: View, config: Partial<Config> = {}, random = Prng.fromNumber(1)) {
     this.self = self;
@@ -201,8 +203,16 @@ export class StubEnvironment implements Environment {
   emit(effect: DynamoEffect): void {
     this.effects.push(effect);
   }
-  store(ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void {
-    this.effects.push({ kind: "store", ticket, writes, durability });
+  /** The mechanism that asked for a disk operation. */
+  ownerOf(ticket: Ticket): DiskOwner {
+    return this.#owners.get(ticket)!;
+  }
+  askDisk(owner: DiskOwner, operation: DiskOperation): void {
+    this.#owners.set(operation.ticket, owner);
+    this.effects.push(operation);
+  }
+  store(owner: DiskOwner, ticket: Ticket, writes: readonly Write[], durability: "relaxed" | "strict"): void {
+    this.askDisk(owner, { kind: "store", ticket, writes, durability });
   }
   complete(completion: Completion): void {
     this.completions.push(completion);

@@ -16,6 +16,7 @@
 
 import { keyOfRecord, partitionRange } from "../ring/address.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { ClusterMerge } from "../membership/cluster-merge.ts";
@@ -59,7 +60,7 @@ interface Round {
   readonly missing: Map<Partition, Set<NodeId>>;
 }
 
-export class PartitionRelease {
+export class PartitionRelease implements DiskOwner {
   readonly #env: Environment;
   readonly #replica: Pick<Replica, "dropRecord" | "dropDamaged">;
   readonly #exchange: Pick<TreeExchange, "start">;
@@ -247,18 +248,18 @@ export class PartitionRelease {
     this.#nextPage();
   }
 
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const page = this.#page;
-    if (page?.ticket !== ticket) return false;
+    if (page?.ticket !== ticket) return;
     this.#page = undefined;
     // The ring may have changed in the meantime.
-    if (!this.#clear.has(page.partition)) return true;
+    if (!this.#clear.has(page.partition)) return;
     if (done && entries.length === 0) {
       this.#toClear.delete(page.partition);
       this.#clear.delete(page.partition);
       this.#env.note({ what: "partition-dropped", partition: page.partition });
       this.#nextPage();
-      return true;
+      return;
     }
     for (const { address, record } of entries) {
       const key = keyOfRecord(address);
@@ -276,13 +277,11 @@ export class PartitionRelease {
       this.#againMs = Math.min(2 * this.#againMs, RETRY_MS);
     }
     this.#lastFirst = first;
-    return true;
   }
 
-  onFailed(ticket: Ticket): boolean {
-    if (this.#page?.ticket !== ticket) return false;
+  onFailed(ticket: Ticket): void {
+    if (this.#page?.ticket !== ticket) return;
     this.#page = undefined;
-    return true;
   }
 
   #servesReads(partition: Partition): boolean {
@@ -415,7 +414,10 @@ export class PartitionRelease {
       if (!this.#env.mayWork("hand-over")) return;
       const range = partitionRange(partition, ring.view.claims.length);
       const { transferPageBytesMax } = this.#env.config;
-      this.#page = { partition, ticket: scan(this.#env, "records", range, RECORDS_PER_PAGE, transferPageBytesMax) };
+      this.#page = {
+        partition,
+        ticket: scan(this.#env, this, "records", range, RECORDS_PER_PAGE, transferPageBytesMax),
+      };
       return;
     }
   }

@@ -12,6 +12,7 @@
  */
 
 import { keyOfRecord, partitionRange, rangeFrom } from "../ring/address.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Epoch, Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import type { LoadGossip } from "../load/load-gossip.ts";
@@ -44,7 +45,7 @@ interface Count {
   readonly sizes: PartitionSize[];
 }
 
-export class PartitionSizes {
+export class PartitionSizes implements DiskOwner {
   readonly #env: Environment;
   readonly #load: Pick<LoadGossip, "servedPerMinute">;
   /** Keyed by the id of the request sent to the holders. */
@@ -116,9 +117,9 @@ export class PartitionSizes {
     this.#evaluate(own, inquiry);
   }
 
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const [count] = this.#counts;
-    if (ticket !== this.#page || count === undefined) return false;
+    if (ticket !== this.#page || count === undefined) return;
     this.#page = undefined;
     for (const { address, record } of entries) {
       count.after = address;
@@ -134,17 +135,15 @@ export class PartitionSizes {
       this.#nextPartition(count);
     }
     this.#nextPage();
-    return true;
   }
 
-  /** Returns false if the ticket belongs to another component. An unreadable partition is omitted from the result. */
-  onFailed(ticket: Ticket): boolean {
+  /** An unreadable partition is omitted from the result. */
+  onFailed(ticket: Ticket): void {
     const [count] = this.#counts;
-    if (ticket !== this.#page || count === undefined) return false;
+    if (ticket !== this.#page || count === undefined) return;
     this.#page = undefined;
     this.#nextPartition(count);
     this.#nextPage();
-    return true;
   }
 
   #sendRequest(node: NodeId, request: RequestId, partitions: readonly Partition[]): boolean {
@@ -182,7 +181,7 @@ export class PartitionSizes {
         continue;
       }
       const range = rangeFrom(count.after, partitionRange(partition, ring.view.claims.length));
-      this.#page = scan(this.#env, "records", range, RECORDS_PER_PAGE, BYTES_PER_PAGE);
+      this.#page = scan(this.#env, this, "records", range, RECORDS_PER_PAGE, BYTES_PER_PAGE);
     }
   }
 

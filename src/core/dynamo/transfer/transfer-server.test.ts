@@ -37,11 +37,12 @@ test("a page is read and sent, and the next one begins where it ended", () => {
   expect(source.concerns(0)).toBe(true);
   const address = recordAddress(ADA, positionOf(ADA));
   const entry = { address, record: { set: EMPTY, minted: undefined } };
-  expect(source.onScanned(scans()[0]!.ticket, [entry], false)).toBe(true);
+  source.onScanned(scans()[0]!.ticket, [entry], false);
   const records = [{ key: "carts/ada", set: EMPTY }];
   expect(replies()).toMatchObject([{ to: other, request: 7, outcome: "page", records, next: address }]);
   expect(source.size).toBe(0);
-  expect(source.onScanned(scans()[0]!.ticket, [entry], true)).toBe(false);
+  source.onScanned(scans()[0]!.ticket, [entry], true);
+  expect(replies()).toEqual([]);
 });
 
 test("a page waits for a slice, and is read when there is one", () => {
@@ -81,7 +82,7 @@ test("a page is refused if the partition is not held, not owned or unreadable, o
   source.onRequest(nodeNamed(3), asked(1));
   source.onRequest(other, asked(2, 8));
   source.onRequest(other, asked(3));
-  expect(source.onFailed(scans()[0]!.ticket)).toBe(true);
+  source.onFailed(scans()[0]!.ticket);
   source.onRequest(other, asked(4));
   const unread = { address: recordAddress(ADA, positionOf(ADA)), record: "failed" as const };
   source.onScanned(scans()[1]!.ticket, [unread], true);

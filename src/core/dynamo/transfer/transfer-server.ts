@@ -10,6 +10,7 @@
  */
 
 import { keyOfRecord, partitionRange, rangeFrom } from "../ring/address.ts";
+import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { ScannedRecord } from "../protocol/effect.ts";
 import type { Epoch, Millis, NodeId, Partition, Ticket } from "../protocol/identifiers.ts";
 import { holds, memberOf } from "../membership/membership.ts";
@@ -28,7 +29,7 @@ interface Page {
   readonly askedAt: Millis;
 }
 
-export class TransferServer {
+export class TransferServer implements DiskOwner {
   readonly #env: Environment;
   readonly #pages = new Map<Ticket, Page>();
   /** Requests that wait for a slice. */
@@ -88,28 +89,25 @@ export class TransferServer {
     }
     const range = rangeFrom(asked.after, partitionRange(asked.partition, partitions));
     const bytesMax = Math.min(asked.bytesMax, config.transferPageBytesMax);
-    this.#pages.set(scan(this.#env, "records", range, RECORDS_PER_PAGE_MAX, bytesMax), page);
+    this.#pages.set(scan(this.#env, this, "records", range, RECORDS_PER_PAGE_MAX, bytesMax), page);
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
+    if (page === undefined) return;
     this.#pages.delete(ticket);
     const records = entries.flatMap(({ address, record }) =>
       typeof record === "string" ? [] : [{ key: keyOfRecord(address), set: record.set }],
     );
     if (entries.some(({ record }) => record === "failed")) this.#reply(page, "refused", [], undefined);
     else this.#reply(page, "page", records, done ? undefined : entries.at(-1)?.address);
-    return true;
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
+    if (page === undefined) return;
     this.#pages.delete(ticket);
     this.#reply(page, "refused", [], undefined);
-    return true;
   }
 
   #reply(

@@ -545,7 +545,7 @@ test("despite random failures only complete and durable partitions are announced
           else if (effect.kind === "store") {
             const failed = fails();
             if (!failed || prng.chance(0.5)) disk.write(effect.writes);
-            if (failed) replica.onStorageFailed(effect.ticket);
+            if (failed) replica.onFailed(effect.ticket);
             else replica.onStored(effect.ticket);
           } else if (effect.kind === "send" && effect.message.kind === "transfer-request") {
             if (!fails()) sources.get(effect.to)!.source.onRequest(SELF, effect.message);

@@ -10,6 +10,7 @@
 
 import { hash52 } from "../../../base/hash52.ts";
 import { type Member, hasDeparted, isGone, memberOf } from "../../dynamo/membership/membership.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { NodeEnvironment } from "../../protocol/environment.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import { BULK_ABOVE_BYTES } from "../../dynamo/protocol/link-progress.ts";
@@ -61,7 +62,7 @@ interface Confirmation {
   readonly unconfirmed: Set<NodeId>;
 }
 
-export class ListReplication {
+export class ListReplication implements DiskOwner {
   readonly #env: NodeEnvironment;
   readonly #node: ListActions;
   readonly #peers = new Map<NodeId, Peer>();
@@ -162,9 +163,16 @@ export class ListReplication {
     this.#evaluate();
   }
 
-  /** Returns false if the ticket belongs to another part of the node. */
-  onStored(ticket: Ticket, isDurable: boolean): boolean {
-    if (this.#storing?.ticket !== ticket) return false;
+  onStored(ticket: Ticket): void {
+    this.#onStoreEnded(ticket, true);
+  }
+
+  onFailed(ticket: Ticket): void {
+    this.#onStoreEnded(ticket, false);
+  }
+
+  #onStoreEnded(ticket: Ticket, isDurable: boolean): void {
+    if (this.#storing?.ticket !== ticket) return;
     const { copy } = this.#storing;
     this.#storing = undefined;
     if (isDurable) {
@@ -177,7 +185,6 @@ export class ListReplication {
         if (!each.digests.has(this.#durable.digest) && this.#confirmations.delete(each))
           this.#answer(each.request, { outcome: "failed", code: "storage" });
     this.#evaluate();
-    return true;
   }
 
   #apply(request: RequestId, change: ListChange): void {
@@ -215,7 +222,7 @@ export class ListReplication {
   #persist(): void {
     if (this.#storing !== undefined || this.#durable === this.#current) return;
     this.#storing = { ticket: this.#env.nextTicket(), copy: this.#current };
-    this.#env.store(this.#storing.ticket, [{ store: "access", text: storedList(this.list) }], "strict");
+    this.#env.store(this, this.#storing.ticket, [{ store: "access", text: storedList(this.list) }], "strict");
   }
 
   #evaluate(): void {

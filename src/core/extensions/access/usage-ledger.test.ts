@@ -21,15 +21,15 @@ class Disk {
 
   #open(): UsageLedger {
     let ticket = 0;
-    const store: Environment["store"] = (_, writes) =>
+    const store: Environment["store"] = (_owner, _ticket, writes) =>
       writes.forEach((write) => write.store === "usage" && this.rows.set(write.partition, write.text));
-    const emit = (scan: Disk["scans"][0]) => this.scans.push(scan);
+    const askDisk = (_owner: unknown, scan: Disk["scans"][0]) => this.scans.push(scan);
     const env = {
       now: 0,
       ring: { view: { claims: [0] } },
       config: { history: {} },
       nextTicket: () => ++ticket,
-      emit,
+      askDisk,
       store,
     };
     const ledger = new UsageLedger(env as never, { root: () => this.root }, new Map(this.rows), () => undefined);

@@ -17,6 +17,7 @@
  */
 
 import { BoundedMap } from "../../../base/bounded-map.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { ScannedRecord, Write } from "../../dynamo/protocol/effect.ts";
 import { type Environment, scan } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, Partition, Ticket } from "../../dynamo/protocol/identifiers.ts";
@@ -71,7 +72,7 @@ interface Count {
   readonly written: Map<string, DvvSet | undefined>;
 }
 
-export class UsageLedger {
+export class UsageLedger implements DiskOwner {
   readonly #env: Environment;
   readonly #forest: Pick<MerkleForest, "root">;
   readonly #counted: () => void;
@@ -187,13 +188,12 @@ export class UsageLedger {
     if (writes.length === 0) return;
     this.#savedAt = this.#env.now;
     this.#saving = { ticket: this.#env.nextTicket(), parts };
-    this.#env.store(this.#saving.ticket, writes, "relaxed");
+    this.#env.store(this, this.#saving.ticket, writes, "relaxed");
   }
 
-  /** Returns false if the ticket belongs to another part of the node. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const count = this.#count;
-    if (count?.ticket !== ticket) return false;
+    if (count?.ticket !== ticket) return;
     if (entries.some(({ record }) => record === "failed")) return this.onFailed(ticket);
     const { part, next, written } = count;
     count.ticket = undefined;
@@ -213,21 +213,18 @@ export class UsageLedger {
       this.#count = undefined;
     }
     this.#continueCount();
-    return true;
   }
 
   onStored(ticket: Ticket): void {
     if (this.#saving?.ticket === ticket) this.#saving = undefined;
   }
 
-  /** Returns false if the ticket belongs to another part of the node. The work is repeated at a later tick. */
-  onFailed(ticket: Ticket): boolean {
+  /** The work is repeated at a later tick. */
+  onFailed(ticket: Ticket): void {
     if (this.#saving?.ticket === ticket) {
       for (const part of this.#saving.parts) this.#unsaved.add(part);
       this.#saving = undefined;
     } else if (this.#count?.ticket === ticket) [this.#count, this.#allowance] = [undefined, 0];
-    else return false;
-    return true;
   }
 
   #partAt(store: Store, address: string): Part {
@@ -270,7 +267,7 @@ export class UsageLedger {
     if (count === undefined) return wasCounting ? this.#counted() : undefined;
     if (count.ticket !== undefined || this.#allowance <= 0) return;
     const range = rangeFrom(count.after, partitionRange(count.part.partition, this.#parts.records.length));
-    count.ticket = scan(this.#env, count.part.store, range, PAGE.records, PAGE.bytes);
+    count.ticket = scan(this.#env, this, count.part.store, range, PAGE.records, PAGE.bytes);
   }
 
   #nextCount(): Count | undefined {

@@ -13,6 +13,7 @@
 
 import { COVERED_ADDRESS, type HistoryLedger, bytesOf } from "../../dynamo/replica/history-ledger.ts";
 import { parseHistoryAddress } from "../../dynamo/ring/address.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { ReadRecord, ScannedRecord, Write } from "../../dynamo/protocol/effect.ts";
 import type { Millis, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import { type Environment, scan } from "../../dynamo/protocol/environment.ts";
@@ -28,7 +29,7 @@ const FULL = 0.9;
 /** If at least this fraction of a page has expired, the next page is scanned sooner. */
 const MUCH = 1 / 4;
 
-export class HistoryPruner {
+export class HistoryPruner implements DiskOwner {
   readonly #env: Environment;
   readonly #ledger: HistoryLedger;
   #started: boolean;
@@ -80,12 +81,15 @@ export class HistoryPruner {
     this.#incarnation = incarnation;
     this.#newborn = newborn;
     this.#load = this.#env.nextTicket();
-    this.#env.emit({ kind: "load", ticket: this.#load, reads: [{ store: "history", address: COVERED_ADDRESS }] });
+    this.#env.askDisk(this, {
+      kind: "load",
+      ticket: this.#load,
+      reads: [{ store: "history", address: COVERED_ADDRESS }],
+    });
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onLoaded(ticket: Ticket, records: readonly (ReadRecord | undefined)[]): boolean {
-    if (ticket !== this.#load) return false;
+  onLoaded(ticket: Ticket, records: readonly (ReadRecord | undefined)[]): void {
+    if (ticket !== this.#load) return;
     this.#load = undefined;
     const [row] = records;
     const { now, config } = this.#env;
@@ -95,7 +99,6 @@ export class HistoryPruner {
     this.#started = true;
     this.#env.timers.set("history", now + config.historyWalkMs);
     this.persist();
-    return true;
   }
 
   /** Stores the coverage row if it has changed. The node calls this at the end of each step. */
@@ -111,12 +114,11 @@ export class HistoryPruner {
       this.#ages = new Map();
     }
     const range = { after: this.#after, before: END };
-    this.#scan = scan(this.#env, "history", range, RECORDS_PER_PAGE, BYTES_PER_PAGE);
+    this.#scan = scan(this.#env, this, "history", range, RECORDS_PER_PAGE, BYTES_PER_PAGE);
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
-    if (ticket !== this.#scan) return false;
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
+    if (ticket !== this.#scan) return;
     this.#scan = undefined;
     const removals: Write[] = [];
     const now = this.#ledger.wall(this.#env.now);
@@ -141,33 +143,31 @@ export class HistoryPruner {
     const { historyBytesMax, historyWalkMs } = this.#env.config;
     const hurries = this.#ledger.bytes > historyBytesMax * FULL || (!done && removals.length >= entries.length * MUCH);
     this.#env.timers.set("history", this.#env.now + (hurries ? Math.min(HURRY_MS, historyWalkMs) : historyWalkMs));
-    return true;
   }
 
   onStored(ticket: Ticket): void {
     this.#stores.delete(ticket);
   }
 
-  /** Returns false if the ticket belongs to another component. The next round retries failed removals. */
-  onFailed(ticket: Ticket): boolean {
+  /** The next round retries failed removals. */
+  onFailed(ticket: Ticket): void {
     if (this.#stores.delete(ticket)) {
       this.#ledger.rowFailed();
       // Back off from a disk that is rejecting writes.
       this.#restsUntil = this.#env.now + this.#env.config.historyWalkMs;
       this.#env.timers.set("history", this.#restsUntil);
-      return true;
+      return;
     }
-    if (ticket !== this.#scan) return false;
+    if (ticket !== this.#scan) return;
     this.#scan = undefined;
     this.#env.timers.set("history", this.#env.now + this.#env.config.historyWalkMs);
-    return true;
   }
 
   #store(writes: readonly Write[]): void {
     if (writes.length === 0) return;
     const ticket = this.#env.nextTicket();
     this.#stores.add(ticket);
-    this.#env.store(ticket, writes, "relaxed");
+    this.#env.store(this, ticket, writes, "relaxed");
   }
 
   #slotOf(until: Millis): number {

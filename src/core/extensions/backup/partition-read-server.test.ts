@@ -77,7 +77,7 @@ const scans = () =>
 function read(entries: readonly { address: string; record: ReadRecord }[], done = true): ArchivePage {
   const [scan, ...others] = scans();
   expect(others).toEqual([]);
-  expect(source.onScanned(scan!.ticket, entries, done)).toBe(true);
+  source.onScanned(scan!.ticket, entries, done);
   return given.at(-1)!.page;
 }
 
@@ -184,10 +184,11 @@ test("a page is refused if a read fails, and corrupt records are counted", () =>
   expect(read([entry(at(ADA), "damaged"), entry(at(CAT), "damaged")])).toMatchObject({ outcome: "page", damaged: 1 });
   ask();
   const [scan] = scans();
-  expect(source.onFailed(scan!.ticket + 1)).toBe(false);
-  expect(source.onFailed(scan!.ticket)).toBe(true);
-  expect(given.at(-1)!.page.outcome).toBe("refused");
-  expect(source.onScanned(scan!.ticket, [], true)).toBe(false);
+  const before = given.length;
+  source.onFailed(scan!.ticket + 1);
+  source.onFailed(scan!.ticket);
+  source.onScanned(scan!.ticket, [], true);
+  expect(given.slice(before).map(({ page }) => page.outcome)).toEqual(["refused"]);
 });
 
 test("records with another prefix or a known digest are not sent, and the next page begins after them", () => {

@@ -18,6 +18,7 @@ import {
   partitionRange,
   rangeFrom,
 } from "../../dynamo/ring/address.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { ScannedRecord } from "../../dynamo/protocol/effect.ts";
 import type { Epoch, Key, Millis, NodeId, Partition, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import { memberOf } from "../../dynamo/membership/membership.ts";
@@ -48,7 +49,7 @@ interface Page {
   readonly asked: ArchiveRequest;
 }
 
-export class PartitionReadServer {
+export class PartitionReadServer implements DiskOwner {
   readonly #env: Environment;
   readonly #history: Pick<HistoryLedger, "coveredFrom"> | undefined;
   readonly #node: PartitionReadServerActions;
@@ -93,20 +94,19 @@ export class PartitionReadServer {
     const end = asked.through === undefined ? before : `${asked.through}\u0000`;
     const range = { after, before: end < before ? end : before };
     const bytesMax = Math.min(asked.bytesMax, this.#env.config.transferPageBytesMax);
-    this.#pages.set(scan(this.#env, asked.store, range, RECORDS_PER_PAGE_MAX, bytesMax), page);
+    this.#pages.set(scan(this.#env, this, asked.store, range, RECORDS_PER_PAGE_MAX, bytesMax), page);
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
+    if (page === undefined) return;
     this.#pages.delete(ticket);
     const { asked } = page;
     // This node may have stopped serving reads during the scan.
     const answers = asked.store !== "records" || this.#node.answersFor(asked.partition);
     if (!answers || entries.some(({ record }) => record === "failed")) {
       this.#refuse(page);
-      return true;
+      return;
     }
     const known = new Map<Key, Digest>(asked.known.map(({ key, digest }) => [key, digest]));
     const wanted = entries.filter(({ address }) => keyAt(asked.store, address).startsWith(asked.prefix));
@@ -118,15 +118,13 @@ export class PartitionReadServer {
     });
     const damaged = wanted.filter(({ record }) => record === "damaged").length;
     this.#reply(page, { outcome: "page", records, damaged, next: done ? undefined : entries.at(-1)?.address });
-    return true;
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     const page = this.#pages.get(ticket);
-    if (page === undefined) return false;
+    if (page === undefined) return;
     this.#pages.delete(ticket);
     this.#refuse(page);
-    return true;
   }
 
   #refuse(page: Page): void {

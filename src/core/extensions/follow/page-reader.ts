@@ -8,6 +8,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { HintIndex } from "../../dynamo/handoff/hint-index.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { Completion, Environment } from "../../dynamo/protocol/environment.ts";
 import { KEY_BYTES_MAX, type Key, type Millis, type Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { LogPosition } from "../../dynamo/repair/write-log.ts";
@@ -50,7 +51,7 @@ interface Page<Order> extends PageRead {
   missing: number;
 }
 
-export class PageReader<Order extends PageOrder> {
+export class PageReader<Order extends PageOrder> implements DiskOwner {
   readonly #env: Environment;
   readonly #replica: PageReplica;
   readonly #hints: HintIndex;
@@ -107,7 +108,7 @@ export class PageReader<Order extends PageOrder> {
     const page = origin.kind === "follow" ? this.pages.get(origin.ticket) : undefined;
     if (origin.kind !== "follow" || page === undefined || completion.kind !== "read") return;
     if (completion.outcome === "failed") {
-      if (!this.#replica.isDamaged(key)) return void this.onFailed(origin.ticket);
+      if (!this.#replica.isDamaged(key)) return this.onFailed(origin.ticket);
       page.outcome = "corrupt";
     }
     page.read.set(key, completion.outcome === "found" ? completion.set : undefined);
@@ -116,10 +117,9 @@ export class PageReader<Order extends PageOrder> {
     this.#readOn(origin.ticket, page);
   }
 
-  onFailed(ticket: Ticket): boolean {
+  onFailed(ticket: Ticket): void {
     const page = this.pages.get(ticket);
     if (page !== undefined) this.#end(ticket, { ...page, outcome: "failed" });
-    return page !== undefined;
   }
 
   #list(ticket: Ticket, page: Page<Order>, after: string): void {
@@ -127,7 +127,7 @@ export class PageReader<Order extends PageOrder> {
     const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
     page.reading = 0;
     page.range = rangeOf(window, after, isCompared ? SIZES.member.readKeys : BATCH_KEYS);
-    this.#env.emit({ kind: "list-keys", ticket, range: page.range });
+    this.#env.askDisk(this, { kind: "list-keys", ticket, range: page.range });
   }
 
   /** Adds the records just read to the page, then reads as many more keys as are likely to fit. */

@@ -7,6 +7,7 @@
  * A wipe that cannot finish ends as "failed", because forgetting stands still for as long as it lasts.
  */
 
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Millis, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { Group } from "../../tables/group.ts";
@@ -41,8 +42,8 @@ export class DiskWipe {
     return [this.#state, this.#movedAt, this.#ticket, [...this.#compactions.values()].map(({ upTo }) => upTo)];
   }
 
-  /** Takes the next step. Returns undefined until the wipe has ended. */
-  advance(): "done" | "failed" | undefined {
+  /** Takes the next step. Returns undefined until the wipe has ended. `owner` passes the result of the store to `onStored`. */
+  advance(owner: DiskOwner): "done" | "failed" | undefined {
     if (this.#state !== "compacting") return this.#state === "wiping" ? undefined : this.#state;
     const env = this.#env;
     this.#movedAt ??= env.now;
@@ -51,11 +52,11 @@ export class DiskWipe {
     if (!this.#isCompacted && env.now - this.#movedAt < PATIENCE_MS) return undefined;
     this.#state = "wiping";
     this.#ticket = env.nextTicket();
-    env.emit({ kind: "store", ticket: this.#ticket, writes: [], durability: "strict", wipes: true });
+    env.askDisk(owner, { kind: "store", ticket: this.#ticket, writes: [], durability: "strict", wipes: true });
     return undefined;
   }
 
-  /** Returns false if the ticket belongs to another part of the node. */
+  /** Returns false for the store of an earlier wipe. */
   onStored(ticket: Ticket, isStored: boolean): boolean {
     if (ticket === this.#ticket) this.#state = isStored && this.#isCompacted ? "done" : "failed";
     return ticket === this.#ticket;

@@ -24,6 +24,7 @@ import {
   isKeeper,
   presentMembers,
 } from "../../dynamo/membership/membership.ts";
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { GenerationAge } from "../../dynamo/protocol/effect.ts";
 import type { ForgettingObstacle } from "../../dynamo/protocol/note.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
@@ -77,7 +78,7 @@ interface Purge {
 
 type Membership = Pick<LocalMembership, "durableView" | "setReserved" | "onAged">;
 
-export class Generations {
+export class Generations implements DiskOwner {
   readonly #env: Environment;
   readonly #membership: Membership;
   readonly #node: GenerationsActions;
@@ -149,12 +150,18 @@ export class Generations {
     if (completion.kind === "refused" && completion.refusal === "storage") this.#purge.refused++;
   }
 
-  /** Returns false if the ticket belongs to another part of the node. */
-  onStored(ticket: Ticket, isStored: boolean): boolean {
-    if (this.#wipe?.onStored(ticket, isStored) !== true) return false;
+  onStored(ticket: Ticket): void {
+    this.#onWiped(ticket, true);
+  }
+
+  onFailed(ticket: Ticket): void {
+    this.#onWiped(ticket, false);
+  }
+
+  #onWiped(ticket: Ticket, isStored: boolean): void {
+    if (this.#wipe?.onStored(ticket, isStored) !== true) return;
     this.#endMarking(this.#purge!);
     this.#advance();
-    return true;
   }
 
   /** This node has just created the cluster. */
@@ -328,7 +335,7 @@ export class Generations {
     if (!purge.isMarked || purge.pending > 0) return;
     const { ring, self } = this.#env;
     // A full disk has no room to rewrite pages. The caller asks again once this round has freed some.
-    const wipe = purge.refused > 0 ? "failed" : (this.#wipe ??= this.#node.newWipe()).advance();
+    const wipe = purge.refused > 0 ? "failed" : (this.#wipe ??= this.#node.newWipe()).advance(this);
     this.#recheckMs = RECHECK_MS;
     if (wipe === undefined) return;
     this.#wipe = undefined;

@@ -11,6 +11,7 @@
  * else changes the records of a fenced node. Limits: one page of KEYS_PER_PAGE records.
  */
 
+import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { ScannedRecord, StoredRecord } from "../../dynamo/protocol/effect.ts";
 import { type Completion, type Environment, scan } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId, Ticket } from "../../dynamo/protocol/identifiers.ts";
@@ -68,7 +69,7 @@ interface Page {
   heardAt: Millis;
 }
 
-export class Judge {
+export class Judge implements DiskOwner {
   readonly #env: Environment;
   readonly #replica: Pick<Replica, "revise">;
   readonly #arrivals: Arrivals;
@@ -108,7 +109,7 @@ export class Judge {
     if (now < this.#againAt) return;
     const range = { after: this.#after, before: "g" };
     this.#page = {
-      scan: scan(this.#env, this.#store, range, KEYS_PER_PAGE, config.transferPageBytesMax),
+      scan: scan(this.#env, this, this.#store, range, KEYS_PER_PAGE, config.transferPageBytesMax),
       next: undefined,
       cases: [],
       asked: new Map(),
@@ -122,22 +123,19 @@ export class Judge {
     };
   }
 
-  /** Returns false if the ticket belongs to another component. */
-  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): boolean {
+  onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
     const page = this.#page;
-    if (page?.scan !== ticket) return false;
+    if (page?.scan !== ticket) return;
     page.scan = undefined;
     page.next = done ? undefined : entries.at(-1)?.address;
     page.heardAt = this.#env.now;
     if (this.#ask(page, entries)) this.#advance(page);
     else this.#fail();
-    return true;
   }
 
-  onFailed(ticket: Ticket): boolean {
-    if (this.#page?.scan !== ticket) return false;
+  onFailed(ticket: Ticket): void {
+    if (this.#page?.scan !== ticket) return;
     this.#fail();
-    return true;
   }
 
   #ask(page: Page, entries: readonly ScannedRecord[]): boolean {
