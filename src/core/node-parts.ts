@@ -79,7 +79,7 @@ import { PutCoordinator } from "./dynamo/requests/put-coordinator.ts";
 import { ReadTargets } from "./dynamo/requests/read-targets.ts";
 import { arbiterFor } from "./dynamo/requests/update-arbiter.ts";
 import { getQuorum, putQuorum, underPolicy } from "./dynamo/requests/request-quorum.ts";
-import { unwritten } from "./dynamo/requests/sole-attempts.ts";
+import { failureBeforeMinting } from "./dynamo/requests/sole-attempts.ts";
 import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics.ts";
 import { StatisticsRecorder } from "./dynamo/statistics/statistics-recorder.ts";
 import type { SavedTables } from "./tables/tables.ts";
@@ -556,7 +556,7 @@ export class NodeParts {
     const list = this.#env.listOf(what.key);
     const view = this.membership.ring?.view;
     if (list === undefined || view === undefined || this.#host.phase() === "gone" || this.fence.isFenced) {
-      const failure = unwritten("not-ready", what.kind === "put" ? what.write : undefined);
+      const failure = failureBeforeMinting("not-ready", what.kind === "put" ? what.write : undefined);
       this.requests.onAnswer(request, { outcome: "failed", failure, report: undefined });
       return;
     }

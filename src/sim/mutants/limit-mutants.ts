@@ -117,7 +117,7 @@ export const limitMutants = mutantsIn<Mutant>({
       replace: "this.#node.link(node, undefined)",
     },
   },
-  "core/dynamo/requests/get-coordinator.ts": {
+  "core/dynamo/requests/digest-read.ts": {
     "fork-hidden-by-a-digest": {
       trap: "A get from all replicas returns only one value of a fork.",
       bug: "A guest's version is read by its digest.",

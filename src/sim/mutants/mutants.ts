@@ -687,7 +687,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A get takes a node that is not a quorum member for one without the key.",
       caughtBy: ["strict-quorum", "read-your-writes"],
       find: 'if (outcome === "moved") {',
-      replace: 'if (outcome === "moved" && get.answered) {',
+      replace: 'if (outcome === "moved" && !isAwaited(get)) {',
     },
     "hedge-counts-at-once": {
       trap: "A read misses an acknowledged write because an owner was slow for a moment.",
@@ -701,7 +701,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A partial read replaces a late owner with a fallback, although another owner has not been asked.",
       caughtBy: ["scenario"],
       scenario: "partial-read-asks-the-standby",
-      find: "if (standby.length === 0 || get.answered) return;",
+      find: "if (standby.length === 0 || !isAwaited(get)) return;",
       replace: "if (standby.length >= 0) return void (get.standby = []);",
     },
     "same-as-by-then": {
@@ -709,8 +709,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: '"Same" stands for what the coordinator has when the reply arrives.',
       caughtBy: ["scenario"],
       scenario: "same-as-at-the-start",
-      find: "owner, get.had.set)",
-      replace: "owner, this.#replica.peek(get.key)?.set ?? EMPTY)",
+      find: "owner, resolution.set)",
+      replace: 'owner, reply.outcome === "same" ? (this.#replica.peek(get.key)?.set ?? EMPTY) : resolution.set)',
     },
   },
   "core/dynamo/handoff/hinted-handoff.ts": {

@@ -115,21 +115,8 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       trap: "A client on a slow line downloads a large value twice.",
       bug: "A coordinator that asks again for a large record does not tell its client to keep waiting.",
       ...by("slow-line-get-announces-its-fetch"),
-      find: "if (!get.answered) get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;",
-    },
-    "holder-downloads-its-own-copy": {
-      trap: "After a reload, a member downloads every large value that it reads, although its disk has it.",
-      bug: "A coordinator that is still reading its copy does not ask the others to hold back a large record.",
-      ...by("slow-line-holder-reads-its-own-copy"),
-      find: "isUnread: known === undefined && isHolder,",
-      replace: "isUnread: false,",
-    },
-    "guests-value-from-every-holder": {
-      trap: "Each get of a guest's large value downloads it from every other holder.",
-      bug: "A get that has its quorum goes on fetching copies that no digest can confirm.",
-      ...by("slow-line-get-of-a-guests-value"),
-      find: "get.isIncomparable && get.answered",
-      replace: "false",
+      find: "get the record twice.\n    get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;",
+      replace: "get the record twice.",
     },
     "repair-races-the-put": {
       trap: "A large value crosses a slow line twice if a second member reads it at once.",
@@ -137,11 +124,27 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       ...by("slow-line-repair-waits-for-the-put"),
       find: " || isSpreading",
     },
+  },
+  "core/dynamo/requests/digest-read.ts": {
+    "holder-downloads-its-own-copy": {
+      trap: "After a reload, a member downloads every large value that it reads, although its disk has it.",
+      bug: "A coordinator that is still reading its copy does not ask the others to hold back a large record.",
+      ...by("slow-line-holder-reads-its-own-copy"),
+      find: "this.#isUnread = known === undefined && isHolder;",
+      replace: "this.#isUnread = false;",
+    },
+    "guests-value-from-every-holder": {
+      trap: "Each get of a guest's large value downloads it from every other holder.",
+      bug: "A get that has its quorum goes on fetching copies that no digest can confirm.",
+      ...by("slow-line-get-of-a-guests-value"),
+      find: "this.#isIncomparable && !isAwaited",
+      replace: "false",
+    },
     "large-record-from-every-holder": {
       trap: "A member that lacks a large value downloads it from every other holder.",
       bug: "All holders that have held back a record are asked for it at once.",
       ...by("slow-line-get-fetches-once"),
-      find: ' || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)',
+      find: " && !awaitsFetch",
     },
   },
   "core/extensions/follow/follower.ts": {

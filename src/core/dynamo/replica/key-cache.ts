@@ -15,6 +15,7 @@ import type { Config } from "../protocol/config.ts";
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Key, NodeId, Position, Ticket } from "../protocol/identifiers.ts";
 import type { Digest } from "../repair/merkle-forest.ts";
+import type { DvvSet } from "./dvvset.ts";
 import { UNKNOWN_DIGEST } from "./leaf-sums.ts";
 
 /** A file is read or written once from start to end, so caching its chunks would only fill memory. */
@@ -60,6 +61,13 @@ export function bytesOf(record: StoredRecord | undefined): number {
   return record === undefined
     ? 0
     : record.set.siblings.reduce((sum, sibling) => sum + (sibling.value?.length ?? 0), 200);
+}
+
+/** The version of a key that a replica can name without reading its disk. */
+export interface KnownVersion {
+  /** Undefined if the record has been evicted and only its digest is in memory. */
+  readonly set: DvvSet | undefined;
+  readonly digest: Digest;
 }
 
 export class KeyCache<Work> {

@@ -25,7 +25,7 @@ import type { ReadRecord, RecordRead, StoredRecord, Write } from "../protocol/ef
 import type { HintIndex } from "../handoff/hint-index.ts";
 import { type HistoryLedger, NO_PAST, type Past } from "./history-ledger.ts";
 import { HeldReads } from "./held-reads.ts";
-import { KeyCache, type KeyState, type Place, type StoredVersions, bytesOf } from "./key-cache.ts";
+import { KeyCache, type KeyState, type Place, type StoredVersions, bytesOf, type KnownVersion } from "./key-cache.ts";
 import { LentActors, needsLoan } from "./lent-actors.ts";
 import { type LeafChange, LeafSums, UNKNOWN_DIGEST } from "./leaf-sums.ts";
 import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repair/merkle-forest.ts";
@@ -69,12 +69,6 @@ type Work =
   | { readonly kind: "drop-damaged" };
 
 type State = KeyState<Work>;
-
-export interface KnownVersion {
-  /** Undefined if the record has been evicted and only its digest is in memory. */
-  readonly set: DvvSet | undefined;
-  readonly digest: Digest;
-}
 
 interface StoreInFlight {
   readonly state: State;

@@ -25,7 +25,7 @@ import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import { BACKLOG_MIN } from "../load/backlog.ts";
-import { hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
+import { hasMoved, isInTransit, pauseMsMax, handlesLargeValues } from "../load/silence.ts";
 import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
@@ -380,7 +380,7 @@ export class Forwarding {
   /** The write without its value, if a coordinator has probably stored it already. */
   #bare(write: ClientWrite, node: NodeId): ClientWrite | undefined {
     const isRepeat = write.siblingsMax === 0 || this.#largePuts.has(write.operation);
-    if (!isRepeat || !isLarge(write) || !this.#env.reads(node, "still-working")) return undefined;
+    if (!isRepeat || !isLarge(write) || !handlesLargeValues(this.#env, node)) return undefined;
     return { ...write, value: new Uint8Array(), siblingsMax: 0, omittedChecksum: crc32(write.value!) };
   }
 
@@ -389,7 +389,7 @@ export class Forwarding {
     const { tried, deadline } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
     tried.add(node);
-    const isOlder = !this.#env.reads(node, "still-working");
+    const isOlder = !handlesLargeValues(this.#env, node);
     const what = isOlder ? asRepeat(forwarded.what) : forwarded.what;
     if (isOlder && what.kind === "put" && needsAfter(what.write)) return false;
     // An older build does not support DW, and would acknowledge without strict commits.
@@ -401,7 +401,7 @@ export class Forwarding {
     if (isByGuest && !this.#env.reads(node, "follow-request")) return false;
     const hops = isByGuest && !this.#env.reads(node, "access-message") ? HOPS_MAX : forwarded.hops;
     // This node is handing on a put without its value. An older build might store the empty one.
-    if (what.kind === "put" && what.write.omittedChecksum !== undefined && !this.#env.reads(node, "still-working"))
+    if (what.kind === "put" && what.write.omittedChecksum !== undefined && !handlesLargeValues(this.#env, node))
       return false;
     const bare = what.kind === "put" && !needsValue ? this.#bare(what.write, node) : undefined;
     const request = this.#env.nextRequest();

@@ -1,11 +1,16 @@
 /**
- * Coordinates gets (paper, section 5). States:
+ * Coordinates gets (paper, sections 4.5 and 5). Each get is a state machine:
  *
- *   partial     Only under load: R quorum members are asked, until one of them fails or is late (`read-targets.ts`).
- *   collecting  All quorum members are asked, including this node. Replies are merged as they arrive.
- *   hedged      R replies have not arrived in the usual time, so fallbacks are asked as well.
- *   answered    R replies have arrived. The client has all concurrent versions and their context.
- *   repairing   All nodes have replied, or `readRepairMs` has passed. Stale members get the merged record.
+ *   collecting  The key's quorum members are asked, including this node, and their replies are merged as they arrive.
+ *               A fallback replaces each member that is down or fails (sloppy quorum, section 4.6).
+ *   answered    R replies have arrived, and the client has all concurrent versions and their context. The get goes on
+ *               collecting the other replies, for at most `readRepairMs`.
+ *   done        The members whose replies were stale have been sent the merged record (read repair). A get that cannot
+ *               reach R replies fails, and comes here directly.
+ *
+ * Three optimizations change whom the first state asks, and for what. Under load, a partial read asks only R members
+ * until one of them fails or is late (`read-targets.ts`). If replies are unusually late, a hedged read asks fallbacks
+ * early (`hedging.ts`). A digest read avoids downloading a record that this node already has (`digest-read.ts`).
  *
  * Limits: `requestsMax` gets, each with a timeout that progress on a slow link renews.
  */
@@ -13,27 +18,21 @@
 import { assert } from "../../../base/assert.ts";
 import { InFlightMap } from "../../../base/in-flight-map.ts";
 import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
-import { mayBeForked, mergeCopies } from "../replica/forks.ts";
+import { mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
-import {
-  LARGE_BYTES,
-  UNREAD_DIGEST,
-  hasBacklog,
-  hasMoved,
-  isInTransit,
-  isSlowLink,
-  pauseMsMax,
-} from "../load/silence.ts";
+import { type DeferredReply, DigestRead } from "./digest-read.ts";
+import { handlesLargeValues, hasBacklog, hasMoved, isInTransit, isSlowLink, pauseMsMax } from "../load/silence.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { ReplicaGetReply, RequestFailure, RequestReport, WriteAge } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
+import { type RequestState, advance, isAwaited } from "./request-state.ts";
 import type { ReadTargets } from "./read-targets.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
-import { type Digest, recordDigest } from "../repair/merkle-forest.ts";
-import type { KnownVersion, Replica } from "../replica/replica.ts";
+import type { Digest } from "../repair/merkle-forest.ts";
+import type { Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
 import { withAges } from "../replica/write-ages.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
@@ -45,6 +44,7 @@ const NOT_YET_AGAIN_MS: Millis = 100;
 const NOT_YET_MS_MAX: Millis = 1_500;
 
 interface Get {
+  state: RequestState;
   readonly request: RequestId;
   readonly key: Key;
   readonly startedAt: Millis;
@@ -54,21 +54,12 @@ interface Get {
   askedAt: Millis;
   deadline: Millis;
   timer: Timer | undefined;
-  /** This node's version when the get started. A "same" reply refers to it, even if the key has changed since. */
-  had: KnownVersion | undefined;
-  /** This node is reading a copy whose version it does not know, so the others hold back a large record. */
-  isUnread: boolean;
-  /** This node has no copy to compare with, so a large record is fetched from one node only. */
-  isLacking: boolean;
-  /** This node's copy is large, and no digest can confirm it. Only the copies that the quorum needs are fetched. */
-  isIncomparable: boolean;
-  /** "same" and "large" replies that are held back until this node has read its version from its disk. */
-  readonly held: [from: NodeId, reply: ReplicaGetReply][];
-  /** The one node that is asked for a large record first. Other "large" replies are held back until it has replied. */
-  fetch: { readonly node: NodeId; readonly at: Millis; isOver: boolean; got?: KnownVersion | undefined } | undefined;
+  readonly digests: DigestRead;
   readonly r: number;
   readonly n: number;
+  /** For R: the nodes whose replies count, and how many are needed. */
   readonly tally: Tally;
+  /** The quorum members, as seen by this node or by any node that has replied. */
   readonly counted: Set<NodeId>;
   /**
    * For PR: counts the nodes that report that they own and hold the partition. Fallbacks cannot replace them, so the
@@ -93,15 +84,16 @@ interface Get {
   merged: DvvSet;
   /** The ages in the replies of other nodes. */
   readonly ages: WriteAge[];
+  /** The node that replied first. It is preferred as the coordinator of the next put (paper, section 5). */
   first: NodeId | undefined;
   /** Whether a quorum member has replied. Fallbacks alone cannot establish that a key does not exist. */
-  heard: boolean;
+  hasMemberReplied: boolean;
   /** A node has replied "moved": it is no longer a quorum member, and this node will soon learn its replacement. */
-  moved: boolean;
+  awaitsNewRing: boolean;
   /** Quorum members that replied "moved". They may simply not be serving reads yet. */
   readonly notYet: Set<NodeId>;
-  askedAgain: boolean;
-  answered: boolean;
+  /** The members in `notYet` are to be asked again when the timer fires. */
+  isRetryDue: boolean;
 }
 
 export class GetCoordinator {
@@ -159,6 +151,7 @@ export class GetCoordinator {
       ...get,
       tally: get.tally.memory,
       owners: get.owners.memory,
+      digests: get.digests.memory,
     }));
   }
 
@@ -169,10 +162,9 @@ export class GetCoordinator {
   start(request: RequestId, key: Key, quorum: Quorum, list: PreferenceList, timeoutMs: Millis): "full" | "partial" {
     const { self, now } = this.#env;
     const { n, replicas: r } = quorum;
-    const known = this.#replica.peek(key);
-    const isHolder = list.counted.includes(self);
     const standby = this.#targets.standbyOf(list, quorum);
     const get: Get = {
+      state: "collecting",
       request,
       key,
       startedAt: now,
@@ -180,12 +172,7 @@ export class GetCoordinator {
       askedAt: now,
       deadline: now + timeoutMs,
       timer: undefined,
-      had: comparable(known),
-      isUnread: known === undefined && isHolder,
-      isLacking: standby.length > 0 && !isHolder,
-      isIncomparable: isIncomparable(known?.set),
-      held: [],
-      fetch: undefined,
+      digests: new DigestRead(key, this.#replica.peek(key), list.counted.includes(self), standby.length > 0),
       r,
       n,
       tally: new Tally(quorumOf(r, n, list.counted.length)),
@@ -199,11 +186,10 @@ export class GetCoordinator {
       merged: EMPTY,
       ages: [],
       first: undefined,
-      heard: false,
-      moved: false,
+      hasMemberReplied: false,
+      awaitsNewRing: false,
       notYet: new Set(),
-      askedAgain: false,
-      answered: false,
+      isRetryDue: false,
     };
     this.#gets.set(request, get);
     this.#hedging.earn();
@@ -221,7 +207,7 @@ export class GetCoordinator {
     const { slowReplyMs } = this.#env.config;
     const delayMs = this.#hedging.delayMs("replica-get", HEDGE_AFTER_MS_MIN, slowReplyMs, slowReplyMs);
     get.askedAt = now;
-    this.#wake(get, "get-slow", now + delayMs);
+    this.#setTimer(get, "get-slow", now + delayMs);
     for (const node of members) {
       if (!this.#ask(get, node)) {
         this.#askFallback(get, list);
@@ -238,7 +224,7 @@ export class GetCoordinator {
   /** Turns a partial read into a full one. Everything that a get does about a failure starts with this. */
   #askStandby(get: Get): void {
     const { standby } = get;
-    if (standby.length === 0 || get.answered) return;
+    if (standby.length === 0 || !isAwaited(get)) return;
     get.standby = [];
     this.#askMembers(get, this.#env.listOf(get.key)!, standby);
   }
@@ -251,105 +237,63 @@ export class GetCoordinator {
     if (--get.ownReads > 0) return;
     const { self } = this.#env;
     const isOwner = this.#env.listOf(get.key)?.owners.includes(self) === true;
-    this.#take(get, self, completion.outcome, isOwner, completion.set);
-    this.#release(get, completion.set);
-  }
-
-  /** Processes the held replies. If the disk returned a different version, their senders are asked again. */
-  #release(get: Get, set: DvvSet): void {
-    get.isIncomparable ||= isIncomparable(set);
-    if (get.isUnread) {
-      get.isUnread = false;
-      get.isLacking = set === EMPTY;
-      if (recordBytes(set) > LARGE_BYTES) get.had = comparable({ set, digest: recordDigest(get.key, set) });
-    } else if (get.had !== undefined && get.had.set === undefined) {
-      const { digest } = get.had;
-      get.had = recordDigest(get.key, set) === digest ? comparable({ set, digest }) : undefined;
-    } else return;
-    for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
-  }
-
-  /** The other nodes with a large record are now asked whether theirs is the same as `set`, or else for their own. */
-  #endFetch(get: Get, set: DvvSet | undefined): void {
-    if (get.fetch?.isOver !== false) return;
-    get.fetch.isOver = true;
-    get.fetch.got = set && comparable({ set, digest: recordDigest(get.key, set) });
-    for (const [from, reply] of get.held.splice(0)) this.onReply(from, reply);
-  }
-
-  /** Whether the large record may still be on its way. A link needs some time to report that. */
-  #isFetching(get: Get): boolean {
-    const { now, config } = this.#env;
-    if (get.fetch?.isOver !== false) return false;
-    return now < get.fetch.at + config.slowReplyMs + 2 * PROGRESS_EVERY_MS || this.#isInTransit(get, get.fetch.node);
-  }
-
-  /** Asks a node again that has held back its record. Each node is asked with a new digest at most twice. */
-  #askForLarge(get: Get, node: NodeId, asked: Digest): boolean {
-    const known = get.fetch?.got ?? get.had;
-    const isNews = known !== undefined && known.digest !== asked;
-    if (!isNews) get.fetch ??= { node, at: this.#env.now, isOver: false };
-    // The link reports progress only after this further round trip. By then, a client would have turned to a second
-    // coordinator, and would get the record twice.
-    if (!get.answered) get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
-    // Only `onSlow` gives up on that node.
-    if (!get.answered && get.timer?.name === "get-timeout")
-      this.#wake(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);
-    get.asked.delete(node);
-    return this.#askWith(get, node, isNews ? known.digest : undefined);
+    this.#countReply(get, self, completion.outcome, isOwner, completion.set);
+    this.#onDeferred(get.digests.onOwnCopy(completion.set));
   }
 
   onReply(from: NodeId, reply: ReplicaGetReply): void {
-    const { request, owner, set, counted } = reply;
+    const { request, owner, counted } = reply;
+    const { now } = this.#env;
     const get = this.#bySent.get(request);
     const sent = get?.sent.get(request);
-    if (get === undefined || sent?.node !== from) return;
-    const outcome = reply.outcome === "same" && get.isIncomparable ? "large" : reply.outcome;
-    const isEvicted = get.had !== undefined && get.had.set === undefined;
-    const awaitsDisk = get.ownReads > 0 && (outcome === "same" ? isEvicted : outcome === "large" && get.isUnread);
-    if (awaitsDisk || (outcome === "large" && get.fetch?.isOver === false && get.fetch.node !== from)) {
-      if (!get.held.some(([, each]) => each.request === request)) get.held.push([from, reply]);
-      return;
-    }
-    if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-get", this.#env.now - sent.at);
-    this.#targets.onReply(from, this.#env.now - sent.at);
+    if (get === undefined || sent?.node !== from || get.digests.defer(from, reply, get.ownReads > 0)) return;
+    // A reply that waited behind a slow link's backlog says nothing about usual reply times.
+    if (!hasMoved(this.#env, from, sent.at)) this.#hedging.record("replica-get", now - sent.at);
+    this.#targets.onReply(from, now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
     if (reply.ages !== undefined) get.ages.push(...reply.ages);
     // The replica may name quorum members that this node does not know.
-    if (!get.answered) this.#extend(get, counted);
-    if (outcome === "large" && get.isIncomparable && get.answered) {
+    if (isAwaited(get)) this.#extend(get, counted);
+    const resolution = get.digests.resolve(from, reply, sent.has, isAwaited(get), now);
+    if (resolution.kind === "count") this.#countReply(get, from, resolution.outcome, owner, resolution.set);
+    else if (resolution.kind === "skip") {
       get.tally.answer(from);
       this.#evaluate(get);
-    } else if (outcome === "large") {
-      // A request without a digest must not get this reply, so a faulty node cannot keep the get asking.
-      if (sent.has !== undefined && this.#askForLarge(get, from, sent.has)) return;
-      this.#take(get, from, "failed", owner, EMPTY);
-    } else if (outcome !== "same") this.#take(get, from, outcome, owner, set ?? EMPTY);
-    else if (get.fetch?.got?.set !== undefined && sent.has === get.fetch.got.digest)
-      this.#take(get, from, "found", owner, get.fetch.got.set);
-    else if (get.had?.set !== undefined) this.#take(get, from, "found", owner, get.had.set);
-    else if (sent.has === undefined || !this.#askForValue(get, from)) this.#take(get, from, "failed", owner, EMPTY);
-    if (get.fetch?.node === from) this.#endFetch(get, set);
+    } else {
+      if (resolution.isLarge) this.#awaitDownload(get);
+      get.asked.delete(from);
+      if (!this.#sendGet(get, from, resolution.has)) this.#countReply(get, from, "failed", owner, EMPTY);
+      else if (resolution.isLarge) return;
+    }
+    this.#onDeferred(get.digests.endFetch(from, reply.set));
   }
 
-  #askForValue(get: Get, node: NodeId): boolean {
-    get.had = undefined;
-    get.asked.delete(node);
-    return this.#askWith(get, node, undefined);
+  #onDeferred(replies: readonly DeferredReply[]): void {
+    for (const [from, reply] of replies) this.onReply(from, reply);
+  }
+
+  /** Prepares for one more round trip, which may bring a large record. */
+  #awaitDownload(get: Get): void {
+    if (!isAwaited(get)) return;
+    // The link reports progress only after this further round trip. By then, a client would have turned to a second
+    // coordinator, and would get the record twice.
+    get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
+    // Only `onSlow` gives up on the replica, so it must run again.
+    if (get.timer?.name === "get-timeout") this.#setTimer(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);
   }
 
   onPeerDown(peer: NodeId): void {
     this.#targets.onPeerDown(peer);
     for (const get of [...this.#gets.values()]) {
-      if (get.fetch?.node === peer) this.#endFetch(get, undefined);
+      this.#onDeferred(get.digests.endFetch(peer));
       if (get.reserve.get(peer) === false) get.reserve.delete(peer);
       if (get.tally.was(peer) !== "waiting") continue;
       this.#askStandby(get);
       // A peer that still has a route is asked again, because no fallback can replace an owner for `pr`.
       if (this.#env.reachable(peer)) {
         this.#forgetSent(get, peer);
-        if (this.#askQuietly(get, peer)) continue;
+        if (this.#askUncounted(get, peer)) continue;
       }
       get.tally.refuse(peer);
       get.owners.withdraw(peer);
@@ -361,7 +305,7 @@ export class GetCoordinator {
   /** The ring has changed, so gets in flight also ask the new quorum members. */
   onRing(ring: Ring, partitionOfKey: (key: Key) => number): void {
     for (const get of this.#gets.values()) {
-      if (get.answered) continue;
+      if (!isAwaited(get)) continue;
       this.#extend(get, ring.preferenceList(partitionOfKey(get.key)).counted);
     }
   }
@@ -406,9 +350,9 @@ export class GetCoordinator {
   onProgress(): void {
     const { now } = this.#env;
     for (const get of this.#gets.values()) {
-      if (get.answered || ![...get.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
+      if (!isAwaited(get) || ![...get.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
       get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
-      if (get.timer?.name === "get-timeout") this.#wake(get, "get-timeout", get.deadline);
+      if (get.timer?.name === "get-timeout") this.#setTimer(get, "get-timeout", get.deadline);
     }
   }
 
@@ -416,10 +360,16 @@ export class GetCoordinator {
     return [...sent.values()].some((each) => each.node === node && isInTransit(this.#env, node, each.at));
   }
 
+  /**
+   * Replies are late. Each call takes the next of these steps, and sets the timer for the following one: ask the
+   * members that a partial read has left out, hedge, and finally give up on the silent members and count fallbacks.
+   */
   onSlow(request: RequestId): void {
     const get = this.#gets.get(request);
-    if (get !== undefined) this.#release(get, EMPTY);
-    if (get === undefined || get.answered) return;
+    if (get === undefined) return;
+    // This node's own disk may be the slow part, so no reply waits for it any longer.
+    this.#onDeferred(get.digests.onOwnCopy(EMPTY));
+    if (!isAwaited(get)) return;
     if (get.standby.length > 0) {
       // This needs no hedging budget, because the get then costs what a full read does.
       for (const node of get.tally.in("waiting")) this.#targets.onLate(node);
@@ -428,52 +378,63 @@ export class GetCoordinator {
     const slowAt = get.askedAt + this.#env.config.slowReplyMs;
     if (this.#env.now < slowAt) {
       this.#hedge(get);
-      this.#wake(get, "get-slow", slowAt);
+      this.#setTimer(get, "get-slow", slowAt);
       return;
     }
-    if (this.#isFetching(get)) return this.#wake(get, "get-slow", this.#env.now + PROGRESS_EVERY_MS);
-    if (get.fetch?.isOver === false && get.held.length > 0) {
-      this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs + 2 * PROGRESS_EVERY_MS);
-      return this.#endFetch(get, undefined);
-    }
+    if (this.#waitsForDownload(get)) return;
     const overdueAt = get.askedAt + this.#env.overdueMs();
     // A member that has replied "moved" is not late, so there is no point in waiting longer for it.
-    if (this.#env.now < overdueAt && !get.moved) return this.#wake(get, "get-slow", overdueAt);
-    this.#wake(get, "get-timeout", get.deadline);
-    get.moved = false;
-    if (get.askedAgain) this.#askAgain(get);
+    if (this.#env.now < overdueAt && !get.awaitsNewRing) return this.#setTimer(get, "get-slow", overdueAt);
+    this.#setTimer(get, "get-timeout", get.deadline);
+    get.awaitsNewRing = false;
+    if (get.isRetryDue) this.#askAgain(get);
     const waiting = get.tally.in("waiting");
     const arriving = waiting.filter((node) => this.#isInTransit(get, node)).length;
     // The replies that are arriving complete the quorum. A fallback would answer sooner, but without the record.
     if (arriving > 0 && get.tally.count("answered") + arriving >= get.tally.needed)
-      this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
+      this.#setTimer(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
     else
       for (const node of waiting)
         if (get.counted.has(node) && get.tally.outcome() !== "met") this.#askFallback(get, this.#env.listOf(get.key));
     this.#evaluate(get);
   }
 
+  /** Gives a large record time to arrive. Returns false if none is expected, so that `onSlow` takes its next step. */
+  #waitsForDownload(get: Get): boolean {
+    const { fetching, hasDeferred } = get.digests;
+    if (fetching === undefined) return false;
+    const { now, config } = this.#env;
+    // A link needs some time to report that the record is on its way.
+    const patienceMs = config.slowReplyMs + 2 * PROGRESS_EVERY_MS;
+    const mayArrive = now < fetching.at + patienceMs || this.#isInTransit(get, fetching.node);
+    if (!mayArrive && !hasDeferred) return false;
+    this.#setTimer(get, "get-slow", now + (mayArrive ? PROGRESS_EVERY_MS : patienceMs));
+    // Other replicas have offered their copies, so one of them is asked instead.
+    if (!mayArrive) this.#onDeferred(get.digests.endFetch(fetching.node));
+    return true;
+  }
+
   onTimeout(request: RequestId): void {
     const get = this.#gets.get(request);
     if (get === undefined) return;
-    if (!get.answered) this.#fail(get, { code: "quorum" });
+    if (isAwaited(get)) this.#fail(get, { code: "quorum" });
     else this.#repair(get);
   }
 
   /** Sets the get's only timer, no later than its deadline. */
-  #wake(get: Get, kind: "get-slow" | "get-timeout", at: Millis): void {
+  #setTimer(get: Get, kind: "get-slow" | "get-timeout", at: Millis): void {
     const next = at < get.deadline ? kind : "get-timeout";
     get.timer = this.#env.timers.replace(get.timer, next, get.request, Math.min(at, get.deadline));
   }
 
   #ask(get: Get, node: NodeId): boolean {
-    if (!this.#askQuietly(get, node)) return false;
+    if (!this.#askUncounted(get, node)) return false;
     get.tally.ask(node);
     return true;
   }
 
   /** Asks a node without adding it to the tally, so that its reply does not count yet. */
-  #askQuietly(get: Get, node: NodeId): boolean {
+  #askUncounted(get: Get, node: NodeId): boolean {
     if (get.asked.has(node)) return false;
     if (node === this.#env.self) {
       get.asked.add(node);
@@ -482,15 +443,10 @@ export class GetCoordinator {
       this.#server.readOwn(get.key, get.request);
       return true;
     }
-    const holdsBack = get.isUnread || get.isLacking || get.isIncomparable;
-    return this.#askWith(
-      get,
-      node,
-      get.had?.digest ?? (holdsBack && this.#env.reads(node, "still-working") ? UNREAD_DIGEST : undefined),
-    );
+    return this.#sendGet(get, node, get.digests.firstDigest(handlesLargeValues(this.#env, node)));
   }
 
-  #askWith(get: Get, node: NodeId, has: Digest | undefined): boolean {
+  #sendGet(get: Get, node: NodeId, has: Digest | undefined): boolean {
     const { ring, now } = this.#env;
     if (ring === undefined) return false;
     const request = this.#env.nextRequest();
@@ -520,7 +476,7 @@ export class GetCoordinator {
 
   /** Asks one fallback early, because a quorum member is known to be slow. */
   #askReserve(get: Get, list: PreferenceList): void {
-    const node = fallbacksOf(list).find((each) => !get.counted.has(each) && this.#askQuietly(get, each));
+    const node = fallbacksOf(list).find((each) => !get.counted.has(each) && this.#askUncounted(get, each));
     if (node !== undefined) get.reserve.set(node, false);
   }
 
@@ -532,7 +488,7 @@ export class GetCoordinator {
     let missing = get.tally.needed - get.tally.count("answered");
     for (const node of fallbacksOf(this.#env.listOf(get.key))) {
       if (missing <= 0 || !this.#hedging.open) return;
-      if (get.counted.has(node) || !this.#askQuietly(get, node)) continue;
+      if (get.counted.has(node) || !this.#askUncounted(get, node)) continue;
       this.#hedging.spend();
       get.reserve.set(node, false);
       this.#env.note({ what: "hedged", key: get.key, to: node });
@@ -540,7 +496,8 @@ export class GetCoordinator {
     }
   }
 
-  #take(get: Get, node: NodeId, outcome: ReplicaGetReply["outcome"], isOwner: boolean, set: DvvSet): void {
+  /** Adds a replica's outcome to the tallies, and merges its record. */
+  #countReply(get: Get, node: NodeId, outcome: ReplicaGetReply["outcome"], isOwner: boolean, set: DvvSet): void {
     if (outcome === "moved" || outcome === "failed" || !isOwner) this.#askStandby(get);
     const inReserve = get.reserve.has(node);
     if (inReserve && (outcome === "moved" || outcome === "failed")) get.reserve.delete(node);
@@ -548,12 +505,12 @@ export class GetCoordinator {
       // Wait for gossip to reveal the replacement. If that takes more than `slowReplyMs`, a fallback is asked.
       get.tally.refuse(node);
       get.owners.withdraw(node);
-      get.moved = true;
+      get.awaitsNewRing = true;
       if (get.counted.has(node)) get.notYet.add(node);
       // Only `onSlow` ends this wait. If it has already run, schedule it again, or the get would wait until its
       // deadline.
-      if (!get.answered && get.timer?.name === "get-timeout")
-        this.#wake(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
+      if (isAwaited(get) && get.timer?.name === "get-timeout")
+        this.#setTimer(get, "get-slow", this.#env.now + this.#env.config.slowReplyMs);
     } else if (outcome === "failed") {
       get.tally.refuse(node);
       get.owners.withdraw(node);
@@ -563,7 +520,7 @@ export class GetCoordinator {
     } else {
       if (inReserve) get.reserve.set(node, true);
       else get.first ??= node;
-      get.heard ||= get.counted.has(node) || this.#env.listOf(get.key)?.counted.includes(node) === true;
+      get.hasMemberReplied ||= get.counted.has(node) || this.#env.listOf(get.key)?.counted.includes(node) === true;
       get.tally.answer(node);
       if (isOwner) get.owners.answer(node);
       else get.owners.withdraw(node);
@@ -573,34 +530,37 @@ export class GetCoordinator {
     this.#evaluate(get);
   }
 
+  /** Takes the transition that the replies so far allow, if any. Every change of a tally ends here. */
   #evaluate(get: Get): void {
-    if (this.#gets.get(get.request) !== get) return;
+    if (get.state === "done") return;
     const ownersLost = get.owners.outcome() === "unreachable";
-    if (!get.answered && !get.moved && !ownersLost) {
+    if (isAwaited(get) && !get.awaitsNewRing && !ownersLost) {
       while (get.tally.outcome() === "unreachable")
         if (!this.#askFallback(get, this.#env.listOf(get.key))) {
+          // The quorum was raised while owners change. If too few nodes are left for that, R replies are enough.
           get.tally.lower(Math.min(get.r, get.counted.size));
           break;
         }
+      // R fallbacks that lack the key prove nothing, so more are asked: one of them may have a hint.
       while (outcomeOf(get) === "unreachable" && this.#askFallback(get, this.#env.listOf(get.key)));
     }
     const outcome = outcomeOf(get);
-    if (!get.answered) {
+    if (isAwaited(get)) {
       if (outcome === "met") {
         assert(get.replies.size >= get.tally.needed, "a get succeeded with fewer replies than its quorum");
-        get.answered = true;
+        advance(get, "answered");
         const { request, merged: set, first = this.#env.self } = get;
         const report = withAges(this.#report(get), this.#replica.ages.of(get.key, set, this.#env.now, get.ages));
         this.#clients.onAnswer(request, { outcome: "got", set, first, report });
-        this.#wake(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
-      } else if (outcome === "unreachable" && !get.moved) {
+        this.#setTimer(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
+      } else if (outcome === "unreachable" && !get.awaitsNewRing) {
         if (!ownersLost && this.#mayAskAgain(get)) return;
         if (ownersLost) this.#env.note({ what: "owners-unreachable", key: get.key });
         this.#fail(get, { code: "quorum" });
         return;
       }
     }
-    if (get.answered && get.tally.complete()) this.#repair(get);
+    if (get.state === "answered" && get.tally.complete()) this.#repair(get);
   }
 
   /** Waits for a new holder to serve reads. Otherwise gets would fail whenever a one-node cluster gains a node. */
@@ -612,9 +572,9 @@ export class GetCoordinator {
     if (slow.some((node) => hasBacklog(this.#env, node)))
       get.deadline = this.#clients.onProgress(get.request) ?? get.deadline;
     if (againAt >= Math.min(get.deadline, slow.length > 0 ? Infinity : get.startedAt + NOT_YET_MS_MAX)) return false;
-    get.moved = true;
-    get.askedAgain = true;
-    this.#wake(get, "get-slow", againAt);
+    get.awaitsNewRing = true;
+    get.isRetryDue = true;
+    this.#setTimer(get, "get-slow", againAt);
     return true;
   }
 
@@ -624,22 +584,15 @@ export class GetCoordinator {
       this.#ask(get, node);
     }
     get.notYet.clear();
-    get.askedAgain = false;
-    this.#wake(get, "get-slow", this.#env.now + NOT_YET_AGAIN_MS);
+    get.isRetryDue = false;
+    this.#setTimer(get, "get-slow", this.#env.now + NOT_YET_AGAIN_MS);
   }
 
   /** Read repair: sends the merged record to stale members. They merge it, so nothing is overwritten. */
   #repair(get: Get): void {
     for (const [node, set] of get.replies) {
       if (!get.counted.has(node) || equal(set, get.merged)) continue;
-      // The backlog may be this very record, from its put or an earlier repair. If not, anti-entropy delivers it.
-      const isBacklogged = this.#env.now - this.#env.progressAt(node) < pauseMsMax(this.#env);
-      // Another coordinator's backlog is not visible here. A node that has failed to read its copy is repaired anyway.
-      const isSpreading =
-        node !== this.#env.self &&
-        get.tally.was(node) === "answered" &&
-        this.#env.now - this.#server.largeWriteAt < this.#env.config.requestTimeoutMs;
-      if ((isBacklogged || isSpreading) && recordBytes(get.merged) > BULK_ABOVE_BYTES) continue;
+      if (this.#mayBeReceiving(get, node) && recordBytes(get.merged) > BULK_ABOVE_BYTES) continue;
       this.#env.note({ what: "read-repair", key: get.key, to: node });
       if (node === this.#env.self) this.#replica.merge(get.key, get.merged, "repair", { kind: "nobody" });
       else if (this.#env.ring !== undefined) {
@@ -654,10 +607,22 @@ export class GetCoordinator {
     this.#end(get);
   }
 
+  /**
+   * Whether a large repair could duplicate a record that the node is being sent. If it is not, anti-entropy repairs it.
+   */
+  #mayBeReceiving(get: Get, node: NodeId): boolean {
+    const { now, self, config } = this.#env;
+    // The link's backlog may be this very record, from its put or an earlier repair.
+    const isBacklogged = now - this.#env.progressAt(node) < pauseMsMax(this.#env);
+    // Another coordinator's backlog is not visible here. A node that has failed to read its copy is repaired anyway.
+    const isSpreading =
+      node !== self && get.tally.was(node) === "answered" && now - this.#server.largeWriteAt < config.requestTimeoutMs;
+    return isBacklogged || isSpreading;
+  }
+
   /** Ends the get before answering, because the answer may cause the same request to be retried elsewhere. */
   #fail(get: Get, failure: RequestFailure): void {
     const report = this.#report(get);
-    get.answered = true;
     // If too few members could read their records, repair them from the other replies. Otherwise the next get would
     // fail too.
     this.#repair(get);
@@ -665,6 +630,7 @@ export class GetCoordinator {
   }
 
   #end(get: Get): void {
+    advance(get, "done");
     for (const request of get.sent.keys()) this.#bySent.delete(request);
     this.#gets.delete(get.request);
     this.#env.timers.stop(get.timer);
@@ -691,22 +657,14 @@ export class GetCoordinator {
   }
 }
 
-/** A digest does not cover values, so a "same" reply would hide a fork of a guest's version. */
-function comparable(version: KnownVersion | undefined): KnownVersion | undefined {
-  return version?.set !== undefined && mayBeForked(version.set) ? undefined : version;
-}
-
-function isIncomparable(set: DvvSet | undefined): boolean {
-  return set !== undefined && mayBeForked(set) && recordBytes(set) > LARGE_BYTES;
-}
-
 /** The nodes that can replace a quorum member. Joining owners come last, as they may have only recent writes. */
 function fallbacksOf(list: PreferenceList | undefined): readonly NodeId[] {
   return [...(list?.fallbacks ?? []), ...(list?.joining ?? [])];
 }
 
-function outcomeOf({ tally, owners, merged, heard }: Get): Outcome {
+/** Both R and PR must be met. "Not found" also needs a quorum member's reply, because a fallback has only hints. */
+function outcomeOf({ tally, owners, merged, hasMemberReplied }: Get): Outcome {
   const outcome = bothOf(tally.outcome(), owners.outcome());
-  if (outcome !== "met" || heard || merged !== EMPTY) return outcome;
+  if (outcome !== "met" || hasMemberReplied || merged !== EMPTY) return outcome;
   return tally.complete() ? "unreachable" : "pending";
 }

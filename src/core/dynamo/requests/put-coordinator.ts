@@ -1,11 +1,13 @@
 /**
- * Coordinates puts (paper, sections 4.5, 4.6 and 5). States:
+ * Coordinates puts (paper, sections 4.5, 4.6 and 5). Each put is a state machine:
  *
  *   minting     The local replica loads the key, gives the write a dot and starts to store it.
- *   collecting  The record with all its siblings is sent to the other quorum members, which store it.
+ *   collecting  The record with all its siblings is sent to the other quorum members, which store it. For each
+ *               member that is down, a fallback stores it as a hint, and counts in its place (sloppy quorum).
  *   answered    W copies are acknowledged and the client has its answer. Unresponsive members get hints, unless they
  *               are merely busy.
- *   done        All nodes have replied, or the put has timed out.
+ *   done        All nodes have replied, or the put has timed out. A put that cannot reach W copies fails, and comes
+ *               here directly.
  *
  * Limits: `requestsMax` puts, each with a timeout that progress on a slow link renews.
  */
@@ -26,13 +28,15 @@ import type { AskedDurability, Durability, Key, Millis, NodeId, RequestId } from
 import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoom } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
-import { HeldValues, unwritten } from "./sole-attempts.ts";
+import { type RequestState, advance, isAwaited } from "./request-state.ts";
+import { HeldValues, failureBeforeMinting } from "./sole-attempts.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
 
 interface Put {
+  state: RequestState;
   readonly request: RequestId;
   readonly key: Key;
   readonly write: ClientWrite;
@@ -82,10 +86,10 @@ interface Put {
   readonly refusedBy: { readonly node: NodeId; readonly why: NoRoom | undefined }[];
   /** All nodes that were sent the write. */
   readonly asked: NodeId[];
+  /** The key's record with the new version; undefined while minting. */
   set: DvvSet | undefined;
   /** Undefined until the write is minted, or if this node had already stored the operation. */
   dot: Dot | undefined;
-  answered: boolean;
 }
 
 export class PutCoordinator {
@@ -164,6 +168,7 @@ export class PutCoordinator {
     const others = list.counted.filter((node) => node !== self);
     const last = others.filter((node) => this.#env.reachable(node)).at(-1) ?? others.at(-1) ?? self;
     const put: Put = {
+      state: "minting",
       request,
       key,
       write,
@@ -192,10 +197,9 @@ export class PutCoordinator {
       asked: [self],
       set: undefined,
       dot: undefined,
-      answered: false,
     };
     this.#puts.set(request, put);
-    this.#wake(put, put.deadline);
+    this.#setTimer(put, put.deadline);
     // PW cannot be met. Fail before anything is written, so that no version is left behind that the client does not
     // know of.
     if (list.counted.filter((node) => list.owners.includes(node) && this.#env.reachable(node)).length < owners) {
@@ -222,7 +226,7 @@ export class PutCoordinator {
       put.hintedFor.set(place, self);
       this.#env.note({ what: "stand-in", key });
     }
-    if (put.ownCopyFor !== undefined) this.#asked(put, put.ownCopyFor);
+    if (put.ownCopyFor !== undefined) this.#expectCopy(put, put.ownCopyFor);
     const durability = this.#durabilityOf(put, put.ownCopyFor ?? put.spareFor ?? self);
     const checksum = write.value === null ? 0 : crc32(write.value);
     this.#served(key);
@@ -235,7 +239,7 @@ export class PutCoordinator {
     if (put === undefined) return;
     switch (completion.kind) {
       case "minted":
-        assert(put.set === undefined, "a put was minted twice");
+        advance(put, "collecting");
         put.set = completion.set;
         put.dot = completion.dot;
         this.#replicate(put);
@@ -251,32 +255,34 @@ export class PutCoordinator {
         if (this.#env.listOf(put.key)?.owners.includes(this.#env.self) === true) put.owners.answer(this.#env.self);
         else put.owners.withdraw(this.#env.self);
         if (put.ownCopyFor === this.#env.self && !this.#env.mayAnswer(put.key)) put.early.add(this.#env.self);
-        this.#answered(put, this.#env.self, put.ownCopyFor, completion.durability);
+        this.#onAcknowledged(put, this.#env.self, put.ownCopyFor, completion.durability);
         break;
       case "refused":
         if (completion.refusal === "storage") put.refusedBy.push({ node: this.#env.self, why: completion.noRoom });
         put.ownInFlight = false;
         put.spareFor = undefined;
         put.owners.withdraw(this.#env.self);
-        if (put.ownCopyFor !== undefined && !this.#asksFor(put, put.ownCopyFor)) this.#refuse(put, put.ownCopyFor);
-        if (put.set === undefined) {
-          const isFinal = put.write.lendAbove !== undefined && put.write.omittedChecksum === undefined;
-          const failure: RequestFailure =
-            completion.refusal === "too-many-siblings"
-              ? { code: "too-many-siblings", siblings: completion.siblings, ...(isFinal && { isFinal }) }
-              : completion.refusal === "operation-reused"
-                ? { code: "operation-reused" }
-                : completion.refusal === "too-old"
-                  ? { code: "too-old", generation: horizonOf(this.#env.ring?.view)?.generation }
-                  : unwritten(completion.refusal === "moved" ? "not-ready" : "storage", put.write);
-          this.#fail(put, failure);
-        } else this.#evaluate(put);
+        if (put.ownCopyFor !== undefined && !this.#awaitsCopy(put, put.ownCopyFor))
+          this.#giveUpCopy(put, put.ownCopyFor);
+        if (put.state === "minting") this.#fail(put, this.#failureOf(completion, put.write));
+        else this.#evaluate(put);
         break;
       case "read":
         break;
       default:
         unreachable(completion);
     }
+  }
+
+  /** Translates the local replica's refusal to mint a write into the client's error. Nothing has been written. */
+  #failureOf({ refusal, siblings }: Extract<Completion, { kind: "refused" }>, write: ClientWrite): RequestFailure {
+    if (refusal === "operation-reused") return { code: refusal };
+    if (refusal === "too-old") return { code: refusal, generation: horizonOf(this.#env.ring?.view)?.generation };
+    if (refusal !== "too-many-siblings")
+      return failureBeforeMinting(refusal === "moved" ? "not-ready" : "storage", write);
+    // No other coordinator was sent this put, so none can still accept it (`sole-attempts.ts`).
+    const isFinal = write.lendAbove !== undefined && write.omittedChecksum === undefined;
+    return { code: refusal, siblings, ...(isFinal && { isFinal }) };
   }
 
   onReply(from: NodeId, { request, outcome, owner, durability, counted, noRoom }: ReplicaPutReply): void {
@@ -296,8 +302,8 @@ export class PutCoordinator {
       if (outcome === "hinted") put.hintedFor.set(sent.owner, from);
       if (owner && put.storedBy.has(from)) put.owners.answer(from);
       else if (sent.owner === from) put.owners.withdraw(from);
-      this.#answered(put, from, sent.owner, durability);
-    } else this.#refused(put, request);
+      this.#onAcknowledged(put, from, sent.owner, durability);
+    } else this.#onRefused(put, request);
   }
 
   /** The link to the peer is lost, so its outstanding replies will not arrive. */
@@ -309,7 +315,7 @@ export class PutCoordinator {
         // A peer that still has a route gets the write again, because no fallback can replace an owner for `pw`.
         if (this.#env.reachable(node) && this.#send(put, node, owner, node === owner ? undefined : owner))
           this.#forgetSent(put, request);
-        else this.#refused(put, request);
+        else this.#onRefused(put, request);
       }
   }
 
@@ -329,13 +335,13 @@ export class PutCoordinator {
     const { now } = this.#env;
     for (const put of this.#puts.values()) {
       if (![...put.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
-      put.deadline = (put.answered ? undefined : this.#clients.onProgress(put.request)) ?? this.#renewed(put);
-      if (put.timer?.name === "put-timeout") this.#wake(put, put.deadline);
+      put.deadline = (isAwaited(put) ? this.#clients.onProgress(put.request) : undefined) ?? this.#renewedDeadline(put);
+      if (put.timer?.name === "put-timeout") this.#setTimer(put, put.deadline);
     }
   }
 
   /** The deadline of a put that no client waits for. Ending it would leave a hint, and send the record twice. */
-  #renewed({ deadline, startedAt }: Put): Millis {
+  #renewedDeadline({ deadline, startedAt }: Put): Millis {
     return Math.max(deadline, Math.min(this.#env.now + this.#env.config.requestTimeoutMs, startedAt + BACKLOG_MS_MAX));
   }
 
@@ -346,11 +352,13 @@ export class PutCoordinator {
     return false;
   }
 
+  /** Acknowledgements are late. Each silent owner gets a fallback, unless there is a reason to keep waiting for it. */
   onSlow(request: RequestId): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
     const { now, config } = this.#env;
-    const isUrgent = !put.answered && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
+    // After half of the timeout, a fallback that is asked any later might not answer in time.
+    const isUrgent = isAwaited(put) && now + config.slowReplyMs > (put.startedAt + put.deadline) / 2;
     // A burst hits all disks at once, so a slow local disk reveals it before any late reply from a peer does.
     const isLateHere = put.ownInFlight || this.#busy.has(this.#env.self, this.#env.now);
     const isBurst = isLateHere && isOverload(this.size, put.counted.size) && (!isUrgent || put.answeredBy.size === 0);
@@ -362,29 +370,29 @@ export class PutCoordinator {
       else this.#askFallback(put, owner);
     // The member that was to flush its copy is late, so this node flushes its own copy instead.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
-    this.#wake(put, againAt);
+    this.#setTimer(put, againAt);
     this.#evaluate(put);
   }
 
   onTimeout(request: RequestId): void {
     const put = this.#puts.get(request);
     if (put === undefined) return;
-    if (!put.answered && this.#isInTransit(put)) this.#outlastClient(put);
-    else if (!put.answered) this.#fail(put, { code: "quorum" });
+    if (isAwaited(put) && this.#isInTransit(put)) this.#answerAndKeepSending(put);
+    else if (isAwaited(put)) this.#fail(put, { code: "quorum" });
     else this.#end(put);
   }
 
   /** The client's own time limit has passed, but the record is still being sent. */
-  #outlastClient(put: Put): void {
+  #answerAndKeepSending(put: Put): void {
     const report = { ...this.#report(put), ...this.#shortfall(put) };
-    put.answered = true;
-    put.deadline = this.#renewed(put);
-    this.#wake(put, put.deadline);
+    advance(put, "answered");
+    put.deadline = this.#renewedDeadline(put);
+    this.#setTimer(put, put.deadline);
     this.#clients.onAnswer(put.request, { outcome: "failed", failure: { code: "quorum" }, report });
   }
 
   /** Sets the put's only timer: a check for slow owners at `at`, or the timeout if that comes first. */
-  #wake(put: Put, at: Millis): void {
+  #setTimer(put: Put, at: Millis): void {
     const kind = at < put.deadline ? "put-slow" : "put-timeout";
     put.timer = this.#env.timers.replace(put.timer, kind, put.request, Math.min(at, put.deadline));
   }
@@ -399,6 +407,9 @@ export class PutCoordinator {
     return isUrgent ? isBusy && isLoad : isBusy || isLoad;
   }
 
+  /**
+   * Sends the minted record to the other quorum members, to fallbacks for those that are down, and to joining owners.
+   */
   #replicate(put: Put): void {
     const list = this.#env.listOf(put.key);
     if (list === undefined) return;
@@ -408,7 +419,7 @@ export class PutCoordinator {
     for (const node of put.counted) {
       if (node === this.#env.self) continue;
       if (this.#send(put, node, node, undefined)) {
-        this.#asked(put, node);
+        this.#expectCopy(put, node);
         if (list.owners.includes(node)) put.owners.ask(node);
         if (isInTransit(this.#env, node, -Infinity)) continue;
         if (this.#env.slow(node) && !this.#waitsFor(node, !this.#hasPromptQuorum(put))) {
@@ -427,7 +438,7 @@ export class PutCoordinator {
     const delayMs = this.#hedging.delayMs("replica-put", slowReplyMs, 2 * slowReplyMs, slowReplyMs);
     // A link needs some time to report that a large record is on its way.
     const reportMs = recordBytes(put.set!) > BULK_ABOVE_BYTES ? 2 * PROGRESS_EVERY_MS : 0;
-    this.#wake(put, this.#env.now + delayMs + reportMs);
+    this.#setTimer(put, this.#env.now + delayMs + reportMs);
     this.#evaluate(put);
   }
 
@@ -441,12 +452,12 @@ export class PutCoordinator {
     for (const node of more) put.counted.add(node);
     put.tally.raise(put.neededOf(put.counted.size));
     for (const node of more) {
-      this.#asked(put, node);
+      this.#expectCopy(put, node);
       const stored = put.storedBy.get(node);
-      if (stored !== undefined) this.#count(put, node, node, stored);
-      else if (this.#asksFor(put, node) || this.#send(put, node, node, undefined)) put.owners.ask(node);
+      if (stored !== undefined) this.#countCopy(put, node, node, stored);
+      else if (this.#awaitsCopy(put, node) || this.#send(put, node, node, undefined)) put.owners.ask(node);
       else {
-        this.#refuse(put, node);
+        this.#giveUpCopy(put, node);
         this.#ensureHint(put, node);
       }
     }
@@ -466,14 +477,14 @@ export class PutCoordinator {
     if (put.spareFor === owner) {
       put.spareFor = undefined;
       put.ownCopyFor = owner;
-      this.#asked(put, owner);
-      if (put.ownDurability !== undefined) this.#count(put, this.#env.self, owner, put.ownDurability);
+      this.#expectCopy(put, owner);
+      if (put.ownDurability !== undefined) this.#countCopy(put, this.#env.self, owner, put.ownDurability);
     }
     if (put.set === undefined || !lacksHint(put, owner)) return;
     for (const node of this.#env.listOf(put.key)?.fallbacks ?? []) {
       if (put.asked.includes(node) || !this.#env.reachable(node)) continue;
       if (!this.#send(put, node, owner, owner)) continue;
-      this.#asked(put, owner);
+      this.#expectCopy(put, owner);
       put.hintedFor.set(owner, node);
       return;
     }
@@ -492,38 +503,39 @@ export class PutCoordinator {
     return put.buffered ? "buffered" : "relaxed";
   }
 
-  #asked(put: Put, owner: NodeId): void {
+  /** Records that a copy for `owner` has been requested, from the owner or from a fallback. */
+  #expectCopy(put: Put, owner: NodeId): void {
     put.tally.ask(owner);
     put.strict.ask(owner);
   }
 
-  #refuse(put: Put, owner: NodeId): void {
+  #giveUpCopy(put: Put, owner: NodeId): void {
     put.tally.refuse(owner);
     put.strict.refuse(owner);
   }
 
-  #answered(put: Put, node: NodeId, owner: NodeId | undefined, durability: Durability): void {
-    if (owner !== undefined && put.counted.has(owner)) this.#count(put, node, owner, durability);
+  #onAcknowledged(put: Put, node: NodeId, owner: NodeId | undefined, durability: Durability): void {
+    if (owner !== undefined && put.counted.has(owner)) this.#countCopy(put, node, owner, durability);
     this.#evaluate(put);
   }
 
   /** Counts a copy at `node` for `owner`. A node counts once, even if it is the fallback for several owners. */
-  #count(put: Put, node: NodeId, owner: NodeId, durability: Durability): void {
+  #countCopy(put: Put, node: NodeId, owner: NodeId, durability: Durability): void {
     if (!put.answeredBy.has(node)) {
       put.answeredBy.add(node);
       put.tally.answer(owner);
       if (durability === "strict") put.strict.answer(owner);
-      else if (!this.#asksFor(put, owner)) put.strict.refuse(owner);
+      else if (!this.#awaitsCopy(put, owner)) put.strict.refuse(owner);
       if (durability === "buffered") put.inMemory++;
-    } else if (!this.#asksFor(put, owner)) this.#refuse(put, owner);
+    } else if (!this.#awaitsCopy(put, owner)) this.#giveUpCopy(put, owner);
   }
 
-  #refused(put: Put, request: RequestId): void {
+  #onRefused(put: Put, request: RequestId): void {
     const sent = put.sent.get(request);
     if (sent === undefined) return;
     this.#forgetSent(put, request);
     const { node, owner } = sent;
-    if (!this.#asksFor(put, owner)) this.#refuse(put, owner);
+    if (!this.#awaitsCopy(put, owner)) this.#giveUpCopy(put, owner);
     if (node === owner) put.owners.withdraw(owner);
     if (put.hintedFor.get(owner) === node) put.hintedFor.delete(owner);
     this.#ensureHint(put, owner);
@@ -531,7 +543,7 @@ export class PutCoordinator {
   }
 
   /** Whether a node may still acknowledge the copy of `owner`. */
-  #asksFor(put: Put, owner: NodeId): boolean {
+  #awaitsCopy(put: Put, owner: NodeId): boolean {
     for (const sent of put.sent.values()) if (sent.owner === owner) return true;
     return put.ownInFlight && put.ownCopyFor === owner;
   }
@@ -561,14 +573,16 @@ export class PutCoordinator {
     return true;
   }
 
+  /** Takes the transition that the acknowledgements so far allow, if any. Every change of a tally ends here. */
   #evaluate(put: Put): void {
-    if (put.set === undefined || this.#puts.get(put.request) !== put) return;
-    if (!put.answered && put.tally.outcome() === "unreachable") put.tally.lower(Math.min(put.w, put.counted.size));
+    if (put.set === undefined || put.state === "done") return;
+    // The quorum may have been raised while owners change. If too few nodes are left for that, W copies are enough.
+    if (isAwaited(put) && put.tally.outcome() === "unreachable") put.tally.lower(Math.min(put.w, put.counted.size));
     const outcome = bothOf(bothOf(this.#outcomeOf(put), put.owners.outcome()), put.strict.outcome());
-    if (!put.answered) {
+    if (isAwaited(put)) {
       if (outcome === "met" && !this.#awaitsOtherDevice(put)) {
         assert(put.answeredBy.size >= Math.min(put.w, put.counted.size), "a put succeeded on fewer than W nodes");
-        put.answered = true;
+        advance(put, "answered");
         const clock = contextAfter(put.write, put.set, put.dot);
         const siblings = put.set.siblings.length;
         this.#clients.onAnswer(put.request, { outcome: "put", clock, siblings, report: this.#report(put) });
@@ -578,7 +592,7 @@ export class PutCoordinator {
         return;
       }
     }
-    if (put.answered && put.tally.complete()) this.#end(put);
+    if (put.state === "answered" && put.tally.complete()) this.#end(put);
   }
 
   /** See `ClientWrite.spansDevices`. A larger W would also wait for a tab that has frozen. */
@@ -607,15 +621,15 @@ export class PutCoordinator {
    */
   #fail(put: Put, failure: RequestFailure): void {
     const shortfall = this.#shortfall(put);
-    const { answered } = put;
-    put.answered = true;
+    const wasAwaited = isAwaited(put);
     this.#end(put);
     const report = { ...this.#report(put), ...shortfall };
-    if (!answered) this.#clients.onAnswer(put.request, { outcome: "failed", failure, report });
+    if (wasAwaited) this.#clients.onAnswer(put.request, { outcome: "failed", failure, report });
   }
 
   /** Keeps hints for the members that did not reply, so that they get the write even if the key is never read. */
   #end(put: Put): void {
+    advance(put, "done");
     if (put.set !== undefined)
       for (const node of put.counted) {
         if (node === this.#env.self || put.answeredBy.has(node) || put.hintedFor.has(node)) continue;

@@ -23,8 +23,8 @@ export function asRepeat(what: ForwardedRequest): ForwardedRequest {
   return { ...what, write: { ...what.write, lendAbove: undefined } };
 }
 
-/** A coordinator's failure before it has minted the write. */
-export function unwritten(code: "not-ready" | "storage", write: ClientWrite | undefined): RequestFailure {
+/** A coordinator's failure before it has minted the write. For a sole attempt, it proves that nothing was written. */
+export function failureBeforeMinting(code: "not-ready" | "storage", write: ClientWrite | undefined): RequestFailure {
   return write?.lendAbove === undefined ? { code } : { code, isFinal: true };
 }
 

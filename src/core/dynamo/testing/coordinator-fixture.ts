@@ -5,7 +5,7 @@
 
 import { partitionOf, positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY, update } from "../replica/dvvset.ts";
-import type { KnownVersion } from "../replica/replica.ts";
+import type { KnownVersion } from "../replica/key-cache.ts";
 import { WriteAges } from "../replica/write-ages.ts";
 import { Forwarding } from "../requests/forwarding.ts";
 import type { ForwardedRequest, ForwardingPlan } from "../requests/forwarded-request.ts";

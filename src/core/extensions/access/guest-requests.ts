@@ -20,6 +20,7 @@ import { BLANK } from "../../../base/blank.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { InFlightMap } from "../../../base/in-flight-map.ts";
 import { lackingHolders } from "../follow/follow-sources.ts";
+import { handlesLargeValues } from "../../dynamo/load/silence.ts";
 import { bucketOf } from "../../dynamo/membership/buckets.ts";
 import { soleServerQuorum } from "../../dynamo/membership/sole-server.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
@@ -329,7 +330,7 @@ export class GuestRequests {
 
   /** A dot with which the write would be admitted. Undefined if there is none, or the guest's build cannot use it. */
   #loanFor({ from, asked, found }: Request, write: ClientWrite): Dot | undefined {
-    if (!this.#env.reads(from, "still-working")) return undefined;
+    if (!handlesLargeValues(this.#env, from)) return undefined;
     const dot = this.#lent.lendToGuest(asked.key, found, write);
     return overfillsClock(dot, found) ? undefined : dot;
   }

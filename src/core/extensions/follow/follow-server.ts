@@ -8,6 +8,7 @@
  * Limits: PAGES_MAX concurrent pages, plus `followedMax` for single keys; LEASES_FACTOR × `followedMax` leases.
  */
 
+import { handlesLargeValues } from "../../dynamo/load/silence.ts";
 import type { HintIndex } from "../../dynamo/handoff/hint-index.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, Partition } from "../../dynamo/protocol/identifiers.ts";
@@ -267,7 +268,7 @@ export class FollowServer {
    * record. Puts that began after the lease do not count, or a steady writer would never send the page.
    */
   #repeatsPut(to: NodeId, asked: FollowRequest, { records }: PageRecords): boolean {
-    if (asked.since !== undefined || asked.after !== "" || !this.#env.reads(to, "still-working")) return false;
+    if (asked.since !== undefined || asked.after !== "" || !handlesLargeValues(this.#env, to)) return false;
     const begunAt = this.#leasesOf(to).begunAt(to, asked);
     return records.some(
       ({ key, set }) => recordBytes(set) > ANNOUNCED_BYTES_MAX && this.#node.isSending(key, to, begunAt),

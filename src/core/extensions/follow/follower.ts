@@ -19,7 +19,7 @@
 import { BLANK } from "../../../base/blank.ts";
 import { isGuestId } from "../../dynamo/protocol/person.ts";
 import { type Generation, floorOf } from "../../dynamo/horizon/horizon.ts";
-import { isInTransit } from "../../dynamo/load/silence.ts";
+import { isInTransit, handlesLargeValues } from "../../dynamo/load/silence.ts";
 import { presentMembers } from "../../dynamo/membership/membership.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/protocol/identifiers.ts";
@@ -219,7 +219,7 @@ export class Follower {
     const relays = new Set(this.#index.containing(key).flatMap(({ sources }) => [...sources.keys()]));
     const version = relays.size === 0 ? undefined : this.#written.add(key, write);
     if (version === undefined) return;
-    for (const node of relays) if (this.#env.reads(node, "still-working")) this.#env.send(node, version, "foreground");
+    for (const node of relays) if (handlesLargeValues(this.#env, node)) this.#env.send(node, version, "foreground");
   }
 
   onPeerUp(peer: NodeId): void {
@@ -533,7 +533,7 @@ export class Follower {
 
   /** Protocol 5 added both `still-working` and known ranges. */
   #comparesRanges(node: NodeId): boolean {
-    return node !== this.#env.self && this.#env.reads(node, "still-working");
+    return node !== this.#env.self && handlesLargeValues(this.#env, node);
   }
 
   /** The records that the source probably has too. A relay has the whole window, and a member its own partitions. */
