@@ -297,7 +297,8 @@ export class NodeParts {
       own: {
         withheldAt: () => (holdsAll() ? this.followServer.withheldAt : undefined),
         stored: (key) => {
-          const [digest, cached] = [this.writeLog.digestOf(this.#partitionOf(key), key), this.replica.peek(key)];
+          const digest = this.writeLog.digestOf(this.#partitionOf(key), key);
+          const cached = this.replica.peek(key);
           return { digest, set: cached?.digest === digest ? cached?.set : undefined };
         },
       },

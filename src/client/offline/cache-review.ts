@@ -56,7 +56,8 @@ export class CacheReview {
     const isDue = (key: Key) => cache.isOutdated(key) && outbox.rowsOf(key).length === 0;
     for (const key of [...cache.keys()]) {
       if (!isDue(key)) continue;
-      const [before, { generation }] = [cache.get(key), stamps];
+      const before = cache.get(key);
+      const { generation } = stamps;
       const set = await this.#read(key);
       if (set !== undefined && isDue(key) && cache.get(key) === before)
         cache.review(key, isDeleted(set) ? EMPTY : set, generation);
@@ -81,7 +82,8 @@ export class CacheReview {
 
   /** Undefined unless nodes that know the key's past have replied. A key that the role excludes reads as empty. */
   async #read(key: Key): Promise<DvvSet | undefined> {
-    const [host, device] = [this.#host, this.#device];
+    const host = this.#host;
+    const device = this.#device;
     const { contact, stamps } = device;
     const canAsk = () => device.isOpen && !device.receipts.isCheckDue && contact.canReview && contact.knowsPast(key);
     if (canAsk()) await pause(host, this.#pauseMs, host.closed);

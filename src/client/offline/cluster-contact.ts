@@ -194,7 +194,8 @@ export class ClusterContact {
    * so the request itself must enforce that: it is pinned to the server, or goes by `key-reservations.ts`.
    */
   arbiterElsewhere(key: Key): { readonly node: NodeId } & Pick<ClientWrite, "isPinned" | "needsOtherDevice"> {
-    const [{ links }, arbiter] = [this, this.arbiterOf(key)];
+    const { links } = this;
+    const arbiter = this.arbiterOf(key);
     if (arbiter.isPinned || (this.isLight && links.membersHere === 0)) return arbiter;
     // The link to the server has broken since the decision. The request fails, and the sender decides again.
     if (links.facts!.servers === 1 && links.count() === "settling") return { node: this.servers[0]!, isPinned: true };

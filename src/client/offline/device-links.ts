@@ -57,7 +57,8 @@ export class DeviceLinks {
    */
   watch(): void {
     this.stop();
-    const [before, { servers, lacksLinks }] = [this.count(), this.facts!];
+    const before = this.count();
+    const { servers, lacksLinks } = this.facts!;
     const mayBeAlone = before === "offline" && servers === 0 && (lacksLinks || this.#desertedAt !== undefined);
     if (!mayBeAlone && before !== "settling" && before !== "returning") return;
     const review = () => (this.contact === before ? this.watch() : this.#host.statusChanged());
@@ -84,7 +85,8 @@ export class DeviceLinks {
 
   /** A keeping server counts as another device even for its own calls, because its disk is what the others rely on. */
   isHere(node: NodeId): boolean {
-    const [{ view }, { zone, browserZone }] = [this.#host.driver(), this.#host.parts()];
+    const { view } = this.#host.driver();
+    const { zone, browserZone } = this.#host.parts();
     const member = view && memberOf(view, node);
     return (
       member !== undefined && !isKeeper(member) && member.zone === (browserZone?.(this.#host.statusChanged) ?? zone)
@@ -93,7 +95,8 @@ export class DeviceLinks {
 
   /** Gathers the facts again. */
   count(): Contact {
-    const [{ view }, { clock, light }] = [this.#host.driver(), this.#host.parts()];
+    const { view } = this.#host.driver();
+    const { clock, light } = this.#host.parts();
     const now = clock.now();
     // Any key's preference list names all nodes that store data.
     const nodes = this.#store.preferenceList("any").flatMap(({ node, reachable }) => (reachable ? node : []));

@@ -32,7 +32,8 @@ export class DeviceReads {
 
   /** `needsValue` means that the caller acts on the value, so a key unknown to the device is worth a longer wait. */
   async get(key: Key, given: ReadOptions, needsValue: boolean): Promise<Looked> {
-    const [host, device] = [this.#host, this.#device];
+    const host = this.#host;
+    const device = this.#device;
     const options = { ...given, endsAt: endOf(host, given) };
     const got = await this.#get(key, options, needsValue);
     if (!needsValue || got.reached || got.siblings.length > 0 || device.firstLinkMs === 0) return got;
@@ -43,9 +44,11 @@ export class DeviceReads {
   }
 
   async #get(key: Key, options: ReadOptions & { readonly endsAt: Deadline }, needsValue: boolean): Promise<Looked> {
-    const [host, device] = [this.#host, this.#device];
+    const host = this.#host;
+    const device = this.#device;
     if (device.cache.unread.has(key)) await device.loading(key, true);
-    const [since, waiting] = [device.cache.tick, this.#drafts.of(key)];
+    const since = device.cache.tick;
+    const waiting = this.#drafts.of(key);
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);
     if (!device.serves(key, options)) {
       const got = await keptGet(host, key, options);

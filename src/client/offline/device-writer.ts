@@ -129,7 +129,9 @@ export class DeviceWriter {
   }
 
   async #commit(): Promise<void> {
-    const [disk, changes, isStrict] = [this.#disk, this.#take(), this.#isStrict];
+    const disk = this.#disk;
+    const changes = this.#take();
+    const isStrict = this.#isStrict;
     this.#next = undefined;
     this.#isStrict = false;
     if (disk === undefined) throw new LostDatabaseError("the database is closed or was deleted");

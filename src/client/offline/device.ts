@@ -322,7 +322,8 @@ export class Device {
     if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0)
       return { set: received, isLocal: false, stored: received, isCached: false };
     // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
-    const [cached, isOutdated] = [pruned(cache.get(key), floor), cache.isOutdated(key)];
+    const cached = pruned(cache.get(key), floor);
+    const isOutdated = cache.isOutdated(key);
     const isNewer = since !== undefined && !isOutdated && cache.isConfirmedSince(key, since);
     const isOmitted = isListed && contact.isLight && received === EMPTY && isDeleted(cached) && !isOutdated;
     const mayBeLost = !isOutdated && this.#mayBeLost(key, received, cached);
@@ -498,7 +499,8 @@ export class Device {
   /** Keeps a receipt of the write once it is acknowledged. */
   keepReceipt(key: Key, write: ClientWrite, sending: Promise<Pick<DvvSet, "clock">>): void {
     if (!this.contact.isLight || write.siblingsMax === 0) return;
-    const [row, since] = [this.outbox.named(key, write.operation), write.since ?? this.stamps.generation];
+    const row = this.outbox.named(key, write.operation);
+    const since = write.since ?? this.stamps.generation;
     sending.then(
       ({ clock }) => this.receipts.add(key, { ...BLANK, ...write, since }, clock, row),
       () => undefined,

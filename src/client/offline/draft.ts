@@ -158,7 +158,8 @@ export class Draft {
 
   /** The entry of the planned write, as long as the outbox has it. */
   get row(): Row | undefined {
-    const [outbox, operation] = [this.#outbox, this.plan?.operation];
+    const outbox = this.#outbox;
+    const operation = this.plan?.operation;
     // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
     if (this.#row?.operation === operation && outbox.holds.isOwn(this.#row!)) return this.#row;
     return (this.#row = operation && outbox.find(this.key, operation));

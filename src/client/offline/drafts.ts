@@ -105,7 +105,8 @@ export class Drafts {
   end(draft: Draft): void {
     if (draft.state === "ended") return;
     const { key, row, displaced } = draft;
-    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)!];
+    const { outbox } = this.#device;
+    const chain = this.#chains.get(key)!;
     draft.become("ended");
     chain.drafts = chain.drafts.filter((other) => other !== draft);
     if (chain.drafts.length === 0) this.#chains.delete(key);
@@ -121,7 +122,8 @@ export class Drafts {
   /** Leaves the write in the outbox, and resolves when the disk has it. The tab holds what it may compute again. */
   async queue(draft: Draft): Promise<void> {
     const { outbox, stamps } = this.#device;
-    const [{ key }, row] = [draft, draft.row!];
+    const { key } = draft;
+    const row = draft.row!;
     const wasSent = draft.state === "sent" || stamps.isInDoubt(key, row.operation) || draft.displaced !== undefined;
     // The entry stands for those that it includes, so it has to report their removals too.
     const removes = outbox.rowsOf(key).some((old) => old.clearsUntil !== undefined && includes(row, old));
@@ -172,7 +174,8 @@ export class Drafts {
 
   /** Plans the key's writes again on what the device knows now. A write whose base is unchanged stays as it is. */
   rebase(key: Key, read?: Read, isOffline = false): void {
-    const [{ outbox }, chain] = [this.#device, this.#chains.get(key)];
+    const { outbox } = this.#device;
+    const chain = this.#chains.get(key);
     if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
     this.#learn(key, chain, read);
     outbox.together(() => {
@@ -248,7 +251,8 @@ export class Drafts {
     // A higher counter may belong to the second result of an earlier draft, which lacks this draft's change.
     const doubt = draft.doubts.findLast(({ dot }) => counterOf(clock, dot.actor) === dot.counter);
     if (doubt === undefined || draft.isTaken) return false;
-    const [{ outbox }, former] = [this.#device, draft.row];
+    const { outbox } = this.#device;
+    const former = draft.row;
     const row = { ...doubt.row, order: draft.order };
     if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued", heldUntil: undefined });
     else outbox.hold({ ...row, state: "draft", heldUntil: this.#host.wall() + HELD_MS_MAX }, former);
@@ -320,7 +324,8 @@ export class Drafts {
 
   /** Gives the draft an entry for this plan. Returns false if it needs none. */
   #apply(draft: Draft, base: Base, { value, options }: NonNullable<ReturnType<Planner>>): boolean {
-    const [device, { outbox, stamps }] = [this.#device, this.#device];
+    const device = this.#device;
+    const { outbox, stamps } = this.#device;
     const { key, order, terms, row: former } = draft;
     const { expiresMs, conditions = {}, laterThan = 0, ...rest } = options;
     if (draft.base === undefined && !device.serves(key, options)) return false;
@@ -376,7 +381,8 @@ export class Drafts {
 
   /** Makes a write replace more versions, and with it the later puts that replace it. */
   #widen(draft: Draft, clock: Clock, conditions?: Conditions): void {
-    const [{ outbox }, { row }] = [this.#device, draft];
+    const { outbox } = this.#device;
+    const { row } = draft;
     if (row === undefined || draft.isTaken) return;
     const { guess, clearsUntil } = row.state === "draft" ? (conditions ?? row) : row;
     const others = clock.filter(({ actor }) => actor !== row.write!.actor);

@@ -24,7 +24,8 @@ export async function cutFile(files: DeviceFiles, file: DeviceFile, row: Row): P
     const reading = blob.slice(index * chunkBytes, (index + 1) * chunkBytes).arrayBuffer();
     const data = await reading.catch(() => undefined);
     if (data === undefined) return undefined;
-    const [hash, chunk] = [await hashOf(data), new Uint8Array(HASH_BYTES + data.byteLength)];
+    const hash = await hashOf(data);
+    const chunk = new Uint8Array(HASH_BYTES + data.byteLength);
     hashes.set(hash, index * HASH_BYTES);
     chunk.set(hash);
     chunk.set(new Uint8Array(data), HASH_BYTES);

@@ -135,7 +135,8 @@ export class FileDelivery {
 
   /** Counts a file in `unspread` until its chunks have left a member that has no device disk, and so no outbox. */
   async countUntilSent({ prefix, count }: DeviceFile): Promise<void> {
-    const [host, release] = [this.#host, this.device.outbox.countCall()];
+    const host = this.#host;
+    const release = this.device.outbox.countCall();
     for (let index = 0; index < count && !host.closed.aborted;) {
       const key = `${prefix}${index}` as Key;
       const w = this.#writersNow(key);
@@ -179,7 +180,8 @@ export class FileDelivery {
     const { contact } = this.device;
     // The request then fails with the reason.
     if (this.#host.guest()?.outbox.hasEnded) return 1;
-    const [least, reachable] = [this.needsOtherNode ? 2 : 1, contact.count()];
+    const least = this.needsOtherNode ? 2 : 1;
+    const reachable = contact.count();
     if (reachable < least || (least > 1 && contact.state === "offline")) return undefined;
     // A light client's member may reach nodes that the client has no link to.
     const possible = contact.isLight && !hasFailed ? Math.max(reachable, contact.presentHolders) : reachable;
@@ -213,7 +215,9 @@ export class FileDelivery {
   }
 
   async #resume(row: Row): Promise<void> {
-    const [host, { files }, file] = [this.#host, this.device, { ...row.file!, key: row.key }];
+    const host = this.#host;
+    const { files } = this.device;
+    const file = { ...row.file!, key: row.key };
     let waitMs = RETRY_MS;
     this.#resuming.add(file.prefix);
     try {

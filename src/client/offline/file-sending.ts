@@ -81,7 +81,8 @@ export class FileSending {
 
   /** The entry, unless a later write in flight has seen it. Under a new dot, the file would outlive that write. */
   get #changeable(): Row | undefined {
-    const [row, rows] = [this.#row, this.#device.outbox.rowsOf(this.file.key)];
+    const row = this.#row;
+    const rows = this.#device.outbox.rowsOf(this.file.key);
     return row && rows.some((other) => other !== row && covers(other.clock, dotOf(row))) ? undefined : row;
   }
 
@@ -212,7 +213,8 @@ export class FileSending {
   }
 
   #rowOf(value: Uint8Array, context: Clock): Row {
-    const [host, { key }] = [this.#host, this.file];
+    const host = this.#host;
+    const { key } = this.file;
     const options = { operation: host.newOperation(), policy: "siblings" } as const;
     return host.rowOf(key, { ...host.prepare(key, value, options, { at: host.wall() }).write, context });
   }
@@ -262,7 +264,8 @@ export class FileSending {
   }
 
   async #write(key: Key, value: Uint8Array, signal: AbortSignal | undefined): Promise<boolean> {
-    const [host, { actor, operation }] = [this.#host, this.#progress];
+    const host = this.#host;
+    const { actor, operation } = this.#progress;
     const { write } = host.prepare(key, value, { operation, policy: "siblings" }, { at: this.#row?.at ?? 0 });
     const send = async (w: number) =>
       outcomeOf(this.#device, key, await host.send(key, { ...write, actor, w }, timed(host)));

@@ -142,7 +142,8 @@ export class Lanes {
 
   onStatus(): void {
     const { contact, outbox } = this.#parts.device;
-    const [reachable, present] = [contact.links.reachable.size, contact.presentHolders];
+    const reachable = contact.links.reachable.size;
+    const present = contact.presentHolders;
     // A link may have gone and returned since the last status.
     const isSame = reachable === this.#reachable && contact.changedAt === this.#changedAt;
     if (isSame && present === this.#present && contact.state === this.#contact) return;
@@ -193,7 +194,9 @@ export class Lanes {
   }
 
   #review(lane: Lane): void {
-    const [host, { calls }, { key }] = [this.#host, this.#parts, lane];
+    const host = this.#host;
+    const { calls } = this.#parts;
+    const { key } = lane;
     if (lane.state === "sending") return;
     lane.cancelTimer?.();
     calls.endTaken(key);
@@ -214,7 +217,9 @@ export class Lanes {
   }
 
   #waitOf(lane: Lane): Millis {
-    const [host, { calls, batches, device }, { key, won }] = [this.#host, this.#parts, lane];
+    const host = this.#host;
+    const { calls, batches, device } = this.#parts;
+    const { key, won } = lane;
     const hasCalls = calls.of(key).length > 0;
     if (host.closed.aborted) return hasCalls ? 0 : Infinity;
     if (won !== undefined) {

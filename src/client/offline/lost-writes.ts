@@ -109,7 +109,8 @@ export class LostWrites {
     const saved = await receipts.read(key);
     const isReplaced = (old: Receipt) => saved.some((other) => other !== old && includes(other, old));
     const own = this.#earlier(saved).filter((receipt) => !isReplaced(receipt));
-    const [cached, tick] = [cache.isOutdated(key) ? EMPTY : cache.get(key), cache.tick];
+    const cached = cache.isOutdated(key) ? EMPTY : cache.get(key);
+    const tick = cache.tick;
     const got = own.length > 0 ? await this.#read(key) : undefined;
     const fates = own.map((receipt) => this.#fateOf(receipt, got?.set));
     const steps = fates.some((fate) => fate === "lost" || fate === "unknown") ? await receipts.read(key, STEP) : [];
@@ -164,7 +165,8 @@ export class LostWrites {
 
   async #bringBack(receipt: Receipt, real: DvvSet | undefined, fate: Fate, steps: readonly Receipt[]): Promise<void> {
     const { outbox } = this.#device;
-    const [{ key, value }, row] = [receipt, entryOf(receipt, real)];
+    const { key, value } = receipt;
+    const row = entryOf(receipt, real);
     const isDoubtful = fate === "unknown" && this.#mayBeForgotten(receipt);
     // The key has nothing left that this delete would remove.
     if (isDoubtful && value === null && real !== undefined) return;

@@ -480,7 +480,9 @@ export class Outbox {
 
   /** Adds or subtracts what the entry at this place contributes to the counts. */
   #tally(rows: readonly Row[], at: number, sign: number): void {
-    const [before, row, after] = [rows[at - 1], rows[at]!, rows[at + 1]];
+    const before = rows[at - 1];
+    const row = rows[at]!;
+    const after = rows[at + 1];
     this.#counted += sign * (countOf(before, row) + countOf(row, after) - countOf(before, after));
     if (isStored(row)) this.#stored += sign;
   }

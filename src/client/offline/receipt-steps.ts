@@ -16,7 +16,8 @@ const STEPS_MAX = 256;
 
 export function keepStep(receipts: Receipts, receipt: Receipt, checks: GuestTerms["checkReads"]): void {
   const { key, value, clock, actor, file } = receipt;
-  const [bucket, counter] = [composed(bucketIn(key)), counterOf(clock, actor)];
+  const bucket = composed(bucketIn(key));
+  const counter = counterOf(clock, actor);
   if (file !== undefined || !checks?.some(({ name, reads }) => name === bucket || reads.includes(bucket))) return;
   if (value !== null) return receipts.save({ ...receipt, step: counter === 1 ? 0 : 1 + (counter % STEPS_MAX) });
   // What the user has deleted must not stay on the device.

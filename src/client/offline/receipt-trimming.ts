@@ -12,7 +12,8 @@ const RECEIPTS_MS = 30 * 86_400_000;
 
 /** The cache must have been reviewed for `floor`, so that it shows which of the writes the cluster still has. */
 export async function trimReceipts({ receipts, cache }: Device, floor: Generation, wall: Millis): Promise<void> {
-  const [all, steps] = [await receipts.read(), await receipts.read(undefined, STEP)];
+  const all = await receipts.read();
+  const steps = await receipts.read(undefined, STEP);
   // Any of them may be the last copy of its write.
   if (receipts.isCheckDue) return;
   let bytes = 0;

@@ -153,7 +153,9 @@ export class Receipts {
 
   /** `stored` is the clock in the acknowledgement, and `row` the write's outbox entry, if it has one. */
   add(key: Key, write: ClientWrite & Pick<Receipt, "since">, stored: Clock, row: Row | undefined): void {
-    const [host, contact, { operation, at, value, since, context }] = [this.#host, this.#contact, write];
+    const host = this.#host;
+    const contact = this.#contact;
+    const { operation, at, value, since, context } = write;
     // The node has chosen the dot if the write names none, or if it had the operation under another one.
     const added = stored.filter((dot) => !covers(context, dot));
     const isOwn = ({ actor }: Dot) => added.length === 1 || actor.startsWith(write.actor ?? host.self());

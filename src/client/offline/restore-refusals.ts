@@ -15,7 +15,8 @@ export const followsRestore = ({ lost, refusal }: Row): boolean =>
  * others. Returns the last entries, each with its steps and itself, oldest first.
  */
 export function chainsOf(refused: Iterable<Row>): Map<Row, readonly Row[]> {
-  const [chains, open] = [new Map<Row, Row[]>(), new Map<string, Row[]>()];
+  const chains = new Map<Row, Row[]>();
+  const open = new Map<string, Row[]>();
   for (const row of [...refused].sort((a, b) => b.order - a.order)) {
     const mayBeStep = followsRestore(row) && row.file === undefined;
     const last = mayBeStep ? open.get(row.key)?.find((later) => includes(later, row)) : undefined;

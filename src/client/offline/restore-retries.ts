@@ -106,7 +106,8 @@ export class RestoreRetries {
     const due = [...outbox.refused].filter((row) => this.#isDue(row)).sort((a, b) => a.order - b.order);
     const stuck = new Set<string>();
     if (due.length === 0) return;
-    let [bytes, hasProgress] = [0, false];
+    let bytes = 0;
+    let hasProgress = false;
     this.#isRunning = true;
     for (const row of due) {
       // After a refused step, only the last one has a chance, because it does not need the others.

@@ -55,7 +55,8 @@ export function scheduleReviews(host: ReportingHost, store: NodeHost, device: De
 
   let reviewed = 0;
   const review = async (): Promise<boolean> => {
-    const [{ floor }, code] = [stamps, await reviewCode()];
+    const { floor } = stamps;
+    const code = await reviewCode();
     if (floor > reviewed && !(await new code.CacheReview(host, store, device).run())) return false;
     if (receipts.isTrimDue || floor > (receipts.reviewed?.floor ?? Infinity))
       await code.trimReceipts(device, floor, host.wall());

@@ -84,7 +84,8 @@ export class RowRequests {
   }
 
   send({ rows, last, draft, departure }: Batch, attempt: Attempt): Promise<Acknowledged> {
-    const [host, { outbox, contact }] = [this.#host, this.#device];
+    const host = this.#host;
+    const { outbox, contact } = this.#device;
     const { key, operation, at, pw, dw, spared } = last;
     const { isConditional, isPatient, ...rest } = attempt;
     const plan = draft?.caller && draft.plan;
@@ -130,7 +131,9 @@ export class RowRequests {
     isQuorum = true,
   ): Kept<Acknowledged> {
     const { contact, outbox } = this.#device;
-    const [{ key, operation, at }, { value, context }, { answered }] = [sent, write, result.report];
+    const { key, operation, at } = sent;
+    const { value, context } = write;
+    const { answered } = result.report;
     const guest = this.#host.guest()?.outbox;
     // Members drop from a guest's context the dots that never left this device, but the write still replaces them here.
     const clock = joinClocks(result.clock, context);

@@ -83,7 +83,8 @@ export class SendOrder {
   }
 
   #findFirsts(): Map<string, number> {
-    const [{ outbox }, firsts] = [this.#device, new Map<string, number>()];
+    const { outbox } = this.#device;
+    const firsts = new Map<string, number>();
     for (const key of outbox.keys())
       for (const row of outbox.rowsOf(key)) {
         const bucket = this.#bucketOf(row);

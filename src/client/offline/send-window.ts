@@ -42,7 +42,9 @@ export class SendWindow<Item> {
 
   async #drain(): Promise<void> {
     const change = () => new Promise<void>((resolve) => (this.#wake = resolve));
-    let [running, bytes, started] = [0, 0, 0];
+    let running = 0;
+    let bytes = 0;
+    let started = 0;
     while (this.waiting.size > 0 || running > 0) {
       for (const item of this.waiting) {
         const pacer = started++ + this.waiting.size > UNPACED_MAX ? this.#host.guest()?.pacer : undefined;

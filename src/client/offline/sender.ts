@@ -123,7 +123,8 @@ export class Sender {
   }
 
   async #turn(lane: Lane): Promise<void> {
-    const [device, { key }] = [this.#device, lane];
+    const device = this.#device;
+    const { key } = lane;
     if (device.cache.unread.has(key)) await device.loading(key, true);
     if (this.calls.of(key).length > 0) await this.#awaitOthers(key);
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
@@ -146,7 +147,9 @@ export class Sender {
 
   /** Returns the batch to send. If the calls cannot get an answer now, ends their wait instead. */
   async #plan(lane: Lane): Promise<Batch | undefined> {
-    const [device, drafts, { key }] = [this.#device, this.#drafts, lane];
+    const device = this.#device;
+    const drafts = this.#drafts;
+    const { key } = lane;
     const { contact, stamps } = device;
     const isLive = this.#host.followed(key)?.isLive === true && !contact.missesServer;
     this.calls.endTaken(key);
@@ -191,7 +194,8 @@ export class Sender {
 
   /** The function of this update is about to be dropped, although devices that are closed may have a newer value. */
   async #lowerRank(batch: Batch): Promise<Batch> {
-    const [{ outbox }, { rows, draft }] = [this.#device, batch];
+    const { outbox } = this.#device;
+    const { rows, draft } = batch;
     const last = draft?.state === "sent" ? undefined : asSolitary(batch.last);
     if (last === undefined) return batch;
     if (draft !== undefined) draft.plan = { ...draft.plan!, operation: last.operation };
@@ -212,7 +216,8 @@ export class Sender {
   }
 
   #needsRead(lane: Lane, isLive: boolean): boolean {
-    const [{ outbox }, { key, rejected }] = [this.#device, lane];
+    const { outbox } = this.#device;
+    const { key, rejected } = lane;
     const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
     // A call that would write nothing, or has thrown, may only have an outdated value.
     if (drafts.length > 0 && drafts[0]!.plan === undefined) return true;
@@ -233,8 +238,10 @@ export class Sender {
 
   /** Reads the key, and brings its entries up to date. */
   async #read(key: Key, isPatient: boolean, readsAll = false): Promise<Read> {
-    const [device, drafts] = [this.#device, this.#drafts];
-    const [since, waiting] = [device.cache.tick, drafts.of(key)];
+    const device = this.#device;
+    const drafts = this.#drafts;
+    const since = device.cache.tick;
+    const waiting = drafts.of(key);
     const get = (quorum: ReadOptions | undefined) =>
       keptGet(this.#host, key, { ...this.#retriesOf(key), ...quorum }, !isPatient);
     let got = await get(readsAll ? device.contact.readersAsked(key, true) : undefined);
@@ -242,7 +249,8 @@ export class Sender {
     const larger =
       got.reached && !device.contact.speaksForCluster(got.report) && device.contact.readersAsked(key, false);
     if (larger) got = await get(larger);
-    const [{ set }, report] = [got, device.reportOf(key, got)];
+    const { set } = got;
+    const report = device.reportOf(key, got);
     const reached = got.reached && device.contact.speaksForCluster(report);
     const { stored } = device.over(key, set, isComplete({ reached, report }) ? since : undefined);
     const read = { stored, reached, report };
@@ -252,8 +260,12 @@ export class Sender {
   }
 
   async #send(lane: Lane, batch: Batch): Promise<void> {
-    const [host, device, { requests }] = [this.#host, this.#device, this];
-    const [{ outbox }, { key, request }, { last, draft }] = [device, lane, batch];
+    const host = this.#host;
+    const device = this.#device;
+    const { requests } = this;
+    const { outbox } = device;
+    const { key, request } = lane;
+    const { last, draft } = batch;
     assert(batch.departure !== "wait", "an entry is sent although it has to wait");
     lane.sending = last;
     if (last.write === undefined) return requests.confirm(last, request.signal).then(() => this.#batches.backOff(last));
@@ -302,7 +314,9 @@ export class Sender {
 
   /** `sent` is undefined if the turn has failed before it had a batch. */
   async #onFailure(lane: Lane, sent: Batch | undefined, error: unknown): Promise<void> {
-    const [host, { outbox }, { key }] = [this.#host, this.#device, lane];
+    const host = this.#host;
+    const { outbox } = this.#device;
+    const { key } = lane;
     this.calls.endTaken(key);
     const last = (sent ?? this.#batches.next(key, lane))?.last;
     const row = last && outbox.find(key, last.operation);
@@ -402,7 +416,8 @@ export class Sender {
   }
 
   async #awaitOthers(key: Key): Promise<void> {
-    const [host, device] = [this.#host, this.#device];
+    const host = this.#host;
+    const device = this.#device;
     if (device.contact.isCutOff) {
       const isGuess = ({ row }: Draft) => row === undefined || needsRead(row);
       const patienceMs = device.patienceMs(!this.calls.of(key).some(isGuess));

@@ -101,7 +101,8 @@ export class StaleRows {
   }
 
   #settleRow(row: Row, real: DvvSet, report: RequestReport | undefined): void {
-    const [outbox, wall] = [this.#outbox, this.#host.wall()];
+    const outbox = this.#outbox;
+    const wall = this.#host.wall();
     const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
     // An earlier attempt has arrived, so only its acknowledgement is missing.
     if (covers(real.clock, dotOf(row)))
@@ -113,7 +114,8 @@ export class StaleRows {
     if (!isConditional(row)) {
       const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
       const isLater = (one: Sibling) => {
-        const [datedAt, calledAt] = [writtenAt(report, one), row.clearsUntil!];
+        const datedAt = writtenAt(report, one);
+        const calledAt = row.clearsUntil!;
         // A call in the future shows that the clock has been set back, so nothing recent is known to precede it.
         return datedAt === undefined ? one.at > calledAt : datedAt >= calledAt || wall < calledAt;
       };

@@ -87,7 +87,8 @@ export class WaitingCalls {
    * would deliver a write that its caller was told had not happened.
    */
   withdraw(drafts: readonly Draft[]): Promise<void> | undefined {
-    const [host, device] = [this.#host, this.#device];
+    const host = this.#host;
+    const device = this.#device;
     // The write stays counted until the call ends, so that `unspread` does not report it as saved before its error.
     const uncount = drafts.some(({ row, wasWithdrawn }) => row?.state === "draft" || wasWithdrawn)
       ? device.outbox.countCall()
@@ -132,7 +133,9 @@ export class WaitingCalls {
   }
 
   async #release(draft: Draft, caller: Caller): Promise<void> {
-    const [host, { key }, row] = [this.#host, draft, draft.row!];
+    const host = this.#host;
+    const { key } = draft;
+    const row = draft.row!;
     const cached = this.#device.cache.get(key);
     const earlier = cached.siblings.find(({ operation }) => operation === row.operation);
     // If a node has this write under another dot, a second one could reappear after the first has been replaced.
@@ -155,7 +158,8 @@ export class WaitingCalls {
 
   /** A transaction reports no progress, so only its size can tell a slow disk from a stuck one. */
   async #saved(saving: Promise<void>, caller: Caller): Promise<void> {
-    const [host, endsAt] = [this.#host, endOf(this.#host, caller)];
+    const host = this.#host;
+    const endsAt = endOf(this.#host, caller);
     try {
       await within(host, endsAt, saving, "the device's disk", true);
     } catch (error) {

@@ -127,7 +127,8 @@ export class BucketLists<Value> {
     let values: readonly Value[] = NO_VALUES;
     const source: LiveSource<Value | undefined> = this.#source<Value | undefined>(undefined, () => {
       const show = (): void => {
-        const [shown, before] = [key.shown(), entry];
+        const shown = key.shown();
+        const before = entry;
         entry = shown && this.#liveEntry(shown);
         const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
         const hidden = shown && this.#behindDelete.get(shown);

@@ -63,7 +63,9 @@ export class BucketWrite<Value> {
 
   /** A bulk call passes the place that it has reserved in the key's queue. */
   async run(asked: WriteOptions, turn?: Turn): Promise<BucketPutResult> {
-    const [{ host }, { all, fresh }, call] = [this.#steps, this.#forms, this.#call];
+    const { host } = this.#steps;
+    const { all, fresh } = this.#forms;
+    const call = this.#call;
     const isFree =
       turn === undefined && all.length === 1 && this.#given.operation === undefined && !host.hasTurns(fresh);
     if (this.draft !== undefined && isFree) return host.sender.submit(this.draft, asked);
@@ -79,7 +81,8 @@ export class BucketWrite<Value> {
 
   /** Computes the write on the key's record, without sending it. Throws if the call is going to fail. */
   async readAhead(asked: WriteOptions, looked?: Looked): Promise<void> {
-    const [steps, { host }] = [this.#steps, this.#steps];
+    const steps = this.#steps;
+    const { host } = this.#steps;
     const address = await addressOf(steps, this.#forms, asked);
     const draft = this.#moveTo(address);
     const isFollowed = draft !== undefined && host.followed.recordOf(address)?.isLive === true;
@@ -93,7 +96,10 @@ export class BucketWrite<Value> {
   }
 
   async #start(asked: WriteOptions, isBulk: boolean, direct: DirectCall<Value> | undefined): Promise<Started> {
-    const [steps, { host }, call, forms] = [this.#steps, this.#steps, this.#call, this.#forms];
+    const steps = this.#steps;
+    const { host } = this.#steps;
+    const call = this.#call;
+    const forms = this.#forms;
     const { sender } = host;
     // On a first visit, the device can keep writes as soon as the store has met its cluster.
     const limited = steps.offline === "keep" && host.isJoining() ? steps.timed(asked) : undefined;
@@ -108,7 +114,8 @@ export class BucketWrite<Value> {
     if (draft === undefined) {
       // Puts that depend on nothing run concurrently.
       const isConcurrent = call.termsOf(address).reads === "never" && steps.overwrites !== "seen";
-      const [timed, lock] = [limited ?? asked, isBulk ? undefined : forms.fresh];
+      const timed = limited ?? asked;
+      const lock = isBulk ? undefined : forms.fresh;
       const outcome = direct?.write(address, timed) ?? writeDirectly(steps, call, address, timed, lock);
       return { outcome: isConcurrent ? outcome : await outcome };
     }
@@ -125,7 +132,9 @@ export class BucketWrite<Value> {
 
   /** Gives the call a draft under this form of its key, or none if the device may not serve it. */
   #moveTo(address: Key): Draft | undefined {
-    const [{ host, quorums, offline, overwrites }, call, former] = [this.#steps, this.#call, this.draft];
+    const { host, quorums, offline, overwrites } = this.#steps;
+    const call = this.#call;
+    const former = this.draft;
     const isServed =
       offline === "keep" && !this.#given.signal?.aborted && host.device.serves(address, { ...quorums, ...this.#given });
     if (former?.key === address && former.state === "paused" && (isServed || !host.device.isOpen)) return former;

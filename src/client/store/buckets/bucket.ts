@@ -236,14 +236,16 @@ export function makeBucket<Value>(
     },
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
-      const [bytes, asked] = [encode(all.fresh, value), optionsOf("create", given)];
+      const bytes = encode(all.fresh, value);
+      const asked = optionsOf("create", given);
       return startEdit(all, asked, async (forms) => {
         const call = new Creation(steps, bytes, asked);
         return { ...(await new BucketWrite(steps, forms, call, asked).finish()), created: call.isCreated };
       });
     },
     async update(key, change, given) {
-      const [all, asked] = [formsOf(name, key, keys), optionsOf("update", given)];
+      const all = formsOf(name, key, keys);
+      const asked = optionsOf("update", given);
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
       // A guest without the right is refused before its function runs.
       writable(all);
@@ -259,7 +261,8 @@ export function makeBucket<Value>(
     list: (given) => lists.list(given),
     live: ((given: unknown, further: unknown) => lists.live(given, further)) as Bucket<Value>["live"],
     async *watch(key, given) {
-      const [forms, asked] = [formsOf(name, key, keys), optionsOf("watch", given)];
+      const forms = formsOf(name, key, keys);
+      const asked = optionsOf("watch", given);
       yield* watchKey(host, forms, asked, (onFound) =>
         start("read", forms, asked, (allowed) => get(allowed, asked, onFound)),
       );

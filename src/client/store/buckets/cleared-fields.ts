@@ -67,7 +67,8 @@ function isLess(now: unknown, before: unknown): boolean {
 }
 
 function partsOf(run: () => unknown): Parts {
-  const [parts, visited] = [new Map<string, unknown>(), new Set<unknown>()];
+  const parts = new Map<string, unknown>();
+  const visited = new Set<unknown>();
   const visit = (part: unknown, path: string): void => {
     if (typeof part !== "object" || part === null) return void parts.set(path, part);
     if (ArrayBuffer.isView(part) || visited.has(part)) return;

@@ -249,14 +249,16 @@ export class Conflicts {
     const rows = this.#device.outbox.rowsOf(key);
     const rowsOf = (some: readonly Version[]) =>
       rows.filter((row) => some.some((one) => one.operation === row.operation));
-    const [own, rest] = [rowsOf(versions), rowsOf(others)];
+    const own = rowsOf(versions);
+    const rest = rowsOf(others);
     const isIn = (later: readonly Row[], step: Row) => later.some((row) => includes(row, step));
     return rows.flatMap((step) => (isIn(own, step) && !isIn(rest, step) ? recordOf(step).siblings : []));
   }
 
   /** Each listener gets values of its own, in its own microtask, as in `listeners.ts`. */
   #tell(listener: Listener, reader: Reader, key: Key, versions: readonly Version[], clock: Clock): void {
-    const [host, told] = [this.#host, this.#listeners.get(listener)];
+    const host = this.#host;
+    const told = this.#listeners.get(listener);
     if (told === undefined || host.closed.aborted) return;
     let conflict;
     try {

@@ -41,7 +41,8 @@ export class Creation<Value> implements WriteCall {
 
   plan(address: Key, found: Found): Plan | undefined {
     const { host, versions, sealed } = this.#steps;
-    const [value, callersId] = [sealed(address, this.#plain), this.#named(address)?.operation];
+    const value = sealed(address, this.#plain);
+    const callersId = this.#named(address)?.operation;
     if (versions.seal) versions.unsealed(address, found.siblings);
     this.isCreated = this.#isVacant(found);
     if (this.isCreated) return { value, options: this.#optionsOn(address, found, value, callersId) };
@@ -52,7 +53,8 @@ export class Creation<Value> implements WriteCall {
   }
 
   earlier(address: Key, got: Looked): Plan | BucketPutResult | undefined {
-    const [ids, named] = [this.#steps.host.ids(), this.#named(address)];
+    const ids = this.#steps.host.ids();
+    const named = this.#named(address);
     if (named === undefined) return undefined;
     refuseOtherCalls(ids, "create", named.operation, got.siblings);
     const made = got.siblings.find(({ operation }) => operation === ids.common(named.operation));
@@ -73,7 +75,8 @@ export class Creation<Value> implements WriteCall {
 
   /** Throws if this store has used the caller's id for a different write. */
   #named(address: Key): NamedCreation | undefined {
-    const [{ host }, given] = [this.#steps, this.#given];
+    const { host } = this.#steps;
+    const given = this.#given;
     if (given.operation === undefined) return undefined;
     const operation = host.ids().own(parseOperation(given.operation));
     const use = useAt(host.wall(), `create ${fingerprintOf(this.#steps.sealed(address, this.#plain))}`, given);

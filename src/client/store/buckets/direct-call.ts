@@ -55,7 +55,8 @@ export class DirectCall<Value> {
 
   /** Runs `start` in the call's turn, unless the call has an outcome by then. */
   inTurn(start: () => Promise<Started>): Promise<Started> {
-    const [{ host }, key] = [this.#steps, this.#forms.fresh];
+    const { host } = this.#steps;
+    const key = this.#forms.fresh;
     const last = host.lastTurn(key);
     const before = last && (callsByTurn.get(last) as DirectCall<Value> | undefined);
     if (before !== undefined && this.#hasOptionsOf(before)) before.#next = this;

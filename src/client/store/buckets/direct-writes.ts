@@ -123,7 +123,8 @@ async function changeDirectly<Value>(
  * result has to rank below the edits that it may have missed. A quorum or an operation id of the caller prevents that.
  */
 async function lookBeforeChange<Value>(steps: BucketSteps<Value>, call: WriteCall, address: Key, asked: WriteOptions) {
-  const [{ host, quorums, versions }, isKept] = [steps, steps.offline === "keep"];
+  const { host, quorums, versions } = steps;
+  const isKept = steps.offline === "keep";
   const { contact } = host.device;
   const look = (quorum?: ReadOptions) => steps.look(address, { ...(isKept ? steps.halved(asked) : asked), ...quorum });
   let got = await look();
@@ -197,7 +198,9 @@ export async function showing(
   { value, options }: Plan,
   work: () => Promise<BucketPutResult>,
 ) {
-  const [at, author, { operation, expiresMs, deadline }] = [host.wall(), personIn(host.self()), options];
+  const at = host.wall();
+  const author = personIn(host.self());
+  const { operation, expiresMs, deadline } = options;
   const expiry = expiring(expiresMs === undefined ? deadline : at + expiresMs);
   const ended = host.followed.writes(address, { value, operation, at, ...expiry, ...(author && { author }) });
   let result: BucketPutResult | undefined;

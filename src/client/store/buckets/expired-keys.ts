@@ -30,7 +30,8 @@ export class ExpiredKeys {
   }
 
   onRead(key: Key, set: DvvSet): void {
-    const [wall, now] = [this.#host.wall(), this.#host.now()];
+    const wall = this.#host.wall();
+    const now = this.#host.now();
     const first = (this.#firstRead ??= { wall, now });
     for (const { at } of set.siblings) if (at < first.wall - DAY_MS) this.#confirmed = Math.max(this.#confirmed, at);
     if (!hasExpired(wall, set.siblings)) return;

@@ -413,7 +413,8 @@ export class FollowedKeys {
   #replace(records: ReadonlyMap<Key, DvvSet>, since: CompleteSince): Key[] {
     const { device } = this.#host;
     const changed = [...new Set([...this.shown.keys(), ...records.keys()])].filter((key) => {
-      const [listed, cached] = [records.get(key) ?? EMPTY, device.cache.get(key)];
+      const listed = records.get(key) ?? EMPTY;
+      const cached = device.cache.get(key);
       if (!equal(listed, this.#records.get(key) ?? EMPTY)) return true;
       if (!device.isOpen || equal(listed, cached)) return false;
       // Neither a list nor the cache needs to have a tombstone.

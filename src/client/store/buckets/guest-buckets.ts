@@ -124,7 +124,8 @@ export class GuestBuckets implements GuestSupport {
   makeRoom(target: string, windows: Iterable<CountedWindow>): AccessError | undefined {
     const { rights } = this.#guest;
     if (rights === undefined) return undefined;
-    const [{ follows }, { role }] = [rights.limits, rights.terms];
+    const { follows } = rights.limits;
+    const { role } = rights.terms;
     const open = [...windows].filter(({ refusal }) => refusal === undefined);
     const idle = open.filter(({ isIdle }) => isIdle).slice(0, Math.max(0, open.length + 1 - follows));
     for (const keys of idle) keys.stop();

@@ -88,7 +88,8 @@ export class GuestOutbox implements GuestDelivery {
   }
 
   deferralOf(row: Row): Millis {
-    const [own, { origin = own }] = [this.origin, row];
+    const own = this.origin;
+    const { origin = own } = row;
     const isOwn = origin.terms === own.terms && (!this.hasEnded || origin.grant === own.grant);
     if (isOwn || (this.refusalOf(row) === undefined && !this.#invalid.has(row))) return 0;
     if (origin.grant !== undefined || own.grant !== undefined) return Infinity;

@@ -87,7 +87,8 @@ export class GuestPacer implements Pacer {
       await this.#changed(Math.min(POLL_MS, Math.ceil(waitMs)));
     }
     // The record's requests are counted only when they are sent, so it leaves a deposit until it has ended.
-    const [price, startedAt] = [this.#price, clock.now()];
+    const price = this.#price;
+    const startedAt = clock.now();
     this.#take(price, bytes);
     this.#running++;
     return () => {
@@ -107,7 +108,8 @@ export class GuestPacer implements Pacer {
 
   /** Returns how long it takes to pay the debts. Without `bytes`, the debts of writes do not count. */
   #take(requests: number, bytes?: number): Millis {
-    const [rights, now] = [this.#rights(), this.#clock.now()];
+    const rights = this.#rights();
+    const now = this.#clock.now();
     if (rights === undefined) return 0;
     if (this.#rates?.rights !== rights) {
       const bucket = (rate: number) => new TokenBucket(RATE_SHARE * rate, BURST_SECONDS * rate, now);

@@ -12,7 +12,8 @@ import { formsOf, isKey, keyWithin, spellingIn } from "./key-forms.ts";
 /** Compares addresses by their keys, however they spell the bucket's name. Of equal keys, `bucket`'s comes first. */
 export function listOrder(bucket: string, reverse: boolean | undefined): (a: string, b: string) => number {
   return (a, b) => {
-    const [first, second] = [keyWithin(bucket, a), keyWithin(bucket, b)];
+    const first = keyWithin(bucket, a);
+    const second = keyWithin(bucket, b);
     if (first === second) return Number(b.startsWith(`${bucket}/`)) - Number(a.startsWith(`${bucket}/`));
     return (reverse === true ? -1 : 1) * (Number(first > second) - Number(first < second));
   };

@@ -107,7 +107,8 @@ export class NamedUpdate<Value> {
 
   #attemptOf(got: Found, bytes: Uint8Array): UpdateAttempt {
     const { versions, encode, sealed } = this.#steps;
-    const [address, first] = [this.address, this.#change];
+    const address = this.address;
+    const first = this.#change;
     const gives = (change: Change<Value>): boolean => {
       try {
         return bytesEqual(bytes, sealed(address, encode(address, change(versions.read(address, got.siblings).value))));

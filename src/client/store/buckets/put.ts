@@ -79,7 +79,9 @@ export class Put<Value> implements WriteCall {
   }
 
   plan(address: Key, found: Found): Plan {
-    const [{ host, versions, sealed }, asked, known] = [this.#steps, this.#asked, this.#knownAt(address)];
+    const { host, versions, sealed } = this.#steps;
+    const asked = this.#asked;
+    const known = this.#knownAt(address);
     const isAtCall = known.value === undefined;
     const value = (known.value ??= this.#plain && sealed(address, this.#plain));
     if (asked.context !== undefined) return { value, options: asked };
@@ -117,7 +119,8 @@ export class Put<Value> implements WriteCall {
   /** Made at first use, which keeps the random operation id out of the first step of a server's large `putMany`. */
   get #asked(): Plan["options"] {
     if (this.#options !== undefined) return this.#options;
-    const [{ host }, given] = [this.#steps, this.#given];
+    const { host } = this.#steps;
+    const given = this.#given;
     const operation = given.operation ?? host.newOperation();
     return (this.#options = {
       ...BLANK,
@@ -177,7 +180,9 @@ export class Put<Value> implements WriteCall {
   }
 
   #orderOf(address: Key, version: Sibling, { report }: Found): Order {
-    const [{ host }, calledAt, { at, dots, operation }] = [this.#steps, this.#calledAt, version];
+    const { host } = this.#steps;
+    const calledAt = this.#calledAt;
+    const { at, dots, operation } = version;
     const { isLive, wasShownMissing, orders } = this.#knownAt(address);
     const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
     // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
@@ -202,8 +207,10 @@ export class Put<Value> implements WriteCall {
   }
 
   #readsOf(address: Key): Terms["reads"] {
-    const [{ host, versions, isLastWriteWins }, asked] = [this.#steps, this.#asked];
-    const [{ replacesUnseen, isBehind }, seen] = [this.#knownAt(address), host.seen.of(address)];
+    const { host, versions, isLastWriteWins } = this.#steps;
+    const asked = this.#asked;
+    const { replacesUnseen, isBehind } = this.#knownAt(address);
+    const seen = host.seen.of(address);
     if (asked.finds !== undefined || (this.#replacesSeen && seen?.unplaced.length)) return "always";
     // An earlier put has read the key since.
     const isRead = isBehind && seen?.written.length && !this.#deletesAll;

@@ -65,7 +65,10 @@ export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false
       // The run on the new value always comes last, for programs that note in a variable what their function has found.
       if (again === mine.text) return run(input());
       if (!canCombine) throw new Unrepeatable();
-      const [twice, base, theirs, fresh] = [probe(), textOf(firstInput()), textOf(input()), textOf(run(input()))];
+      const twice = probe();
+      const base = textOf(firstInput());
+      const theirs = textOf(input());
+      const fresh = textOf(run(input()));
       try {
         const texts = { base, mine: mine.text, again, twice, theirs, fresh };
         return combined(
@@ -94,7 +97,8 @@ export class CalledChange<Value> {
   /** Must be called before the call returns to the page, while the fields still have their text. */
   readonly onCalled = (): void => {
     if (this.#state === "has result") return;
-    const [onNothing, onPlaceholder] = [() => this.#change(undefined), () => runOnPlaceholder(this.#change)];
+    const onNothing = () => this.#change(undefined);
+    const onPlaceholder = () => runOnPlaceholder(this.#change);
     const result = this.#state === "not run" ? resultOf(onNothing) : undefined;
     this.#isCleared =
       result === undefined ? clearedSince(onPlaceholder(), onPlaceholder) : clearedSince(result, onNothing);
@@ -205,14 +209,16 @@ function combinedFields(runs: Runs<ReadonlyMap<string, unknown>>, isWaiting: boo
 
 function combinedItems(runs: Runs<readonly unknown[]>, isWaiting: boolean): unknown[] | undefined {
   const { base, mine, again, theirs, fresh } = runs;
-  const [made, dropped] = [placesBeyond(mine, base), placesBeyond(base, mine)];
+  const made = placesBeyond(mine, base);
+  const dropped = placesBeyond(base, mine);
   const news = placesBeyond(theirs, base);
   // The function might not have added an item that somebody else has added since.
   if (made.some((at) => news.some((to) => isSame(mine[at], theirs[to])))) return undefined;
   const isSameEdit = isSame([made, dropped], [placesBeyond(again, base), placesBeyond(base, again)]);
   if (isSameEdit && made.length > 0) {
     // The function still adds or changes the same items, so it shows where they belong in the new array.
-    const [places, gone] = [placesBeyond(fresh, theirs), placesBeyond(theirs, fresh)];
+    const places = placesBeyond(fresh, theirs);
+    const gone = placesBeyond(theirs, fresh);
     if (places.length !== made.length) return undefined;
     // It now picks an item of somebody else, which it may not have picked at its call.
     if (gone.filter((at) => news.includes(at)).length > dropped.length) return undefined;

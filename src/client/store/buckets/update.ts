@@ -82,7 +82,8 @@ export class Update<Value> implements WriteCall {
   }
 
   termsOf(address: Key): Terms {
-    const [change, runs] = [this.#change, this.#runs];
+    const change = this.#change;
+    const runs = this.#runs;
     const isLastWins = this.#steps.isLastWriteWins(address, this.#given);
     return {
       kind: "update",
@@ -164,7 +165,10 @@ export class Update<Value> implements WriteCall {
 
   #attemptOn(address: Key, found: Found, loan: Dot | undefined): Attempt<Value> {
     const { host, versions, encode, sealed } = this.#steps;
-    const [change, last, named, era] = [this.#change, this.#last, this.#named, this.#eraOf(found)];
+    const change = this.#change;
+    const last = this.#last;
+    const named = this.#named;
+    const era = this.#eraOf(found);
     const isGuess = found.standing === "guessed" || (found.standing === "unknown" && change[CHANGE_IS_BLIND] !== true);
     const isSame =
       loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);

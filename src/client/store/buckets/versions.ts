@@ -100,7 +100,8 @@ export class VersionReader<Value> {
     const merging = this.#merging("");
     if (typeof merging === "function") return live;
     // The last write wins, even if it was a delete.
-    const [last, lastValue] = [newestOf(versions), newestOf(live)];
+    const last = newestOf(versions);
+    const lastValue = newestOf(live);
     if (last === lastValue) return [last];
     // Under last-write-wins, a single coordinator never leaves two versions. If it did, the delete was made under the
     // "siblings" policy and did not cover this value.

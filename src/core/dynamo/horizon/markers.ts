@@ -68,7 +68,8 @@ export function pruned(set: DvvSet, floor: Generation): DvvSet {
   const markers = set.clock.slice(first);
   const expired = new Set(markers.filter(({ counter }) => counter < floor).map(({ actor }) => actor));
   if (expired.size === 0) return set;
-  const [needed, isTombstone] = [actorsOf(set), isDeleted(set)];
+  const needed = actorsOf(set);
+  const isTombstone = isDeleted(set);
   const waiting = new Set<Actor>();
   const entries = set.clock.slice(0, first).filter((entry) => {
     const marker = markerOf(entry, needed);

@@ -147,7 +147,8 @@ class Assignment {
   /** True if the tokens have different owners and the swap does not worsen their spacing (`token-spacing.ts`). */
   maySwap(a: number, b: number): boolean {
     const owners = this.#owners;
-    const [own, its] = [owners[a]!, owners[b]!];
+    const own = owners[a]!;
+    const its = owners[b]!;
     if (own === its) return false;
     const before = crowdsAt(owners, a, own, this.#n) + crowdsAt(owners, b, its, this.#n);
     return crowdsAt(owners, a, its, this.#n, b) + crowdsAt(owners, b, own, this.#n, a) <= before;

@@ -204,7 +204,8 @@ export class Gossip {
   #introduceTo(peer: NodeId): boolean {
     const { config, ring, self } = this.#env;
     if (!config.isEager || ring === undefined || !isSmall(ring.view)) return false;
-    const [own, member] = [memberOf(ring.view, self), memberOf(ring.view, peer)];
+    const own = memberOf(ring.view, self);
+    const member = memberOf(ring.view, peer);
     const isNew = own !== undefined && own.incarnation === 1 && acquaintanceOf(own) === "newcomer";
     if (!isNew || member === undefined || !stays(member) || !this.#env.reads(peer, "gossip-entry")) return false;
     this.#send(peer, { ...NO_NEWS, ...ring.view });

@@ -39,7 +39,8 @@ export interface Plan {
 /** In placements 1 and 2, `random` generates sample tokens for a joining node. The real node will get other tokens. */
 export function planOf(view: View, change: PlannedChange, random: Prng): Plan {
   const after = changedView(view, change, random);
-  const [ringBefore, ringAfter] = [new Ring(view), new Ring(after)];
+  const ringBefore = new Ring(view);
+  const ringAfter = new Ring(after);
   const moves: PlannedMove[] = [];
   for (let partition = 0; partition < view.claims.length; partition++) {
     const { owners } = ringBefore.preferenceList(partition);
@@ -49,7 +50,8 @@ export function planOf(view: View, change: PlannedChange, random: Prng): Plan {
       .sort())
       moves.push({ partition, to });
   }
-  const [before, now] = [tokenCounts(view), tokenCounts(after)];
+  const before = tokenCounts(view);
+  const now = tokenCounts(after);
   const nodes = [...new Set([...before.keys(), ...now.keys()])].sort();
   const tokens = nodes.map((node) => ({ node, before: before.get(node) ?? 0, after: now.get(node) ?? 0 }));
   return { planned: placementDigest(view), moves, tokens: tokens.filter((each) => each.before + each.after > 0) };

@@ -61,7 +61,8 @@ export class ServerPair {
     if (ring === undefined) return;
     const { view } = ring;
     const others = presentMembers(view).flatMap((each) => (isKeeper(each) && each.node !== self ? each.node : []));
-    const [sole, version] = [soleServerOf(view), versionIn(view)];
+    const sole = soleServerOf(view);
+    const version = versionIn(view);
     const isLinked = others.some((node) => this.#env.reachable(node));
     this.#linkedAt = isLinked ? (this.#linkedAt ?? now) : undefined;
     if (sole !== undefined && others.includes(sole)) this.#isUpToDate = false;

@@ -66,7 +66,8 @@ function compareDots(a: Dot, b: Dot): number {
 /** How many dots of `actor` the clock covers. */
 export function counterOf(clock: Clock, actor: Actor): number {
   // Callers ask once for each entry of another clock, so a long clock is searched by bisection.
-  let [low, high] = [0, clock.length];
+  let low = 0;
+  let high = clock.length;
   while (high - low > 8) {
     const middle = (low + high) >>> 1;
     if (clock[middle]!.actor <= actor) low = middle;

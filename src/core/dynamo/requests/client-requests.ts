@@ -275,7 +275,8 @@ export class ClientRequests {
       return this.#answerPeer(caller, result);
     }
     if (caller.choseDot && caller.what.kind === "put" && result.outcome === "failed") {
-      const [{ key, write }, { failure, report }] = [caller.what, result];
+      const { key, write } = caller.what;
+      const { failure, report } = result;
       if (failure.code === "too-many-siblings" && failure.isFinal) this.#dots.takeBack(key, write);
       if (failure.code === "lent") {
         caller.what = { kind: "put", key, write: this.#dots.borrow(key, write, failure.dot) };

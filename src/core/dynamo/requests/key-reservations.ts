@@ -106,7 +106,8 @@ export class KeyReservations {
 
   /** Takes over a put that this node is about to coordinate. Returns false if the put may start at once. */
   takes(request: RequestId, what: ForwardedPut, timeoutMs: Millis): boolean {
-    const [{ now, self, timers }, { key, write }] = [this.#env, what];
+    const { now, self, timers } = this.#env;
+    const { key, write } = what;
     if (write.siblingsMax !== 1) return false;
     const from = this.#clients.senderOf(request) ?? self;
     const queue = this.#queues.get(key) ?? [];
@@ -127,7 +128,8 @@ export class KeyReservations {
   onCompletion(request: RequestId, completion: Completion): void {
     const put = this.#puts.get(request);
     if (put === undefined || completion.kind !== "read") return;
-    const [{ key, write }, { clock, siblings }] = [put.what, completion.set];
+    const { key, write } = put.what;
+    const { clock, siblings } = completion.set;
     if (covers(clock, dotOfWrite(write)) || !siblings.some((one) => isRival(one, write))) return this.#pass(put);
     this.#reject(put);
     this.#advance(key);
@@ -140,7 +142,8 @@ export class KeyReservations {
     assert(put.state === "passed", "a put is answered before it was passed on");
     const { key, write } = put.what;
     this.#remove(put);
-    const [version, among] = [{ operation: write.operation, dots: [dotOfWrite(write)] }, put.among!];
+    const version = { operation: write.operation, dots: [dotOfWrite(write)] };
+    const among = put.among!;
     const own = { ...version, among, until: this.#env.now + DOUBT_MS };
     const doubt = isPartial ? own : this.#doubts.get(key);
     if (result.outcome === "failed" && result.failure.code === "quorum") {
@@ -157,7 +160,8 @@ export class KeyReservations {
   }
 
   onTimeout(request: RequestId): void {
-    const [{ self, ring }, put] = [this.#env, this.#puts.get(request)];
+    const { self, ring } = this.#env;
+    const put = this.#puts.get(request);
     if (put === undefined) return;
     this.#remove(put);
     const report = ring && unansweredReport(self, ring.view, put.what, []);
@@ -167,7 +171,8 @@ export class KeyReservations {
 
   /** Whether the sender, or another node, may be accepting this node's unanswered put right now. */
   #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
-    const [{ now }, doubt] = [this.#env, this.#doubts.get(key)];
+    const { now } = this.#env;
+    const doubt = this.#doubts.get(key);
     if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
     if (!doubt.among.some((to) => this.#comesFrom(to, from, key, write))) return false;
     if (write.operation > doubt.operation) return true;
@@ -220,7 +225,8 @@ export class KeyReservations {
 
   /** Undefined if this node coordinates the put itself. */
   #coordinatorsOf({ from, what }: Put): NodeId[] | undefined {
-    const [{ ring, config }, { key, write }] = [this.#env, what];
+    const { ring, config } = this.#env;
+    const { key, write } = what;
     if (write.needsOtherDevice !== true) {
       const tab = this.#orderingTabOf(from, what);
       return tab && [tab];
@@ -267,7 +273,8 @@ export class KeyReservations {
 
   /** Whether the put's sender takes this node for a holder, although only another node can test the condition now. */
   #isFormerHolder(from: NodeId, { key, write }: ForwardedPut): boolean {
-    const [{ self, config }, zone] = [this.#env, this.#zoneOf(from)];
+    const { self, config } = this.#env;
+    const zone = this.#zoneOf(from);
     if (write.needsOtherDevice === true || write.actor === undefined || zone === config.zone) return false;
     const holders = this.#env.listOf(key)?.counted ?? [];
     return !holders.includes(self) && holders.some((node) => this.#env.reachable(node) && this.#zoneOf(node) !== zone);

@@ -198,7 +198,8 @@ function countsAfterJoin(view: View, joiner: NodeId, shares: ReadonlyMap<NodeId,
     for (let i = before; i < count; i++) add(most(), -1);
     let gifts = 0;
     for (; gifts < Math.max(1, COPIES_FOR_OTHERS * count); gifts++) {
-      const [from, to] = [most(), least()];
+      const from = most();
+      const to = least();
       if (over(from) < 1 - ROUNDING && over(to) > ROUNDING - 1) break;
       add(from, -1);
       add(to, 1);

@@ -147,7 +147,8 @@ export function mergeStatistics(a: StatisticsSnapshot, b: StatisticsSnapshot): S
     versionsSeen: a.versionsSeen.map((count, i) => count + (b.versionsSeen[i] ?? 0)),
     counts: added(COUNTED, a.counts, b.counts),
     minutes: Array.from({ length: longer }, (_, age) => {
-      const [one, other] = [a.minutes[age], b.minutes[age]];
+      const one = a.minutes[age];
+      const other = b.minutes[age];
       return {
         requests: (one?.requests ?? 0) + (other?.requests ?? 0),
         answered: (one?.answered ?? 0) + (other?.answered ?? 0),
