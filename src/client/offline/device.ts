@@ -64,7 +64,7 @@ export type CompleteSince = number | undefined;
 
 /** Where a record comes from, if that is not a read that has just been answered. */
 export interface Source {
-  /** False if no holder has replied, so that an empty record says nothing. */
+  /** False if no holder of the key has replied. An empty record then does not prove that the key is missing. */
   readonly isAnswered?: boolean;
   /** The generation as of which the record is known. */
   readonly generation?: Generation | undefined;

@@ -3,6 +3,9 @@
  * it if necessary, plans the page's writes again (`drafts.ts`), sends the next batch (`batches.ts`), and acts on the
  * answer. `lanes.ts` decides when a key gets a turn.
  *
+ * An entry is a `Row` in the code (`outbox-row.ts`). While its call waits, the page also has a `Draft` of it, which can
+ * run the caller's function again. A `Lane` is what the sender remembers about one key.
+ *
  * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
  * same entry, which is harmless.
  *
@@ -73,7 +76,7 @@ export class Sender {
   readonly #device: Device;
   readonly #drafts: Drafts;
   readonly #batches: Batches;
-  readonly #inTurn = new Set<Key>();
+  readonly #keysInTurn = new Set<Key>();
 
   constructor(host: SenderHost, device: Device, drafts: Drafts) {
     this.#host = host;
@@ -94,7 +97,7 @@ export class Sender {
     const lane = this.lanes.onCall(key);
     const outcome = this.calls.add(draft, wait, () => this.lanes.onAbort(lane));
     // The request in flight is a retry after silence, so the call would only wait in vain.
-    if (lane.isStalled && lane.state === "sending") void this.#inTurnOfTabs(key, () => this.#release(key));
+    if (lane.isStalled && lane.state === "sending") void this.#inTurnOfTabs(key, () => this.#resolveLocally(key));
     return outcome;
   }
 
@@ -122,16 +125,17 @@ export class Sender {
     );
   }
 
+  /** One attempt for one key: plan, send, and handle the outcome. `Lanes` decides whether another follows. */
   async #turn(lane: Lane): Promise<void> {
     const device = this.#device;
     const { key } = lane;
     if (device.cache.unread.has(key)) await device.loading(key, true);
-    if (this.calls.of(key).length > 0) await this.#awaitOthers(key);
+    if (this.calls.of(key).length > 0) await this.#awaitLinksAndEarlierWrites(key);
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
       await this.requests.briefly(device.receipts.reviewer!.check(key));
     await this.#inTurnOfTabs(key, async () => {
-      assert(!this.#inTurn.has(key), "a key has two turns at once");
-      this.#inTurn.add(key);
+      assert(!this.#keysInTurn.has(key), "a key has two turns at once");
+      this.#keysInTurn.add(key);
       let batch: Batch | undefined;
       try {
         batch = await this.#plan(lane);
@@ -140,59 +144,87 @@ export class Sender {
         if (error instanceof AssertionError) throw error;
         if (!lane.request.signal.aborted) await this.#onFailure(lane, batch, error);
       } finally {
-        this.#inTurn.delete(key);
+        this.#keysInTurn.delete(key);
       }
     });
   }
 
-  /** Returns the batch to send. If the calls cannot get an answer now, ends their wait instead. */
+  /**
+   * Decides what this turn sends. If the key's calls cannot get an answer now, ends their wait instead, so that they
+   * resolve with `local`, and returns undefined.
+   */
   async #plan(lane: Lane): Promise<Batch | undefined> {
     const device = this.#device;
     const drafts = this.#drafts;
     const { key } = lane;
-    const { contact, stamps } = device;
-    const isLive = this.#host.followed(key)?.isLive === true && !contact.missesServer;
+    // While the page follows the key, the cache is as current as a read would be.
+    const isLive = this.#host.followed(key)?.isLive === true && !device.contact.missesServer;
     this.calls.endTaken(key);
     if (this.calls.of(key).length > 0) {
       this.#host.guest()?.assertAllowed("write", key);
-      if (lane.isStalled || (contact.isCutOff && device.isUsable)) return this.#release(key);
+      if (lane.isStalled || (device.contact.isCutOff && device.isUsable)) return this.#resolveLocally(key);
     }
     drafts.rebase(key);
-    const isUnplanned = (draft: Draft) => draft.failure !== undefined && draft.base!.standing === "unknown";
-    const update = device.outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
-    const departure = update && this.#batches.departureOf(update);
-    // A read of the usual quorum can miss the version for which another replica keeps rejecting the update.
-    const readsAll = departure === "read-all" || (lane.rejected !== undefined && lane.rejections > 1);
-    const read =
-      departure === "read-all" || departure === "read-peers" || this.#needsRead(lane, isLive)
-        ? await this.#read(key, lane.isStalled || drafts.of(key).some(isUnplanned), readsAll)
-        : undefined;
+    // Without a read, this method must not yield, so that the write leaves in the task of its call.
+    const reading = this.#readIfNeeded(lane, isLive);
+    const read = reading && (await reading);
     const [first] = drafts.of(key).filter(({ state }) => state !== "paused");
+    // The oldest call's function has thrown, or changes nothing. Only a read can show that this is its final result.
     if (first !== undefined && first.plan === undefined) return void (read && this.calls.endUnwritten(first));
     const batch = this.#batches.next(key, lane);
-    if (batch === undefined || batch.waitMs > 0) return this.#release(key);
-    const { last, draft } = batch;
-    if (isStored(last)) return this.calls.of(key).length > 0 ? this.#release(key) : batch;
-    const replaces = (row: Row) => !isConditional(row) && includes(row, batch.rows[0]!);
-    const isRejected = last.operation === lane.rejected?.operation && isConditional(last);
-    const put = isRejected ? device.outbox.rowsOf(key).find(replaces) : undefined;
-    if (put !== undefined) return this.#giveWay(batch, put);
-    const isChecked = read === undefined ? isLive || draft?.state === "sent" : drafts.isAnswer(read);
-    // Only a queued entry gets new actors and a check of its context; see `dated-bases.ts`.
-    const hasOldBase = () =>
-      !(read?.reached ?? isLive) &&
-      !device.isCurrent(key, batch.drafts[0]!.plan!.context) &&
-      hasBirthBelow(last.write, stamps.floor);
-    const isOld = draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase());
-    const hasPeers = read !== undefined && (read.report.answered.length > 1 || (read.reached && !contact.missesServer));
-    const mustWait = isOld || (batch.departure === "read-peers" && !hasPeers);
-    if (!mustWait && (isChecked || !(needsRead(last) || this.#mayOverfill(last))))
+    if (batch === undefined || batch.waitMs > 0) return this.#resolveLocally(key);
+    // An entry that a node has already only lacks its quorum, and no call should wait for that.
+    if (isStored(batch.last)) return this.calls.of(key).length > 0 ? this.#resolveLocally(key) : batch;
+    const put = this.#putThatReplaces(batch, lane);
+    if (put !== undefined) return this.#dropReplaced(batch, put);
+    if (this.#isSafeToSend(batch, read, isLive))
       return batch.departure === "own-device" ? this.#lowerRank(batch) : batch;
-    this.#batches.backOff(last);
-    return this.#release(key);
+    this.#batches.backOff(batch.last);
+    return this.#resolveLocally(key);
   }
 
-  /** The function of this update is about to be dropped, although devices that are closed may have a newer value. */
+  /** Starts a read if the route of the key's next update requires one, or if a write may be based on a stale value. */
+  #readIfNeeded(lane: Lane, isLive: boolean): Promise<Read> | undefined {
+    const { key } = lane;
+    const update = this.#device.outbox.rowsOf(key).find((row) => row.spared !== undefined && !isStored(row));
+    const departure = update && this.#batches.departureOf(update);
+    if (departure !== "read-all" && departure !== "read-peers" && !this.#mayBeStale(lane, isLive)) return undefined;
+    // A read of the usual quorum can miss the version for which another replica keeps rejecting the update.
+    const readsAll = departure === "read-all" || (lane.rejected !== undefined && lane.rejections > 1);
+    // A function that has thrown on an unknown key has no result to fall back on, so its read gets more time.
+    const isUnplanned = (draft: Draft) => draft.failure !== undefined && draft.base!.standing === "unknown";
+    return this.#read(key, lane.isStalled || this.#drafts.of(key).some(isUnplanned), readsAll);
+  }
+
+  /** If the condition of the batch's update has failed: a later unconditional put of this device that replaces it. */
+  #putThatReplaces({ rows, last }: Batch, { rejected }: Lane): Row | undefined {
+    if (last.operation !== rejected?.operation || !isConditional(last)) return undefined;
+    return this.#device.outbox.rowsOf(last.key).find((row) => !isConditional(row) && includes(row, rows[0]!));
+  }
+
+  /** Whether the device knows enough to send the batch without hiding or losing another write. */
+  #isSafeToSend(batch: Batch, read: Read | undefined, isLive: boolean): boolean {
+    const { last, draft } = batch;
+    const { contact, stamps } = this.#device;
+    // A write to a counter, set or record may rest on actors that the cluster has forgotten. Only a queued entry gets
+    // new actors and a check of its context (`dated-bases.ts`), so its call has to resolve first.
+    const hasOldBase = () =>
+      !(read?.reached ?? isLive) &&
+      !this.#device.isCurrent(last.key, batch.drafts[0]!.plan!.context) &&
+      hasBirthBelow(last.write, stamps.floor);
+    if (draft?.caller !== undefined && (hasOldActors(last, stamps.era) || hasOldBase())) return false;
+    // The tab that relays this update may be isolated itself, and would then accept it without a second check.
+    const hasPeers = read !== undefined && (read.report.answered.length > 1 || (read.reached && !contact.missesServer));
+    if (batch.departure === "read-peers" && !hasPeers) return false;
+    // A guess must not hide the key's real value, so it waits until other nodes have shown that value.
+    const knowsKey = read === undefined ? isLive || draft?.state === "sent" : this.#drafts.isAnswer(read);
+    return knowsKey || !(needsRead(last) || this.#mayOverfill(last));
+  }
+
+  /**
+   * This device is about to accept its own update, whose function then cannot run again. Devices that are closed may
+   * have a newer value, so the update gets an operation id that ranks it below theirs.
+   */
   async #lowerRank(batch: Batch): Promise<Batch> {
     const { outbox } = this.#device;
     const { rows, draft } = batch;
@@ -206,16 +238,17 @@ export class Sender {
   }
 
   /** Updates that a put has replaced cannot run again. They are dropped once that put can no longer be withdrawn. */
-  #giveWay({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
+  #dropReplaced({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
     const { outbox } = this.#device;
     const replaced = rows.filter((row) => includes(put, row));
     if (!outbox.holds.isInCall(put)) return void outbox.together(() => replaced.forEach((row) => outbox.remove(row)));
     // The put may itself be waiting for their calls to end.
     this.#batches.backOff(last);
-    return this.#release(last.key);
+    return this.#resolveLocally(last.key);
   }
 
-  #needsRead(lane: Lane, isLive: boolean): boolean {
+  /** Whether a write of the key may have been computed from an outdated or unknown value. */
+  #mayBeStale(lane: Lane, isLive: boolean): boolean {
     const { outbox } = this.#device;
     const { key, rejected } = lane;
     const drafts = this.#drafts.of(key).filter(({ state }) => state !== "paused");
@@ -243,7 +276,7 @@ export class Sender {
     const since = device.cache.tick;
     const waiting = drafts.of(key);
     const get = (quorum: ReadOptions | undefined) =>
-      keptGet(this.#host, key, { ...this.#retriesOf(key), ...quorum }, !isPatient);
+      keptGet(this.#host, key, { ...this.#retryOptionsOf(key), ...quorum }, !isPatient);
     let got = await get(readsAll ? device.contact.readersAsked(key, true) : undefined);
     // A larger quorum from the start would wait for a tab of this browser that has frozen.
     const larger =
@@ -259,6 +292,7 @@ export class Sender {
     return read;
   }
 
+  /** Sends the batch's last entry, which includes the others, and resolves the calls of all of them. */
   async #send(lane: Lane, batch: Batch): Promise<void> {
     const host = this.#host;
     const device = this.#device;
@@ -268,23 +302,25 @@ export class Sender {
     const { last, draft } = batch;
     assert(batch.departure !== "wait", "an entry is sent although it has to wait");
     lane.sending = last;
+    // A node has stored this write already, so the request only asks whether a quorum has it by now.
     if (last.write === undefined) return requests.confirm(last, request.signal).then(() => this.#batches.backOff(last));
     await requests.prepare(batch);
     // The write supersedes the first results of later calls, which a crash would lose without their successors.
     if (this.#drafts.takeUnsaved(key) && outbox.rowsOf(key).at(-1) !== last) await requests.briefly(device.flush());
+    // Another tab has sent or changed an entry during these waits, so the next turn plans again.
     if (batch.rows.some((row) => outbox.find(key, row.operation) !== row)) return;
     // A call that has skipped its read relies on the condition instead.
     const skipsRead = ({ isRead, terms, planner }: Draft) =>
       !isRead && terms.reads !== "never" && planner !== undefined;
     const isCreation = draft?.terms.kind === "create";
-    const presumes = batch.drafts.some((each) => each.terms.kind === draft?.terms.kind && skipsRead(each));
-    lane.isConditional = isConditional(last) || needsRead(last) || isCreation || presumes;
+    const presumesValue = batch.drafts.some((each) => each.terms.kind === draft?.terms.kind && skipsRead(each));
+    lane.isConditional = isConditional(last) || needsRead(last) || isCreation || presumesValue;
     assert(lane.isConditional || batch.departure === "any-node", "an update is sent without its condition");
     const clocks = batch.drafts.map(({ row }) => row!.clock);
     for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
     const sentAt = host.now();
     const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
-    const answer = await requests.send(batch, { ...attempt, ...this.#retriesOf(key) });
+    const answer = await requests.send(batch, { ...attempt, ...this.#retryOptionsOf(key) });
     // After a crash, `unspread` must still count a write that only this device's nodes have.
     const { answered } = answer.report;
     if (!device.contact.isReached(key, last.w, answered)) await requests.briefly(device.draftsSaved());
@@ -298,21 +334,24 @@ export class Sender {
     // The entry remains if it was stored before, and still lacks its quorum.
     if (isStored(last)) this.#batches.backOff(last);
     this.lanes.onAnswer(lane, last, host.now() - sentAt);
-    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#skipReads(key);
+    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#markAsRead(key);
   }
 
-  #retriesOf(key: Key): Timed {
+  #retryOptionsOf(key: Key): Timed {
     const onSilence = () => this.#drafts.of(key).forEach((draft) => (draft.isLate = true));
     return { retryMs: this.#drafts.of(key)[0]?.caller?.retryMs, onSilence };
   }
 
   /** An answer has shown the waiting updates as much as a read would. */
-  #skipReads(key: Key): void {
+  #markAsRead(key: Key): void {
     for (const draft of this.#drafts.of(key))
       if (draft.terms.kind === "update" && draft.terms.reads !== "always") draft.isRead = true;
   }
 
-  /** `sent` is undefined if the turn has failed before it had a batch. */
+  /**
+   * Decides what follows a failed turn: the same request again, a new plan, single steps, or an error. `sent` is
+   * undefined if the turn has failed before it had a batch.
+   */
   async #onFailure(lane: Lane, sent: Batch | undefined, error: unknown): Promise<void> {
     const host = this.#host;
     const { outbox } = this.#device;
@@ -326,7 +365,7 @@ export class Sender {
       if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
       if (sent !== undefined && isStored(sent.last)) return;
       this.lanes.onStall(lane, isSilence);
-      return this.#release(key);
+      return this.#resolveLocally(key);
     }
     // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
     const { stamps, contact } = this.#device;
@@ -344,14 +383,15 @@ export class Sender {
       const isWaiting = sent.draft?.caller !== undefined;
       // Tabs keep rejecting an update that fits only while this device's reads miss the version that they have, or
       // while they have reserved the key for a write that is stuck on a link.
-      const isUninformed =
+      const mayFitLater =
         error instanceof TooManySiblingsError && this.#isUpdateThatFits(sent.last) && contact.state !== "server";
-      if (isUninformed || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
+      if (mayFitLater || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
         this.#batches.backOff(sent.last);
-        return this.#release(key);
+        return this.#resolveLocally(key);
       }
       // `Outbox.restamp` has found that the write needs new actors.
-      if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT) return this.#release(key);
+      if (isWaiting && error instanceof WriteTooOldError && sent.last.since === UNSENT)
+        return this.#resolveLocally(key);
       // Single steps would be refused on this device, with an error that says that nothing was changed.
       if (isWaiting && error instanceof AccessError && error.mayTakeEffect === true)
         return sent.drafts.forEach((draft) => draft.caller && this.calls.fail(draft, error));
@@ -373,17 +413,22 @@ export class Sender {
     return spared.length === 0 || bytes <= SIBLING_BYTES_MAX[this.#host.guest() === undefined ? "member" : "guest"];
   }
 
-  /** Returns false if the rejection cannot be due to a race. */
+  /**
+   * Another write came first. Pauses for a random time, so that the two writers do not collide again, and lets the
+   * update run again. Returns false if it has been rejected too often for a race.
+   */
   #onLostRace(lane: Lane, row: Row): boolean {
     lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
     lane.rejected = row;
     lane.isStalled = false;
     lane.resumesAt = this.#host.now() + this.#host.below(1 + Math.min(BACKOFF_MS * lane.losses++, BACKOFF_MS_MAX));
-    this.#skipReads(lane.key);
+    this.#markAsRead(lane.key);
     return lane.rejections < REJECTIONS_MAX;
   }
 
-  /** Returns false if that has been tried. */
+  /**
+   * Lets the key's entries leave without a read, which the guest's role forbids. Returns false if that has been tried.
+   */
   #sendUnread({ key, rejected }: Lane): boolean {
     const { outbox } = this.#device;
     const rows = outbox.rowsOf(key).filter((row) => row.state === "queued" && outbox.holds.isOwn(row));
@@ -401,13 +446,13 @@ export class Sender {
     // A restored profile has given the write other actors than the copy that has arrived.
     if (error instanceof OperationReusedError && row.steps !== undefined) return this.#device.outbox.settle(row);
     if (await host.guest()?.outbox.onFailure(row, error)) return;
-    const isPassing = isAbsence(error) || error instanceof AccessError || row.write === undefined;
-    if (!isPassing && this.#batches.setAside(row)) host.undeliverable(row.key, error as Error);
+    const isTemporary = isAbsence(error) || error instanceof AccessError || row.write === undefined;
+    if (!isTemporary && this.#batches.setAside(row)) host.undeliverable(row.key, error as Error);
     this.#batches.backOff(row);
   }
 
-  /** Ends the wait of the key's calls. They first build on what other tabs have saved. */
-  async #release(key: Key): Promise<undefined> {
+  /** Resolves the key's waiting calls from the device's disk. They first build on what other tabs have saved. */
+  async #resolveLocally(key: Key): Promise<undefined> {
     const waiting = this.calls.of(key);
     if (waiting.length === 0) return;
     if (waiting.some(({ terms }) => terms.reads !== "never")) await this.requests.briefly(this.#device.refresh(key));
@@ -415,7 +460,7 @@ export class Sender {
     await this.calls.release(key);
   }
 
-  async #awaitOthers(key: Key): Promise<void> {
+  async #awaitLinksAndEarlierWrites(key: Key): Promise<void> {
     const host = this.#host;
     const device = this.#device;
     if (device.contact.isCutOff) {

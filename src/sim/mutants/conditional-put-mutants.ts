@@ -41,15 +41,15 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       trap: "Two devices update a key while their link stalls, and one edit is hidden.",
       bug: "A node accepts the rival of a put that is still on its way.",
       ...by("updates-cross-after-their-timeouts"),
-      find: "this.#crossesDoubt(from, what)",
+      find: "this.#racesUnansweredPut(from, what)",
       replace: "false",
     },
     "one-rejection-ends-the-doubt": {
       trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
       bug: "After a failover, one coordinator's rejection counts for all that were sent the put.",
       ...by("updates-cross-beside-a-second-tab"),
-      find: "isPartial ? own : this.#doubts.get(key)",
-      replace: "this.#doubts.get(key)",
+      find: "isPartial ? own : this.#unansweredPuts.get(key)",
+      replace: "this.#unansweredPuts.get(key)",
     },
     "second-tab-bypasses-reservation": {
       trap: "A phone that lacks a link to one tab of a laptop updates a key along with it, and one edit is hidden.",

@@ -582,7 +582,7 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "A put is forwarded in a format without its actor.",
       caughtBy: ["test"],
       test: { file: "core/older-peers.test.ts", title: "a build that would drop its author" },
-      find: 'isByGuest && !this.#env.reads(node, "follow-request")',
+      find: "isByGuest && !readsProtocol(this.#env, node, 3)",
       replace: "false",
     },
   },

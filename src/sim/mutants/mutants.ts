@@ -115,14 +115,14 @@ export const mutants = mutantsIn<Mutant>({
         "The node's start has no identifier of its own, " +
         "so it continues an old actor although a write of it may have been lost in the crash.",
       caughtBy: ["unique-dots", "no-vanishing"],
-      find: "this.#start = env.random.hex(8);",
-      replace: 'this.#start = "always";',
+      find: "this.#memoryPeriod = env.random.hex(8);",
+      replace: 'this.#memoryPeriod = "always";',
     },
     "actor-kept-after-failed-store": {
       trap: "Two puts get the same dot, and replicas lose one of them.",
       bug: "After a failed store, which may or may not be on the disk, the node continues the actor that minted it.",
       caughtBy: ["unique-dots", "no-vanishing"],
-      find: "this.#start = this.#env.random.hex(8);",
+      find: "this.#memoryPeriod = this.#env.random.hex(8);",
     },
     "actor-kept-after-drop": {
       trap: "Two puts get the same dot, and replicas lose one of them.",
@@ -131,7 +131,7 @@ export const mutants = mutantsIn<Mutant>({
         "so it counts from 1 again after a hint was delivered or a record released.",
       caughtBy: ["unique-dots", "no-vanishing"],
       find: "(this.#env.self + this.#env.random.hex(8)) as Actor",
-      replace: "(this.#env.self + this.#start) as Actor",
+      replace: "(this.#env.self + this.#memoryPeriod) as Actor",
     },
     "repair-overwrites": {
       trap: "Read repair destroys a newer write.",
@@ -245,8 +245,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A power failure loses the last copy of a put.",
       bug: "A delivered hint or transfer is not flushed, although its sender then drops its copy.",
       caughtBy: ["no-lost-write", "durable-before-ack"],
-      find: 'const durability = purpose === "write" ? this.#kept(asked) : "strict";',
-      replace: 'const durability = purpose === "write" ? this.#kept(asked) : "relaxed";',
+      find: 'const durability = purpose === "write" ? this.#durabilityFor(asked) : "strict";',
+      replace: 'const durability = purpose === "write" ? this.#durabilityFor(asked) : "relaxed";',
     },
     "buffer-drops-a-write": {
       trap: "An acknowledged write is lost.",
@@ -317,8 +317,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A quorum member coordinates every put itself, even if the context names another node.",
       caughtBy: ["test"],
       test: { file: "sim/light-clients-swarm.test.ts", title: "is the node that answered the preceding read first" },
-      find: "if (countsHere && !this.#isElsewhere(what.key, prefer))",
-      replace: "if (countsHere && (prefer === undefined || !this.#isElsewhere(what.key, undefined)))",
+      find: "if (countsHere && !this.#prefersOtherMember(what.key, prefer))",
+      replace: "if (countsHere && (prefer === undefined || !this.#prefersOtherMember(what.key, undefined)))",
     },
     "hops-are-not-counted": {
       trap: "A request goes back and forth until its timeout.",
@@ -613,7 +613,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "The next coordinator is asked after a fixed time, however long replies take at present.",
       caughtBy: ["scenario"],
       scenario: "all-coordinators-are-late",
-      find: "this.#isUsual(forwarded) || ",
+      find: "this.#isUsuallyLate(forwarded) || ",
     },
     "forwarded-without-time-bound": {
       trap: "A client waits forever.",
@@ -805,8 +805,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A read misses an acknowledged write.",
       bug: 'A node that does not serve reads yet answers "same" if it has that version.',
       caughtBy: ["same"],
-      find: "const mayNot = counts && ",
-      replace: "const mayNot = counts && (this.#replica as Replica).peek(key)?.digest !== (message.has ?? 0) && ",
+      find: "const isIncomplete = counts && ",
+      replace: "const isIncomplete = counts && (this.#replica as Replica).peek(key)?.digest !== (message.has ?? 0) && ",
     },
   },
   "core/dynamo/requests/eligibility.ts": {

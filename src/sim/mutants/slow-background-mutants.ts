@@ -38,7 +38,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       trap: "A returning member gets each record as a hint and from anti-entropy.",
       bug: "A turn begins while background data is queued.",
       ...by("slow-return"),
-      find: "if (this.#pauses()) return;",
+      find: "if (this.#pausesForBacklog()) return;",
     },
   },
   "core/dynamo/repair/tree-exchange.ts": {
@@ -53,7 +53,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
       trap: "A member that returns from dormancy downloads each record from every holder.",
       bug: "Concurrent exchanges do not share what they fetch.",
       ...by("slow-merge"),
-      find: "if (isSlowLink(this.#env, from)) this.#share(exchange, found);",
+      find: "if (isSlowLink(this.#env, from)) this.#shareFetched(exchange, found);",
     },
   },
   "core/tables/raft/leader.ts": {

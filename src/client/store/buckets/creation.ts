@@ -45,7 +45,7 @@ export class Creation<Value> implements WriteCall {
     const callersId = this.#named(address)?.operation;
     if (versions.seal) versions.unsealed(address, found.siblings);
     this.isCreated = this.#isVacant(found);
-    if (this.isCreated) return { value, options: this.#optionsOn(address, found, value, callersId) };
+    if (this.isCreated) return { value, options: this.#optionsForNewKey(address, found, value, callersId) };
     const made = callersId && found.siblings.find(({ operation }) => operation === host.ids().common(callersId));
     if (made && made.value && !bytesEqual(made.value, value)) throw new OperationReusedError(callersId);
     this.isCreated = Boolean(made);
@@ -88,7 +88,7 @@ export class Creation<Value> implements WriteCall {
     return siblings.length === 0 || (this.#steps.versions.shown(siblings).length === 0 && siblings.some(isExpiry));
   }
 
-  #optionsOn(
+  #optionsForNewKey(
     address: Key,
     { clock, standing }: Found,
     value: Uint8Array,

@@ -18,7 +18,7 @@ import type { BucketHost } from "./bucket-host.ts";
 import { keptPut, pause } from "../../offline/kept-requests.ts";
 import type { ReadOptions, WriteOptions } from "../../offline/request-host.ts";
 import type { Given } from "./seen-versions.ts";
-import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, unwritten } from "./write-call.ts";
+import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, resultWithoutWrite } from "./write-call.ts";
 
 /** The maximum number of attempts while other devices keep writing. The last attempt may leave a conflict. */
 const CHANGES_MAX = 30;
@@ -97,7 +97,7 @@ async function changeDirectly<Value>(
       sharing?.onThrown();
       throw error;
     }
-    if (own === undefined) return unwritten(got);
+    if (own === undefined) return resultWithoutWrite(got);
     const hasCondition = ({ options }: Plan) =>
       tries < CHANGES_MAX && (options.conditions?.spared !== undefined || call.termsOf(address).kind === "create");
     // A put that is rejected would waste the lent actor.

@@ -67,7 +67,7 @@ export function clockOf(address: Key, context: Context | undefined): Clock {
   return context === undefined ? [] : decodeContext(address, context).clock;
 }
 
-export function unwritten({ context, siblings, report, reached, local }: Looked): BucketPutResult {
+export function resultWithoutWrite({ context, siblings, report, reached, local }: Looked): BucketPutResult {
   return { context, siblings: siblings.length, report, reached, ...(local && { local }) };
 }
 
@@ -78,5 +78,7 @@ export function repeat(
   { expiresMs: _, ...given }: WriteOptions,
 ): Plan | BucketPutResult {
   const { value, operation, expiresAt: deadline } = version;
-  return value === null ? unwritten(got) : { value, options: { ...given, operation, context: undefined, deadline } };
+  return value === null
+    ? resultWithoutWrite(got)
+    : { value, options: { ...given, operation, context: undefined, deadline } };
 }

@@ -20,7 +20,7 @@ import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { digestOf } from "../../../core/tables/plain/operations.ts";
 import type { FoundItem, ItemWrite, TableResult } from "../../../core/tables/table-request.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
-import { successorOf } from "./operation-ids.ts";
+import { withRandomPart } from "./operation-ids.ts";
 import { writeOnShown } from "./shown-item.ts";
 import type { TableHandle } from "./table-schema.ts";
 
@@ -96,7 +96,7 @@ export class CheckedWrites {
       if (isAsRead && steps[failed]!.write.condition !== undefined) return outcome;
       if (tries === ATTEMPTS_MAX || !(await requests.backOff(tries * AGAIN_MS)))
         throw new TimedOutError("other devices to stop writing the item");
-      operation = successorOf(id, toHex(md5Of(utf8Encode(id))));
+      operation = withRandomPart(id, toHex(md5Of(utf8Encode(id))));
     }
   }
 }

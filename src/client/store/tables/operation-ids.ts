@@ -84,7 +84,7 @@ export class OperationIds {
 }
 
 /** Replaces the random part of an id with digits from `hash`, so that a generated id keeps its index. */
-export function successorOf(operation: string, hash: string): string {
+export function withRandomPart(operation: string, hash: string): string {
   return operation.slice(0, -2 * RANDOM_BYTES) + hash.slice(0, 2 * RANDOM_BYTES);
 }
 

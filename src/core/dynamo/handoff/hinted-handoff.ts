@@ -1,6 +1,10 @@
 /**
- * Delivers the hints that this node keeps for other nodes once those are reachable again (paper, section 4.6). States
- * of a hint:
+ * Hinted handoff (paper, section 4.6). A put must succeed even if one of its key's owners is down. Its coordinator
+ * therefore sends that owner's copy to the next node on the preference list, which stores it apart from its own
+ * records as a *hint* that names the owner as its *target* (`requests/put-coordinator.ts`).
+ *
+ * This file is the second half: it delivers each hint once its target is reachable again. The hint counted towards the
+ * put's quorum, so it is deleted only after the target has stored the record durably. States of a hint:
  *
  *   kept        on the disk (`replica.ts` stores it, `hint-index.ts` lists it)
  *   reading     the target is reachable again, and the hint is being read
@@ -75,8 +79,8 @@ export class HintedHandoff implements DiskOwner {
   readonly #inFlight = new Map<NodeId, Map<Key, Delivery>>();
   readonly #bySent = new Map<RequestId, Delivery>();
   /** The targets whose last hint was large. Cleared at each periodic scan. */
-  readonly #large = new Set<NodeId>();
-  #scanning: Ticket | undefined;
+  readonly #targetsOfLargeHints = new Set<NodeId>();
+  #startupScan: Ticket | undefined;
 
   constructor(
     env: Environment,
@@ -100,61 +104,62 @@ export class HintedHandoff implements DiskOwner {
   get memory(): unknown {
     const inFlight = [...this.#inFlight.values()].flatMap((deliveries) => [...deliveries.values()]);
     return {
-      scanning: this.#scanning,
-      large: this.#large,
+      scanning: this.#startupScan,
+      large: this.#targetsOfLargeHints,
       inFlight: inFlight.map((delivery) => ({ ...delivery, tally: delivery.tally?.memory })),
     };
   }
 
   /** True once all hints from previous runs are in the index. */
   get started(): boolean {
-    return this.#scanning === undefined;
+    return this.#startupScan === undefined;
   }
 
   /** Reads the list of all hints on the disk. Until then, the node does not know which keys it has hints for. */
   start(after = ""): void {
-    this.#scanning = scan(this.#env, this, "hints", { after, before: "g" }, HINTS_PER_SCAN, HINT_BYTES_PER_SCAN);
+    // Addresses begin with hexadecimal digits, so all of them sort before "g".
+    this.#startupScan = scan(this.#env, this, "hints", { after, before: "g" }, HINTS_PER_SCAN, HINT_BYTES_PER_SCAN);
   }
 
   onScanned(ticket: Ticket, entries: readonly { readonly address: string }[], done: boolean): void {
-    if (ticket !== this.#scanning) return;
+    if (ticket !== this.#startupScan) return;
     for (const { address } of entries) {
       const { key, target } = parseHintAddress(address);
       this.#index.add(key, target);
     }
     const last = entries.at(-1);
     if (!done && last !== undefined) this.start(last.address);
-    else this.#scanning = undefined;
+    else this.#startupScan = undefined;
   }
 
   onFailed(ticket: Ticket): void {
-    if (ticket !== this.#scanning) return;
+    if (ticket !== this.#startupScan) return;
     this.#env.timers.set("start", this.#env.now + SCAN_AGAIN_MS);
   }
 
   onPeerUp(peer: NodeId): void {
-    this.#scan(peer);
+    this.#startDeliveries(peer);
   }
 
   /** The link is lost, so its outstanding replies will not arrive. The next scan retries these deliveries. */
   onPeerDown(peer: NodeId): void {
     for (const [sent, delivery] of [...this.#bySent]) {
       if (delivery.sent.get(sent) !== peer) continue;
-      this.#refused(delivery, sent, peer);
+      this.#onRefused(delivery, sent, peer);
     }
   }
 
   /** Background work may continue; see `Environment.mayWork`. */
   onSlice(): void {
-    for (const target of this.#index.targets()) this.#scan(target);
+    for (const target of this.#index.targets()) this.#startDeliveries(target);
   }
 
   onScanTimer(): void {
-    this.#large.clear();
+    this.#targetsOfLargeHints.clear();
     for (const deliveries of this.#inFlight.values())
       for (const delivery of deliveries.values())
         if (delivery.sent.size > 0 && this.#hasTimedOut(delivery)) this.#end(delivery);
-    for (const target of this.#index.targets()) this.#scan(target);
+    for (const target of this.#index.targets()) this.#startDeliveries(target);
   }
 
   #hasTimedOut({ target, sent, startedAt }: Delivery): boolean {
@@ -186,8 +191,8 @@ export class HintedHandoff implements DiskOwner {
     else if (completion.kind === "read") {
       if (completion.outcome === "found") this.#deliver(delivery, completion.set);
       else this.#end(delivery);
-    } else if (delivery.passing) this.#passed(delivery, completion.kind === "stored");
-    else if (completion.kind === "stored") this.#answered(delivery, this.#env.self);
+    } else if (delivery.passing) this.#onPassedOn(delivery, completion.kind === "stored");
+    else if (completion.kind === "stored") this.#onAcknowledged(delivery, this.#env.self);
     else if (completion.kind === "refused") {
       delivery.tally?.refuse(this.#env.self);
       this.#evaluate(delivery);
@@ -197,14 +202,15 @@ export class HintedHandoff implements DiskOwner {
   onReply(from: NodeId, request: RequestId, outcome: "stored" | "refused"): void {
     const delivery = this.#bySent.get(request);
     if (delivery?.sent.get(request) !== from) return;
+    // A refused offer is no failure. It means that the node lacks the record, which is therefore sent now.
     const needsRecord = delivery.offers.delete(request) && outcome === "refused";
     if (outcome === "refused" && !(needsRecord && this.#send(delivery, from, "record"))) {
-      this.#refused(delivery, request, from);
+      this.#onRefused(delivery, request, from);
       return;
     }
     delivery.sent.delete(request);
     this.#bySent.delete(request);
-    if (!needsRecord) this.#answered(delivery, from);
+    if (!needsRecord) this.#onAcknowledged(delivery, from);
   }
 
   /**
@@ -221,8 +227,8 @@ export class HintedHandoff implements DiskOwner {
     if (ring === undefined || list === undefined) return { nodes: [target], needed: 1, entrusted: false };
     if (!list.owners.includes(target) && !list.counted.includes(target))
       return { nodes: list.owners, needed: Math.min(ring.view.parameters.w, list.owners.length), entrusted: false };
-    const going = memberOf(ring.view, self)?.departure !== undefined;
-    if (!going || this.#env.reachable(target)) return { nodes: [target], needed: 1, entrusted: false };
+    const isLeaving = memberOf(ring.view, self)?.departure !== undefined;
+    if (!isLeaving || this.#env.reachable(target)) return { nodes: [target], needed: 1, entrusted: false };
     // The other node must not have a copy of the key yet, or two copies would become one. That rules out quorum
     // members. A node that has a hint for the key refuses, and the next attempt may pick a different node.
     const others = list.fallbacks.filter((node) => node !== self && node !== target && this.#env.reachable(node));
@@ -230,12 +236,13 @@ export class HintedHandoff implements DiskOwner {
     return { nodes: keeper === undefined ? [target] : [keeper], needed: 1, entrusted: keeper !== undefined };
   }
 
-  #scan(target: NodeId): void {
+  /** Begins to read and deliver the hints for one target, as far as the limits allow. */
+  #startDeliveries(target: NodeId): void {
     const inFlight = this.#inFlight.get(target);
     if (this.#bytesInFlight(target) >= PUSHED_BYTES_MAX) return;
     for (const key of this.#index.keysFor(target)) {
       // Most of a full batch of large hints would be read in vain, because only a few can be sent.
-      if (this.#large.has(target) && (this.#inFlight.get(target)?.size ?? 0) >= 2) return;
+      if (this.#targetsOfLargeHints.has(target) && (this.#inFlight.get(target)?.size ?? 0) >= 2) return;
       if ((this.#inFlight.get(target)?.size ?? 0) >= this.#env.config.hintsInFlightMax) return;
       if (inFlight?.has(key) === true) continue;
       const { nodes, needed } = this.#recipients(key, target);
@@ -263,8 +270,8 @@ export class HintedHandoff implements DiskOwner {
   #deliver(delivery: Delivery, set: DvvSet): void {
     const { key, target } = delivery;
     if (this.#bytesInFlight(target) >= PUSHED_BYTES_MAX) return this.#end(delivery);
-    if (recordBytes(set) > PUSHED_BYTES_MAX / 4) this.#large.add(target);
-    else this.#large.delete(target);
+    if (recordBytes(set) > PUSHED_BYTES_MAX / 4) this.#targetsOfLargeHints.add(target);
+    else this.#targetsOfLargeHints.delete(target);
     delivery.startedAt = this.#env.now;
     const { nodes, needed, entrusted } = this.#recipients(key, target);
     delivery.set = set;
@@ -294,6 +301,7 @@ export class HintedHandoff implements DiskOwner {
     const head = { request, ring: ring.digest, ttlMs: config.transferTimeoutMs, key };
     const salt = as === "offer" ? this.#env.random.hex(16) : undefined;
     const hintFor = as === "hint" ? target : undefined;
+    // The durability is strict, because this node deletes its own copy when the acknowledgement arrives.
     const message: HintOffer | ReplicaPut =
       salt === undefined
         ? { kind: "replica-put", ...head, purpose: "hint", set, hintFor, durability: "strict" }
@@ -306,18 +314,19 @@ export class HintedHandoff implements DiskOwner {
     return true;
   }
 
-  #answered(delivery: Delivery, node: NodeId): void {
+  #onAcknowledged(delivery: Delivery, node: NodeId): void {
     delivery.tally?.answer(node);
     this.#evaluate(delivery);
   }
 
-  #refused(delivery: Delivery, request: RequestId, node: NodeId): void {
+  #onRefused(delivery: Delivery, request: RequestId, node: NodeId): void {
     delivery.sent.delete(request);
     this.#bySent.delete(request);
     delivery.tally?.refuse(node);
     this.#evaluate(delivery);
   }
 
+  /** Ends a delivery whose replies are in: drops the hint, passes it on, or keeps it for another attempt. */
   #evaluate(delivery: Delivery): void {
     const outcome = delivery.tally?.outcome();
     const { key, target, set, tally, passing } = delivery;
@@ -354,7 +363,7 @@ export class HintedHandoff implements DiskOwner {
     return list.counted.filter((node) => !recipients.includes(node) && !list.owners.includes(node));
   }
 
-  #passed(delivery: Delivery, stored: boolean): void {
+  #onPassedOn(delivery: Delivery, stored: boolean): void {
     if (!stored) this.#end(delivery);
     else if (delivery.waiting === 0 && delivery.set !== undefined) this.#drop(delivery, delivery.set);
   }
@@ -369,7 +378,7 @@ export class HintedHandoff implements DiskOwner {
     if (delivery.isRerouted && delivery.recipients.length < copiesDue) return;
     this.#env.note({ what: "hint-delivered", key: delivery.key, target: delivery.target });
     this.#replica.dropHint(delivery.key, delivery.target, set);
-    this.#scan(delivery.target);
+    this.#startDeliveries(delivery.target);
   }
 
   #end(delivery: Delivery): void {

@@ -117,17 +117,17 @@ export class Admission {
 
   /** Called when a client of this node or of a peer sends a request. */
   onForeground(): void {
-    if (this.#watches) this.#servedAt = this.#env.now;
+    if (this.#hasTarget) this.#servedAt = this.#env.now;
   }
 
   /** Records the latency of a request, a disk operation or a late timer. */
   onTook(signal: Signal, ms: Millis): void {
-    if (this.#watches) this.#signals[signal].at(this.#env.now).add(ms * 1_000);
+    if (this.#hasTarget) this.#signals[signal].at(this.#env.now).add(ms * 1_000);
   }
 
   /** Called when a disk operation starts that a client may be waiting for. */
   onDiskAsked(ticket: Ticket): void {
-    if (this.#watches) this.#diskInFlight.set(ticket, this.#env.now);
+    if (this.#hasTarget) this.#diskInFlight.set(ticket, this.#env.now);
   }
 
   onDiskAnswered(ticket: Ticket, failed: boolean): void {
@@ -150,7 +150,7 @@ export class Admission {
       return true;
     }
     this.#evaluate();
-    this.#fill();
+    this.#refillSlices();
     const otherFirst = this.#waiting.size > 0 && this.#turn !== work;
     if (otherFirst || this.#slices < Math.min(1, slices)) {
       this.#waiting.add(work);
@@ -165,7 +165,7 @@ export class Admission {
 
   onTimer(): void {
     this.#evaluate();
-    this.#fill();
+    this.#refillSlices();
     for (const work of [...this.#waiting]) {
       if (!this.#idle && this.#slices < 1) break;
       this.#waiting.delete(work);
@@ -176,19 +176,19 @@ export class Admission {
     this.#arm();
   }
 
-  get #watches(): boolean {
+  get #hasTarget(): boolean {
     return this.#env.config.foregroundTargetMs !== Number.POSITIVE_INFINITY;
   }
 
   get #idle(): boolean {
-    return !this.#watches || this.#env.now - this.#servedAt >= IDLE_MS;
+    return !this.#hasTarget || this.#env.now - this.#servedAt >= IDLE_MS;
   }
 
   get #perSecond(): number {
     return this.#share * this.#env.config.backgroundPerSecond;
   }
 
-  #fill(): void {
+  #refillSlices(): void {
     const { now } = this.#env;
     const most = Math.max(1, (this.#perSecond * BURST_MS) / 1_000);
     this.#slices = Math.min(most, this.#slices + ((now - this.#filledAt) * this.#perSecond) / 1_000);
@@ -211,7 +211,7 @@ export class Admission {
     const { now, config } = this.#env;
     if (now - this.#evaluatedAt < EVALUATE_MS) return;
     this.#evaluatedAt = now;
-    const why = this.#bad();
+    const why = this.#reasonToSlowDown();
     this.#failedAt = Number.NEGATIVE_INFINITY;
     const least = Math.min(1, config.backgroundPerSecondMin / config.backgroundPerSecond);
     const before = this.#share;
@@ -222,7 +222,7 @@ export class Admission {
     if (this.#share !== before) this.#env.note({ what: "admission", share: this.#share, why });
   }
 
-  #bad(): Signal | "failures" | "steady" {
+  #reasonToSlowDown(): Signal | "failures" | "steady" {
     const { now, config } = this.#env;
     if (now - this.#failedAt < SLICE_MS) return "failures";
     for (const signal of SIGNALS) {

@@ -167,7 +167,7 @@ export class SlowPeers {
             asked.isOverdue = true;
             asked.until = config.hedges ? askedAt + config.requestTimeoutMs : now;
             this.#detector.onOverdue(peer.node);
-            if (this.#isItsFault(peer, askedAt)) this.#count(peer, true);
+            if (this.#othersHaveAnswered(peer, askedAt)) this.#count(peer, true);
           }
         }
         if (asked.until <= now) peer.outstanding.delete(request);
@@ -191,7 +191,7 @@ export class SlowPeers {
    * Local health check, as in Lifeguard: an overdue request counts against the peer only if another peer has replied
    * since, or if no other peer was sent a request. If nobody replies, the fault is probably local.
    */
-  #isItsFault(peer: Peer, askedAt: Millis): boolean {
+  #othersHaveAnswered(peer: Peer, askedAt: Millis): boolean {
     const others = [...this.#peers.values()].filter((other) => other !== peer);
     return others.length === 0 || others.some((other) => other.answeredAt >= askedAt);
   }

@@ -90,12 +90,12 @@ export class AutoRemoval {
     const { ring } = this.#env;
     if (ring === undefined) return;
     this.#lookAtMembers(ring);
-    this.#count(ring, awakeMs);
+    this.#measureSilences(ring, awakeMs);
     const asked = this.#probe;
     this.#probe = undefined;
     const [longest] = this.#overdue(ring);
-    if (asked !== undefined) this.#conclude(ring, asked);
-    else if (longest !== undefined) this.#ask(ring, longest);
+    if (asked !== undefined) this.#removeIfSilent(ring, asked);
+    else if (longest !== undefined) this.#probeAbsent(ring, longest);
   }
 
   onPeerUp(node: NodeId): void {
@@ -124,7 +124,7 @@ export class AutoRemoval {
     this.#settlesAt = this.#env.now + SETTLED_MS;
   }
 
-  #count({ view }: Ring, awakeMs: Millis): void {
+  #measureSilences({ view }: Ring, awakeMs: Millis): void {
     const silences = new Map<NodeId, Millis>();
     for (const member of view.members) {
       const { node } = member;
@@ -139,7 +139,7 @@ export class AutoRemoval {
   #overdue(ring: Ring): NodeId[] {
     const { now, self, config } = this.#env;
     if (now < this.#settlesAt || !this.#node.isFullMember()) return [];
-    const reached = this.#reached(ring);
+    const reached = this.#reachableMembers(ring);
     if (!isMajority(reached.length + 1, ring)) return [];
     const turn = reached.filter((node) => node < self).length;
     return [...this.#silences]
@@ -152,20 +152,20 @@ export class AutoRemoval {
     return this.#membership.refusal({ kind: "remove", node, force: false, planned: undefined }) === undefined;
   }
 
-  #ask(ring: Ring, node: NodeId): void {
+  #probeAbsent(ring: Ring, node: NodeId): void {
     const sequence = this.#env.nextRequest();
-    const asked = this.#reached(ring).filter((peer) =>
+    const asked = this.#reachableMembers(ring).filter((peer) =>
       this.#env.send(peer, { kind: "probe", sequence, target: node }, "foreground"),
     );
     this.#probe = { node, sequence, asked: new Set(asked), silent: new Set(), heard: false };
   }
 
-  #conclude(ring: Ring, { node, silent, heard }: ProbeRound): void {
+  #removeIfSilent(ring: Ring, { node, silent, heard }: ProbeRound): void {
     if (heard) {
       this.#silences.delete(node);
       return;
     }
-    const reached = this.#reached(ring);
+    const reached = this.#reachableMembers(ring);
     const agreed = reached.filter((peer) => silent.has(peer));
     if (!this.#overdue(ring).includes(node) || !isMajority(agreed.length + 1, ring)) return;
     this.#env.note({ what: "grace-over", node, silentMs: this.#silences.get(node) ?? 0 });
@@ -174,7 +174,7 @@ export class AutoRemoval {
   }
 
   /** Other members that can be reached and are not leaving. */
-  #reached({ view }: Ring): NodeId[] {
+  #reachableMembers({ view }: Ring): NodeId[] {
     const { self } = this.#env;
     return view.members
       .filter((member) => stays(member) && member.node !== self && this.#env.reachable(member.node))

@@ -141,7 +141,7 @@ export class ClusterMerge {
 
   /** True if an available member may have records of the partition that this node lacks. */
   isApart(partition: Partition): boolean {
-    return this.#isOpenFor(partition, (other) => other.isStranger && !this.#isCompared(other, partition));
+    return this.#hasQuorumMember(partition, (other) => other.isStranger && !this.#isCompared(other, partition));
   }
 
   /** The partitions that this node holds but cannot serve reads for until they have been compared. */
@@ -185,13 +185,13 @@ export class ClusterMerge {
         this.#others.delete(node);
         continue;
       }
-      const due = other.isStranger ? this.#due(own, member, other) : [];
+      const due = other.isStranger ? this.#uncompared(own, member, other) : [];
       if (other.aware && due.length === 0) {
         // Remove the member, or a later ring change would block reads of a partition that nothing is comparing.
         this.#others.delete(node);
         continue;
       }
-      if (!this.#isThere(node, other)) continue;
+      if (!this.#mayAnswer(node, other)) continue;
       busy = true;
       if (!this.#env.reachable(node)) continue;
       if (!other.aware) this.#ask(node, other, own);
@@ -230,7 +230,7 @@ export class ClusterMerge {
   }
 
   /** The partitions that both nodes hold and that have not been compared yet. */
-  #due(own: Member, member: Member, other: Other): Partition[] {
+  #uncompared(own: Member, member: Member, other: Other): Partition[] {
     const partitions = this.#env.ring?.view.claims.length ?? 0;
     const due: Partition[] = [];
     for (let p = 0; p < partitions; p++)
@@ -269,18 +269,18 @@ export class ClusterMerge {
   #isUncertain({ key }: ForwardedRequest): boolean {
     const partition = partitionOf(positionOf(key), this.#env.ring?.view.claims.length ?? 1);
     const counts = this.#env.ring?.preferenceList(partition).counted.includes(this.#env.self) === true;
-    return this.#isOpenFor(partition, (other) => !other.aware) || (counts && this.isApart(partition));
+    return this.#hasQuorumMember(partition, (other) => !other.aware) || (counts && this.isApart(partition));
   }
 
-  #isOpenFor(partition: Partition, isOpen: (other: Other) => boolean): boolean {
+  #hasQuorumMember(partition: Partition, matches: (other: Other) => boolean): boolean {
     if (this.#others.size === 0) return false;
     return (this.#env.ring?.preferenceList(partition).counted ?? []).some((node) => {
       const other = this.#others.get(node);
-      return other !== undefined && this.#isThere(node, other) && isOpen(other);
+      return other !== undefined && this.#mayAnswer(node, other) && matches(other);
     });
   }
 
-  #isThere(node: NodeId, { heardAt }: Other): boolean {
+  #mayAnswer(node: NodeId, { heardAt }: Other): boolean {
     return this.#env.reachable(node) || (heardAt !== undefined && this.#env.now - heardAt < FIRST_LINK_MS);
   }
 

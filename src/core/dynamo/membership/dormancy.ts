@@ -153,18 +153,18 @@ export class Dormancy {
     if (ring === undefined) return;
     const present = presentMembers(ring.view);
     const mayDeclare = this.#mayDeclare(ring.view, present);
-    this.#count(present, mayDeclare ? Math.min(AWAKE_MS_MAX, now - this.#roundAt) : undefined);
+    this.#measureSilences(present, mayDeclare ? Math.min(AWAKE_MS_MAX, now - this.#roundAt) : undefined);
     if (this.#absences.size > 0) this.#arm();
     if (!mayDeclare || this.#absences.size === 0) return this.#probes.clear();
     const overdue = this.#overdue(ring.view, present);
     for (const [node, { askedAt }] of this.#probes)
       if (now - askedAt > ANSWER_MS || !overdue.some((member) => member.node === node)) this.#probes.delete(node);
-    for (const { node } of overdue) if (!this.#probes.has(node)) this.#ask(node, present);
-    this.#conclude(overdue.filter(({ node }) => this.#probes.get(node)?.missing.size === 0));
+    for (const { node } of overdue) if (!this.#probes.has(node)) this.#probeAbsent(node, present);
+    this.#declareDormant(overdue.filter(({ node }) => this.#probes.get(node)?.missing.size === 0));
   }
 
   /** Adds `awakeMs` to the silence of each absent member, or resets the silences if `awakeMs` is undefined. */
-  #count(present: readonly Member[], awakeMs: Millis | undefined): void {
+  #measureSilences(present: readonly Member[], awakeMs: Millis | undefined): void {
     // Servers never become dormant: they have an operator, and newcomers join through them.
     const tabs = present.filter((member) => !isServer(member));
     const absent = tabs.filter(({ node }) => this.#env.watches(node) && !this.#env.reachable(node));
@@ -228,7 +228,7 @@ export class Dormancy {
   }
 
   /** Asks witnesses about the member, because only the link between this node and the member may be broken. */
-  #ask(target: NodeId, present: readonly Member[]): void {
+  #probeAbsent(target: NodeId, present: readonly Member[]): void {
     const { self, now, random, config } = this.#env;
     const others = present.filter(({ node }) => node !== self && this.#env.reachable(node));
     const tabs = random.shuffled(others.filter((member) => !isServer(member))).slice(0, config.indirectProbes);
@@ -238,7 +238,7 @@ export class Dormancy {
     this.#probes.set(target, { sequence, askedAt: now, missing: new Set(witnesses) });
   }
 
-  #conclude(members: readonly Member[]): void {
+  #declareDormant(members: readonly Member[]): void {
     if (members.length === 0) return;
     const verdicts = members.map((member) => {
       const { node } = member;

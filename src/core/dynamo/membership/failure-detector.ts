@@ -148,7 +148,7 @@ export class FailureDetector {
   peers(
     guests?: readonly NodeId[],
   ): readonly { readonly node: NodeId; readonly reachability: Reachability; readonly linked: boolean }[] {
-    const peers = guests === undefined ? [...this.#peers.values()] : this.#insidersAnd(guests);
+    const peers = guests === undefined ? [...this.#peers.values()] : this.#peersToCheck(guests);
     return peers.map(({ node, state, linked }) => ({ node, reachability: state, linked }));
   }
 
@@ -212,7 +212,7 @@ export class FailureDetector {
   /** `protocol` comes from the link's handshake. */
   onConnected(node: NodeId, protocol: ProtocolRange = PROTOCOL): void {
     const peer = this.#peer(node);
-    if (peer.linked) this.#lose(peer);
+    if (peer.linked) this.#markDown(peer);
     peer.linked = true;
     peer.reads = protocol.max;
     peer.light = false;
@@ -226,7 +226,7 @@ export class FailureDetector {
   onLost(node: NodeId): void {
     const peer = this.#peers.get(node);
     if (peer?.linked !== true) return;
-    this.#lose(peer);
+    this.#markDown(peer);
     peer.redialAt = this.#env.now + peer.redialWaitMs;
     // A light client reconnects under a new id, so its state can be dropped.
     if (peer.light) this.#forget(peer);
@@ -254,7 +254,7 @@ export class FailureDetector {
   passes(from: NodeId, epoch: Epoch, message: Message): message is Exclude<Message, Ping | Pong> {
     if (message.kind === "ping") this.onPing(from, epoch, message);
     else if (message.kind === "pong") this.onPong(from, epoch, message);
-    else if (!this.accepts(from, epoch) && !this.#isSpared(from, epoch, message))
+    else if (!this.accepts(from, epoch) && !this.#isExemptFromRenewal(from, epoch, message))
       this.#env.note({ what: "late-dropped", from, message: message.kind });
     else {
       this.pace.onMessage(from, message);
@@ -272,11 +272,12 @@ export class FailureDetector {
   accepts(from: NodeId, epoch: Epoch): boolean {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true || epoch < peer.oldestEpoch || epoch > peer.ourEpoch) return false;
-    this.#used(peer, epoch);
+    this.#onEpochUsed(peer, epoch);
     return true;
   }
 
-  #isSpared(from: NodeId, epoch: Epoch, message: Message): boolean {
+  /** Whether a message to a renewed epoch may pass, because it does not concern the reaped keys (`renewals.ts`). */
+  #isExemptFromRenewal(from: NodeId, epoch: Epoch, message: Message): boolean {
     const { renewedFrom = Infinity, ourEpoch = 0 } = this.#peers.get(from) ?? {};
     return epoch >= renewedFrom && epoch < ourEpoch && this.#renewals.spare(epoch, message);
   }
@@ -301,8 +302,8 @@ export class FailureDetector {
   onPing(from: NodeId, epoch: Epoch, message: Ping): void {
     const peer = this.#peers.get(from);
     if (peer?.linked !== true) return;
-    this.#used(peer, epoch);
-    this.#adopt(peer, message.epoch);
+    this.#onEpochUsed(peer, epoch);
+    this.#adoptEpoch(peer, message.epoch);
     this.#emit(peer, { kind: "pong", sequence: message.sequence, epoch: peer.ourEpoch });
     this.heard(from);
     if (!peer.light) this.pace.onPingedByMember();
@@ -313,8 +314,8 @@ export class FailureDetector {
     if (peer?.linked !== true) return;
     // The peer has adopted an epoch from before this node's disk was restored. Only a new link resets that epoch.
     if (epoch > peer.ourEpoch) return this.#giveUp(peer);
-    this.#used(peer, epoch);
-    this.#adopt(peer, message.epoch);
+    this.#onEpochUsed(peer, epoch);
+    this.#adoptEpoch(peer, message.epoch);
     if (this.#health > 0) this.#health--;
     this.heard(from);
   }
@@ -393,7 +394,7 @@ export class FailureDetector {
   }
 
   /** The peer has used this epoch, so earlier ones end. */
-  #used(peer: Peer, epoch: Epoch): void {
+  #onEpochUsed(peer: Peer, epoch: Epoch): void {
     if (epoch !== peer.ourEpoch || peer.oldestEpoch === epoch) return;
     peer.oldestEpoch = epoch;
     this.#evaluateRenewal();
@@ -421,9 +422,9 @@ export class FailureDetector {
 
   onTimer(): void {
     const { now, config } = this.#env;
-    if (this.#tickDueAt !== undefined && now - this.#tickDueAt > config.pingMs) this.#worsen();
+    if (this.#tickDueAt !== undefined && now - this.#tickDueAt > config.pingMs) this.#lowerOwnHealth();
     this.pace.onTick();
-    const peers = this.#insidersAnd(this.#guestChecks.expireAll(now));
+    const peers = this.#peersToCheck(this.#guestChecks.expireAll(now));
     this.#evaluate(peers);
     this.#pingSome(peers);
     for (const peer of peers) this.#scheduleCheck(peer);
@@ -453,7 +454,7 @@ export class FailureDetector {
     return this.pace.isOn ? QUIET_LIGHT_SILENCE_MS : LIGHT_SILENCE_MS;
   }
 
-  #insidersAnd(guests: readonly NodeId[]): Peer[] {
+  #peersToCheck(guests: readonly NodeId[]): Peer[] {
     if (guests.length === 0) return [...this.#insiders];
     const known = guests.flatMap((node) => this.#peers.get(node) ?? []);
     return [...new Set([...this.#insiders, ...known])].sort((a, b) => a.order - b.order);
@@ -486,7 +487,7 @@ export class FailureDetector {
 
   #suspect(peer: Peer): void {
     peer.state = "suspect";
-    if (peer.answers === 0 && !this.#hearsSomebody(peer.askedAt)) this.#worsen();
+    if (peer.answers === 0 && !this.#hearsSomebody(peer.askedAt)) this.#lowerOwnHealth();
     this.#env.note({ what: "peer-suspect", peer: peer.node });
     if (peer.gray) this.#env.note({ what: "peer-gray", peer: peer.node });
     this.#node.down(peer.node);
@@ -515,20 +516,21 @@ export class FailureDetector {
     return this.#guestHeardAt > since || [...this.#insiders].some((peer) => peer.linked && peer.heardAt > since);
   }
 
-  #worsen(): void {
+  /** A node that is late itself would see all its peers as silent, so it waits longer for them (Lifeguard). */
+  #lowerOwnHealth(): void {
     this.#health = Math.min(HEALTH_MAX, this.#health + 1);
   }
 
   #giveUp(peer: Peer): void {
     const { gray } = peer;
-    this.#lose(peer);
+    this.#markDown(peer);
     this.#env.emit({ kind: "disconnect", peer: peer.node });
     peer.redialAt = this.#env.now + (gray ? 0 : peer.redialWaitMs);
     if (peer.light) this.#forget(peer);
     this.#node.closed?.(peer.node);
   }
 
-  #lose(peer: Peer): void {
+  #markDown(peer: Peer): void {
     const before = peer.state;
     peer.linked = false;
     this.#lights.delete(peer);
@@ -591,7 +593,7 @@ export class FailureDetector {
     this.#env.emit({ kind: "send", to: peer.node, epoch: peer.theirEpoch, lane: "foreground", message });
   }
 
-  #adopt(peer: Peer, epoch: Epoch): void {
+  #adoptEpoch(peer: Peer, epoch: Epoch): void {
     if (epoch > peer.theirEpoch) peer.theirEpoch = epoch;
   }
 

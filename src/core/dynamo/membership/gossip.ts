@@ -1,6 +1,7 @@
 /**
  * Gossip tells every node which nodes are members, which partitions they hold, which tokens they own and how buckets
- * are configured (paper, section 4.8). The messages of a round, in order:
+ * are configured (paper, section 4.8). No node keeps a central list. Each regularly reconciles its view with one random
+ * peer, so a change reaches all of n nodes after about log n rounds. The messages of a round, in order:
  *
  *   digest    one number. A peer with the same digest does not reply, so an idle cluster sends almost nothing
  *   versions  the peer's versions of all entries
@@ -26,6 +27,7 @@ import { acquaintanceOf } from "./acquaintance.ts";
 import { type BucketEntry, isReservedEntry, mergeBuckets, nextMergeMark } from "./buckets.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import { replacedUnseen } from "./dormant-entries.ts";
+import { readsProtocol } from "../protocol/protocol-versions.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
@@ -80,7 +82,7 @@ export class Gossip {
   /** The view at the last `onChange`. */
   #view: View | undefined;
   /** What the next burst has to do: send this node's entry to all peers, and start rounds with a few. */
-  readonly #due = { entry: false, rounds: false };
+  readonly #nextBurst = { entry: false, rounds: false };
   /** The peers that are queued for a round, each with the ring digest of its last message. */
   readonly #differing = new Map<NodeId, RingDigest | undefined>();
   readonly #greetedAt = new Map<NodeId, Millis>();
@@ -103,7 +105,7 @@ export class Gossip {
 
   get memory(): unknown {
     const newcomers = [...this.#newcomers].filter((peer) => !this.#isInView(peer));
-    return [this.#due, this.#differing, this.#greetedAt, newcomers, this.#unidentified];
+    return [this.#nextBurst, this.#differing, this.#greetedAt, newcomers, this.#unidentified];
   }
 
   /** Whether the peer is certainly not a light client, because it is in the view or has sent gossip. */
@@ -133,7 +135,10 @@ export class Gossip {
     if (overdue.length > 0) this.greet(this.#env.random.pick(overdue)!);
   }
 
-  /** A newcomer needs the electors' versions (`acquaintance.ts`). An empty digest never matches, so they reply. */
+  /**
+   * Before a newcomer may help to found the tables, it must have compared views with earlier members, the electors
+   * (`acquaintance.ts`). An empty digest never matches, so they always reply.
+   */
   #askElectors(): void {
     const electors = this.#membership.awaitedElectors.filter((node) => this.#env.reachable(node));
     for (const node of this.#env.random.shuffled(electors).slice(0, EAGER_PEERS))
@@ -172,7 +177,7 @@ export class Gossip {
     const before = this.#view;
     if (ring === undefined || ring.view === before) return;
     const view = (this.#view = ring.view);
-    const due = this.#due;
+    const due = this.#nextBurst;
     if (before === undefined) for (const peer of this.#detector.up()) this.#introduceTo(peer);
     let hasIntroduction = false;
     let isOwn = false;
@@ -213,8 +218,8 @@ export class Gossip {
   }
 
   onSoonTimer(): void {
-    const { entry, rounds } = this.#due;
-    this.#due.entry = this.#due.rounds = false;
+    const { entry, rounds } = this.#nextBurst;
+    this.#nextBurst.entry = this.#nextBurst.rounds = false;
     const peers = this.#detector.up();
     const untold = entry ? this.#sendEntry(peers) : peers;
     if (entry || rounds) for (const peer of this.#env.random.shuffled(untold).slice(0, EAGER_PEERS)) this.greet(peer);
@@ -351,7 +356,7 @@ export class Gossip {
   onNews(from: NodeId, message: GossipNews): void {
     this.#onGossipFrom(from);
     const { members, claims, parameters } = message;
-    const buckets = this.#wholeEntries(from, message.buckets ?? []);
+    const buckets = this.#completeBucketEntries(from, message.buckets ?? []);
     const whole = claims?.length === parameters.partitions;
     const own = this.#env.ring?.view;
     // Cluster parameters never change after creation, so a view with different parameters is not merged.
@@ -385,9 +390,9 @@ export class Gossip {
    * such an entry is ignored while the entry's author is linked and can send the complete one. Otherwise the copy may
    * be the only one left, even if this node is the author. It lacks only `buffered`, so it is safe to use.
    */
-  #wholeEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
-    if (this.#env.reads(from, "recent-request")) return buckets;
-    const newerPeers = this.#detector.up().filter((peer) => this.#env.reads(peer, "recent-request"));
+  #completeBucketEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
+    if (readsProtocol(this.#env, from, 2)) return buckets;
+    const newerPeers = this.#detector.up().filter((peer) => readsProtocol(this.#env, peer, 2));
     return buckets.filter(({ name, setBy }) => isReservedEntry(name) || !newerPeers.includes(setBy));
   }
 

@@ -181,7 +181,7 @@ export class ViewRefresh {
     switch (outcome) {
       case "same":
         this.#older = undefined;
-        this.#settle(from, false);
+        this.#onRefreshed(from, false);
         return;
       case "differs":
         this.#behind = true;
@@ -264,7 +264,7 @@ export class ViewRefresh {
     }
     if (digest !== this.#ring?.digest) this.#noteContained(digest);
     if (!isNew && this.#isLost(from, digest)) this.#send(from, true, true);
-    else this.#settle(from, isNew);
+    else this.#onRefreshed(from, isNew);
   }
 
   /**
@@ -282,7 +282,7 @@ export class ViewRefresh {
     return by.size >= LOST_MEMBERS || this.#node.candidates().every((node) => by.has(node));
   }
 
-  #settle(peer: NodeId, news: boolean): void {
+  #onRefreshed(peer: NodeId, news: boolean): void {
     this.#forget();
     this.#behind = false;
     this.#failures = 0;

@@ -141,6 +141,18 @@ export function reads(version: number, kind: Message["kind"]): boolean {
   return FORMS[kind][0] <= version;
 }
 
+/** One kind of message that each version introduced. */
+const FIRST_KINDS = { 2: "recent-request", 3: "follow-request", 4: "access-message", 5: "still-working" } as const;
+
+/** Whether the peer reads this version. It decides about features that add no kind of message of their own. */
+export function readsProtocol(
+  env: { reads(peer: NodeId, kind: Message["kind"]): boolean },
+  peer: NodeId,
+  version: keyof typeof FIRST_KINDS,
+): boolean {
+  return env.reads(peer, FIRST_KINDS[version]);
+}
+
 /**
  * The version that a node supporting versions up to `own` uses with a peer. The peer's version comes from its handshake
  * or, without a link, from gossip. For an unknown peer the result is this build's version, which is harmless because

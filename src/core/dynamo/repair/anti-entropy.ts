@@ -25,7 +25,7 @@ const AFTER_LINK_UP_MS = 2_000;
 /** How long catching up usually takes. Comparing earlier would duplicate its work. */
 const REST_MS = 1_000;
 /** The delay before the next reconnected peer's turn, if the previous peer's log was sufficient. */
-const NEXT_BACK_MS = 100;
+const NEXT_RECONNECTED_MS = 100;
 /** How long this node leaves it to a peer that has caught up from this node's log to start the comparison. */
 const LEFT_TO_PEER_MS = 10_000;
 /** The longest pause for backlogs, so that a slow member cannot keep this node from comparing with the others. */
@@ -34,7 +34,7 @@ const PAUSE_MS_MAX = 600_000;
 interface Turn {
   readonly peer: NodeId;
   /** Whether the peer's link has come up since its last turn. */
-  readonly back: boolean;
+  readonly hasReconnected: boolean;
   state: "catching up" | "resting" | "comparing";
   /** Whether the peer's log was enough to catch up. */
   covered: boolean;
@@ -45,9 +45,9 @@ export class AntiEntropy {
   readonly #recent: Pick<RecentWrites, "start">;
   readonly #exchange: Pick<TreeExchange, "start">;
   /** Peers in round-robin order. Peers that have not had a turn yet come last. */
-  readonly #turns = new Set<NodeId>();
+  readonly #peersInOrder = new Set<NodeId>();
   /** Peers whose link came up since their last turn. */
-  readonly #back = new Set<NodeId>();
+  readonly #reconnected = new Set<NodeId>();
   /** When each peer was last sent everything that it requested from this node's log. */
   readonly #servedAt = new Map<NodeId, Millis>();
   #turn: Turn | undefined;
@@ -62,49 +62,50 @@ export class AntiEntropy {
 
   get memory(): unknown {
     const times = { servedAt: this.#servedAt, dueAt: this.#dueAt, pausedSince: this.#pausedSince };
-    return { turns: this.#turns, back: this.#back, turn: this.#turn, ...times };
+    return { turns: this.#peersInOrder, back: this.#reconnected, turn: this.#turn, ...times };
   }
 
   get size(): number {
-    return this.#turns.size;
+    return this.#peersInOrder.size;
   }
 
   /** Called when the node starts serving requests. */
   start(): void {
-    this.#arm(this.#env.now + this.#env.random.below(this.#env.config.antiEntropyMs));
+    // The random delay keeps nodes that started together from comparing at the same moments.
+    this.#setTimer(this.#env.now + this.#env.random.below(this.#env.config.antiEntropyMs));
   }
 
   onPeerUp(peer: NodeId): void {
-    const others = [...this.#turns].filter((other) => other !== peer);
-    this.#turns.clear();
-    for (const node of [peer, ...others]) this.#turns.add(node);
-    this.#back.add(peer);
+    const others = [...this.#peersInOrder].filter((other) => other !== peer);
+    this.#peersInOrder.clear();
+    for (const node of [peer, ...others]) this.#peersInOrder.add(node);
+    this.#reconnected.add(peer);
     const soon = this.#env.now + AFTER_LINK_UP_MS;
-    if (this.#dueAt > soon) this.#arm(soon);
+    if (this.#dueAt > soon) this.#setTimer(soon);
   }
 
   onPeerDown(peer: NodeId): void {
-    this.#turns.delete(peer);
-    this.#back.delete(peer);
+    this.#peersInOrder.delete(peer);
+    this.#reconnected.delete(peer);
     this.#servedAt.delete(peer);
     if (this.#turn?.peer === peer && this.#turn.state === "resting") this.#turn = undefined;
   }
 
   onTimer(): void {
-    if (this.#rests()) return this.#arm(this.#env.now + REST_STEP_MS);
-    this.#arm(this.#env.now + this.#env.config.antiEntropyMs);
-    if (this.#pauses()) return;
+    if (this.#isIdle()) return this.#setTimer(this.#env.now + REST_STEP_MS);
+    this.#setTimer(this.#env.now + this.#env.config.antiEntropyMs);
+    if (this.#pausesForBacklog()) return;
     if (this.#turn?.state === "resting") {
       this.#compare(this.#turn);
       return;
     }
     if (this.#turn !== undefined) return;
-    for (const peer of this.#inTurn()) {
-      const partitions = this.#inCommon(peer);
+    for (const peer of this.#nextPeers()) {
+      const partitions = this.#sharedPartitions(peer);
       if (partitions.length === 0) continue;
-      const turn: Turn = { peer, back: this.#back.delete(peer), state: "catching up", covered: false };
+      const turn: Turn = { peer, hasReconnected: this.#reconnected.delete(peer), state: "catching up", covered: false };
       this.#turn = turn;
-      if (!this.#recent.start(peer, partitions, turn.back)) this.#compare(turn);
+      if (!this.#recent.start(peer, partitions, turn.hasReconnected)) this.#compare(turn);
       // If the turn ended synchronously, continue with the next peer.
       if (this.#turn !== undefined) return;
     }
@@ -115,10 +116,10 @@ export class AntiEntropy {
     const turn = this.#turn;
     if (turn?.peer !== peer || turn.state !== "catching up") return;
     turn.covered = covered;
-    if (!turn.back) this.#compare(turn);
+    if (!turn.hasReconnected) this.#compare(turn);
     else {
       turn.state = "resting";
-      this.#arm(this.#env.now + REST_MS);
+      this.#setTimer(this.#env.now + REST_MS);
     }
   }
 
@@ -133,54 +134,56 @@ export class AntiEntropy {
     const turn = this.#turn;
     if (turn?.peer !== peer) return;
     this.#turn = undefined;
-    const soon = this.#env.now + NEXT_BACK_MS;
-    if (turn.covered && this.#back.size > 0 && this.#dueAt > soon) this.#arm(soon);
+    const soon = this.#env.now + NEXT_RECONNECTED_MS;
+    if (turn.covered && this.#reconnected.size > 0 && this.#dueAt > soon) this.#setTimer(soon);
   }
 
-  #pauses(): boolean {
+  #pausesForBacklog(): boolean {
     const { ring, now } = this.#env;
     const isBusy = ring?.view.members.some(({ node }) => now - this.#env.progressAt(node) < BACKLOG_ENDS_MS) === true;
     this.#pausedSince = isBusy ? (this.#pausedSince ?? now) : undefined;
     return this.#pausedSince !== undefined && now - this.#pausedSince < PAUSE_MS_MAX;
   }
 
-  /** True while all peers are quiet, so that the next turn waits for the node's beat. */
-  #rests(): boolean {
-    if (this.#turn !== undefined || this.#turns.size === 0) return false;
-    return [...this.#turns].every((peer) => this.#env.rests?.(peer, this.#env.now - 2 * REST_STEP_MS) === true);
+  /** True while all links are idle. The next turn then waits to share a wake-up with other upkeep (`idle-pace.ts`). */
+  #isIdle(): boolean {
+    if (this.#turn !== undefined || this.#peersInOrder.size === 0) return false;
+    return [...this.#peersInOrder].every((peer) => this.#env.rests?.(peer, this.#env.now - 2 * REST_STEP_MS) === true);
   }
 
   #compare(turn: Turn): void {
-    const { peer, back, covered } = turn;
-    const left = back && !covered && this.#env.now - (this.#servedAt.get(peer) ?? -Infinity) < LEFT_TO_PEER_MS;
-    const partitions = this.#inCommon(peer);
+    const { peer, hasReconnected, covered } = turn;
+    // If both nodes compared the same trees at once, each differing record would be sent twice.
+    const isLeftToPeer =
+      hasReconnected && !covered && this.#env.now - (this.#servedAt.get(peer) ?? -Infinity) < LEFT_TO_PEER_MS;
+    const partitions = this.#sharedPartitions(peer);
     turn.state = "comparing";
     const begun =
-      !left &&
+      !isLeftToPeer &&
       this.#env.reachable(peer) &&
       partitions.length > 0 &&
       this.#exchange.start(peer, partitions, "both", { kind: "anti-entropy" });
     if (!begun && this.#turn === turn) this.onEnded(peer);
   }
 
-  #arm(at: Millis): void {
+  #setTimer(at: Millis): void {
     this.#dueAt = at;
     this.#env.timers.set("anti-entropy", at);
   }
 
   /** Yields the other reachable members in round-robin order, moving each to the back of the queue. */
-  *#inTurn(): Generator<NodeId> {
+  *#nextPeers(): Generator<NodeId> {
     for (const { node } of this.#env.ring?.view.members ?? [])
-      if (node !== this.#env.self && this.#env.reachable(node)) this.#turns.add(node);
-    for (const node of [...this.#turns]) {
-      this.#turns.delete(node);
+      if (node !== this.#env.self && this.#env.reachable(node)) this.#peersInOrder.add(node);
+    for (const node of [...this.#peersInOrder]) {
+      this.#peersInOrder.delete(node);
       if (!this.#env.reachable(node)) continue;
-      this.#turns.add(node);
+      this.#peersInOrder.add(node);
       yield node;
     }
   }
 
-  #inCommon(peer: NodeId): Partition[] {
+  #sharedPartitions(peer: NodeId): Partition[] {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
     const theirs = ring === undefined ? undefined : memberOf(ring.view, peer);

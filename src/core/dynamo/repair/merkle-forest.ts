@@ -1,6 +1,7 @@
 /**
  * Merkle trees over this node's records, one per non-empty partition (paper, section 4.7). Each leaf covers an equal
- * part of the ring, so its records are adjacent on disk.
+ * part of the ring, so its records are adjacent on disk. Two replicas compare their roots and descend only where
+ * the digests differ, so finding a few differing keys among millions takes a few small messages.
  *
  * A tree node's digest is the sum, modulo 2^52, of the digests of all records below it. A write therefore changes one
  * number per level, and a restart only has to read the leaves. Unlike the paper's hash of hashes, sums are not

@@ -211,7 +211,7 @@ export class Scrub implements DiskOwner {
     }
     // The last leaf of a page may continue on the next one.
     const end = done ? last + 1 : leafOf(entries.at(-1)!.address, partitions);
-    for (const leaf of first === last ? [first] : this.#between(first, end, byLeaf.keys())) {
+    for (const leaf of first === last ? [first] : this.#nonEmptyLeaves(first, end, byLeaf.keys())) {
       const records = listedRecords(byLeaf.get(leaf) ?? []);
       if (records !== undefined) checkLeaf(this.#forest, leaf, records, observation, this.#replica, this.#corrected);
     }
@@ -224,7 +224,7 @@ export class Scrub implements DiskOwner {
   }
 
   /** The leaves from `first` up to but not including `end` that have records or a nonzero sum. */
-  #between(first: Leaf, end: Leaf, read: Iterable<Leaf>): Leaf[] {
+  #nonEmptyLeaves(first: Leaf, end: Leaf, read: Iterable<Leaf>): Leaf[] {
     const leaves = new Set(read);
     for (let p = Math.floor(first / LEAVES_PER_PARTITION); p * LEAVES_PER_PARTITION < end; p++)
       for (const { leaf } of this.#forest.leavesOf(p)) leaves.add(leaf);

@@ -178,7 +178,7 @@ export class TreeExchange implements DiskOwner {
     const exchange = this.#begin(peer, partitions, direction, purpose);
     if (exchange === undefined) return false;
     const open = partitions.filter((partition) => direction !== "push" || this.#forest.root(partition) !== 0);
-    this.#open(exchange, 0, open);
+    this.#queueTreeNodes(exchange, 0, open);
     this.#advance(exchange);
     this.#arm();
     return true;
@@ -280,7 +280,7 @@ export class TreeExchange implements DiskOwner {
         const idle = (exchange.direction === "pull" && digest === 0) || (exchange.direction === "push" && own === 0);
         if (digest !== own && !idle) below.push(child);
       });
-    if (level + 1 < DEPTH) this.#open(exchange, level + 1, below);
+    if (level + 1 < DEPTH) this.#queueTreeNodes(exchange, level + 1, below);
     else exchange.leaves.push(...below);
     this.#advance(exchange);
   }
@@ -320,7 +320,7 @@ export class TreeExchange implements DiskOwner {
     const { puts, session } = exchange;
     for (const key of asked) this.#replica.merge(key, found.get(key)!, puts, { kind: "exchange", session, key });
     for (const key of asked) exchange.listed.delete(key);
-    if (isSlowLink(this.#env, from)) this.#share(exchange, found);
+    if (isSlowLink(this.#env, from)) this.#shareFetched(exchange, found);
     this.#advance(exchange);
   }
 
@@ -334,7 +334,7 @@ export class TreeExchange implements DiskOwner {
   }
 
   /** Offers fetched records to the other exchanges, whose listings may predate them. */
-  #share(source: Exchange, records: ReadonlyMap<Key, DvvSet>): void {
+  #shareFetched(source: Exchange, records: ReadonlyMap<Key, DvvSet>): void {
     for (const other of [...this.#exchanges.values()]) {
       if (other === source || other.direction === "push" || other.listings.size + other.listed.size === 0) continue;
       for (const [key, set] of records) if (other.shared.size < SHARED_MAX) other.shared.set(key, set);
@@ -430,7 +430,7 @@ export class TreeExchange implements DiskOwner {
     return exchange;
   }
 
-  #open(exchange: Exchange, level: number, indexes: readonly number[]): void {
+  #queueTreeNodes(exchange: Exchange, level: number, indexes: readonly number[]): void {
     const sorted = [...indexes].sort((a, b) => a - b);
     for (let i = 0; i < sorted.length; i += NODES_PER_REQUEST)
       exchange.open.push({ level, indexes: sorted.slice(i, i + NODES_PER_REQUEST) });
@@ -529,7 +529,7 @@ export class TreeExchange implements DiskOwner {
     if (exchange.fetch !== undefined || exchange.wanted.length === 0 || exchange.merging.size > 0) return true;
     // The sender of the hints cannot know what this node has fetched, and would send it again.
     if (isRoutine(exchange) && this.#env.now - this.#hintAt < BACKLOG_ENDS_MS) return false;
-    if (this.#awaitsOther(exchange) || !this.#mayWork(exchange)) return true;
+    if (this.#awaitsOtherFetch(exchange) || !this.#mayWork(exchange)) return true;
     const request = this.#env.nextRequest();
     const keys = exchange.wanted.splice(0, KEYS_PER_FETCH);
     exchange.fetch = { request, keys };
@@ -554,7 +554,7 @@ export class TreeExchange implements DiskOwner {
   }
 
   /** Whether another exchange is fetching one of the wanted keys over a slow link. Its reply resumes this exchange. */
-  #awaitsOther(exchange: Exchange): boolean {
+  #awaitsOtherFetch(exchange: Exchange): boolean {
     for (const { peer, fetch } of this.#exchanges.values()) {
       if (fetch === undefined || !isSlowLink(this.#env, peer)) continue;
       if (!fetch.keys.some((key) => exchange.listed.has(key))) continue;

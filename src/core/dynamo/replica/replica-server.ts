@@ -60,7 +60,7 @@ export class ReplicaServer {
     const { self, ring } = this.#env;
     const origin = this.#originOf(from, message);
     const list = this.#env.listOf(key);
-    if (ring === undefined || list === undefined || this.#isBeyondProof(from)) {
+    if (ring === undefined || list === undefined || this.#mayPredateReaping(from)) {
       this.#replyPut(origin, "refused", "relaxed", key);
       return;
     }
@@ -90,13 +90,13 @@ export class ReplicaServer {
     // A sender with a different ring may not know the joining nodes, which may have copied this key's page before the
     // write arrived. Pass the write on to them.
     if (purpose === "write" && message.ring !== ring.digest)
-      for (const node of list.joining) if (node !== from && node !== self) this.#pass(node, message);
+      for (const node of list.joining) if (node !== from && node !== self) this.#passToJoiner(node, message);
   }
 
   onOffer(from: NodeId, message: HintOffer): void {
     const { key, salt, hash } = message;
     const origin = this.#originOf(from, message);
-    if (this.#env.mayStore(key) && !this.#isBeyondProof(from))
+    if (this.#env.mayStore(key) && !this.#mayPredateReaping(from))
       this.#replica.readRecord(key, { ...origin, offer: { salt, hash } });
     else this.#replyPut(origin, "refused", "relaxed", key);
   }
@@ -104,8 +104,9 @@ export class ReplicaServer {
   onGet(from: NodeId, message: ReplicaGet): void {
     const { key, counts } = message;
     const origin = this.#originOf(from, message, message.has);
-    const mayNot = counts && !this.#env.mayAnswer(key);
-    if (mayNot || this.isStranger(from) || this.#isBeyondProof(from)) this.#moved(key, origin);
+    // A quorum member with an incomplete copy must not reply "missing", because that reply would count towards R.
+    const isIncomplete = counts && !this.#env.mayAnswer(key);
+    if (isIncomplete || this.isStranger(from) || this.#mayPredateReaping(from)) this.#moved(key, origin);
     else this.#replica.read(key, origin);
   }
 
@@ -133,7 +134,7 @@ export class ReplicaServer {
     } else if (completion.kind === "read" && origin.offer !== undefined) {
       const isSame =
         completion.outcome === "found" && contentHash(completion.set, origin.offer.salt) === origin.offer.hash;
-      // The record may not be durable yet, so it takes the way of the hint.
+      // The record may not be durable yet, so it is merged like a delivered hint, which waits for the disk.
       if (isSame) this.#replica.merge(key, completion.set, "hint", origin);
       else this.#replyPut(origin, "refused", "relaxed", key);
     } else if (completion.kind === "read") {
@@ -153,7 +154,7 @@ export class ReplicaServer {
   }
 
   /** A departed node took no part in reaping, so its records may predate tombstones that have been reaped. */
-  #isBeyondProof(node: NodeId): boolean {
+  #mayPredateReaping(node: NodeId): boolean {
     const { ring, config } = this.#env;
     const member = ring === undefined ? undefined : memberOf(ring.view, node);
     return config.reapAfterMs < Number.POSITIVE_INFINITY && member !== undefined && hasDeparted(member);
@@ -168,7 +169,7 @@ export class ReplicaServer {
     this.#env.complete({ kind: "read", origin, key, outcome: "moved", set: EMPTY });
   }
 
-  #pass(to: NodeId, message: ReplicaPut): void {
+  #passToJoiner(to: NodeId, message: ReplicaPut): void {
     const request = this.#env.nextRequest();
     const ring = this.#env.ring?.digest ?? 0;
     const passed = { request, ring, purpose: "transfer", hintFor: undefined, durability: "strict" } as const;

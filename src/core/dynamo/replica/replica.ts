@@ -1,6 +1,7 @@
 /**
- * This node's own records, and the hints that it keeps for other nodes (paper, sections 4.3 to 4.6). All reads and
- * writes of them pass through here, serialized per key. States of a key, in order:
+ * This node's own records, and the hints that it keeps for other nodes (paper, sections 4.3 to 4.6). Every write merges
+ * with the stored record, and the disk is asynchronous, so two writes of a key could each miss the other. All reads and
+ * writes therefore pass through here, serialized per key. States of a key, in order:
  *
  *   loading  the key is being read from disk, and work on it is queued
  *   ready    work is performed immediately in memory, and each change is also stored
@@ -118,7 +119,7 @@ export class Replica implements DiskOwner {
   readonly ages: WriteAges;
   readonly sharedFlush: SharedFlush;
   /** The latest store that was relaxed or failed. */
-  #softTo: Ticket = 0;
+  #lastUnflushed: Ticket = 0;
   readonly #sums: LeafSums;
   readonly #touched: (key: Key) => void;
   readonly #history: HistoryLedger | undefined;
@@ -127,7 +128,7 @@ export class Replica implements DiskOwner {
   readonly #loads = new InFlightMap<Ticket, { readonly state: State; readonly reads: readonly Place[] }>();
   readonly #stores = new InFlightMap<Ticket, StoreInFlight>();
   /** Identifies the current period of unbroken memory (`mint.ts`). Regenerated at each start and failed store. */
-  #start: string;
+  #memoryPeriod: string;
 
   /** `touched` is called with the key before each merge or mint. */
   constructor(
@@ -153,14 +154,14 @@ export class Replica implements DiskOwner {
     this.#keys = new KeyCache(env.config);
     this.ages = new WriteAges(env.config.writeAgesMax);
     this.#lent = new LentActors(env);
-    this.#start = env.random.hex(8);
+    this.#memoryPeriod = env.random.hex(8);
   }
 
   /** Completes with "read": the record joined with all hints of the key. */
   read(key: Key, origin: Origin): void {
     if (origin.kind === "peer" && origin.has !== undefined && origin.has === this.#keys.digestOf(key))
       this.#env.complete({ kind: "read", origin, key, outcome: "same", set: EMPTY });
-    else this.#enter(key, { kind: "read", origin });
+    else this.#submit(key, { kind: "read", origin });
   }
 
   /** What `read` would find, as far as that is in memory. */
@@ -180,24 +181,24 @@ export class Replica implements DiskOwner {
 
   /** Completes with "read": only the record. */
   readRecord(key: Key, origin: Origin): void {
-    this.#enter(key, { kind: "read-record", origin });
+    this.#submit(key, { kind: "read-record", origin });
   }
 
   /** Completes with "read": only the hint kept for `target`. */
   readHint(key: Key, target: NodeId, origin: Origin): void {
-    this.#enter(key, { kind: "read-hint", target, origin });
+    this.#submit(key, { kind: "read-hint", target, origin });
   }
 
   /** Merges into the record. Completes with "stored" or "refused". */
   merge(key: Key, set: DvvSet, purpose: PutPurpose, origin: Origin, asked: AskedDurability = "strict"): void {
-    const durability = purpose === "write" ? this.#kept(asked) : "strict";
-    this.#enter(key, { kind: "merge", place: "record", set, purpose, origin, durability });
+    const durability = purpose === "write" ? this.#durabilityFor(asked) : "strict";
+    this.#submit(key, { kind: "merge", place: "record", set, purpose, origin, durability });
   }
 
   /** Merges into the hint for `target`. Completes with "stored" or "refused". */
   keepHint(key: Key, target: NodeId, set: DvvSet, origin: Origin, asked: AskedDurability = "strict"): void {
-    const durability = this.#kept(asked);
-    this.#enter(key, { kind: "merge", place: target, set, purpose: "write", origin, durability });
+    const durability = this.#durabilityFor(asked);
+    this.#submit(key, { kind: "merge", place: target, set, purpose: "write", origin, durability });
   }
 
   /**
@@ -213,7 +214,7 @@ export class Replica implements DiskOwner {
     origin: Origin,
     asked: AskedDurability = "strict",
   ): void {
-    this.#enter(key, { kind: "mint", place, write, checksum, origin, durability: this.#kept(asked) });
+    this.#submit(key, { kind: "mint", place, write, checksum, origin, durability: this.#durabilityFor(asked) });
   }
 
   /** Sends the write buffer to the disk. Must happen before any other store, so that stores keep their order. */
@@ -225,7 +226,7 @@ export class Replica implements DiskOwner {
 
   /** Schedules a flush of all stores so far, as if they had requested "soon". */
   flushSoon(): void {
-    if (!this.sharedFlush.covers(this.#softTo)) this.sharedFlush.owe(this.#softTo, this.#env.now);
+    if (!this.sharedFlush.covers(this.#lastUnflushed)) this.sharedFlush.owe(this.#lastUnflushed, this.#env.now);
   }
 
   /** Writes that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
@@ -243,12 +244,12 @@ export class Replica implements DiskOwner {
 
   /** Drops the hint for `target` if it is still equal to `set`. Has no completion. */
   dropHint(key: Key, target: NodeId, set: DvvSet): void {
-    this.#enter(key, { kind: "drop", place: target, set });
+    this.#submit(key, { kind: "drop", place: target, set });
   }
 
   /** Drops the record if it is still equal to `set`. Has no completion. */
   dropRecord(key: Key, set: DvvSet): void {
-    this.#enter(key, { kind: "drop", place: "record", set });
+    this.#submit(key, { kind: "drop", place: "record", set });
   }
 
   /** Repairs a record that was found corrupt on disk, if an intact copy is in memory. Has no completion. */
@@ -264,7 +265,7 @@ export class Replica implements DiskOwner {
    * Has no completion.
    */
   dropDamaged(key: Key): void {
-    this.#enter(key, { kind: "drop-damaged" });
+    this.#submit(key, { kind: "drop-damaged" });
   }
 
   /**
@@ -273,7 +274,7 @@ export class Replica implements DiskOwner {
    * completion.
    */
   reap(key: Key, digest: Digest): void {
-    this.#enter(key, { kind: "reap", digest });
+    this.#submit(key, { kind: "reap", digest });
   }
 
   /**
@@ -281,17 +282,17 @@ export class Replica implements DiskOwner {
    * "refused".
    */
   mark(key: Key, digest: Digest, set: DvvSet, origin: Origin): void {
-    this.#enter(key, { kind: "mark", digest, set, origin });
+    this.#submit(key, { kind: "mark", digest, set, origin });
   }
 
   /** Drops what the floor has passed, as any other work on the key does first. Has no completion. */
   prune(key: Key): void {
-    this.#enter(key, { kind: "prune" });
+    this.#submit(key, { kind: "prune" });
   }
 
   /** Only on a fenced node: replaces or drops a record or hint. Completes with "stored" or "refused". */
   revise(key: Key, place: Place, record: StoredRecord | null, origin: Origin): void {
-    this.#enter(key, { kind: "revise", place, record, origin });
+    this.#submit(key, { kind: "revise", place, record, origin });
   }
 
   /** True if the key has no queued or in-flight work, no pending reload, and no hint. */
@@ -372,7 +373,7 @@ export class Replica implements DiskOwner {
     const kept = durability === "strict" ? "strict" : "relaxed";
     for (const { origin } of store.waiters)
       this.#env.complete({ kind: "stored", origin, key: state.key, durability: kept });
-    this.#settle(store.state);
+    this.#reloadIfDue(store.state);
     this.#keys.shrink();
   }
 
@@ -389,9 +390,9 @@ export class Replica implements DiskOwner {
       return;
     }
     this.#stores.delete(ticket);
-    this.#start = this.#env.random.hex(8);
+    this.#memoryPeriod = this.#env.random.hex(8);
     // A failed strict store may still have reached the disk without being flushed.
-    this.#softTo = Math.max(this.#softTo, ticket);
+    this.#lastUnflushed = Math.max(this.#lastUnflushed, ticket);
     const { state, place, leafChange, pastUntil } = store;
     state.storesInFlight--;
     if (pastUntil > 0) this.#history?.failed(pastUntil);
@@ -406,7 +407,7 @@ export class Replica implements DiskOwner {
     for (const { origin } of store.waiters) this.#refuse(state.key, origin, "storage", 0, noRoom);
     if (this.#buffer.settle(ticket) && store.record !== null) this.#mergeAgain(state, store.record.set);
     for (const { key, origin } of this.#heldReads.release(ticket, false)) this.read(key, origin);
-    this.#settle(state);
+    this.#reloadIfDue(state);
   }
 
   /** Retries a buffered write that did not reach the disk, once. If the retry fails, the write is reported as lost. */
@@ -426,12 +427,12 @@ export class Replica implements DiskOwner {
 
   get memory(): unknown {
     return {
-      start: this.#start,
+      start: this.#memoryPeriod,
       keys: this.#keys.memory,
       ages: this.ages.memory,
       lent: this.#lent.memory,
       flush: this.sharedFlush.memory,
-      softTo: this.#softTo,
+      softTo: this.#lastUnflushed,
       buffer: this.#buffer.memory,
       retries: this.#retries,
       heldReads: this.#heldReads.memory,
@@ -442,7 +443,8 @@ export class Replica implements DiskOwner {
     };
   }
 
-  #enter(key: Key, work: Work): void {
+  /** Performs the work now if the key is in memory, and otherwise once it has been loaded. */
+  #submit(key: Key, work: Work): void {
     if (work.kind === "merge" || work.kind === "mint") this.#touched(key);
     let state = this.#keys.use(key);
     if (state === undefined) {
@@ -454,7 +456,7 @@ export class Replica implements DiskOwner {
   }
 
   /** Reloads a key after a failed store. Waits for its stores in flight, so as not to read data about to change. */
-  #settle(state: State): void {
+  #reloadIfDue(state: State): void {
     if (!state.needsReload || state.storesInFlight > 0) return;
     if (state.waiting?.length === 0) {
       this.#keys.forget(state);
@@ -478,7 +480,7 @@ export class Replica implements DiskOwner {
       ),
     ];
     this.#loads.set(ticket, { state, reads: ["record", ...targets] });
-    state.loadedAfter = this.#softTo;
+    state.loadedAfter = this.#lastUnflushed;
     this.#env.askDisk(this, { kind: "load", ticket, reads });
   }
 
@@ -563,7 +565,7 @@ export class Replica implements DiskOwner {
     for (const place of ["record", ...(state.hints?.keys() ?? [])] as const) {
       const before = at(state, place)?.set;
       const set = before && pruned(before, floor);
-      if (set !== before && this.#mayKeep(state.key, place)) this.#shorten(state, place, set!, "relaxed");
+      if (set !== before && this.#mayChange(state.key, place)) this.#shorten(state, place, set!, "relaxed");
     }
   }
 
@@ -584,14 +586,14 @@ export class Replica implements DiskOwner {
 
   #merge(state: State, work: Work & { kind: "merge" }): void {
     const { place, origin, purpose, durability } = work;
-    if (!this.#mayKeep(state.key, place)) {
+    if (!this.#mayChange(state.key, place)) {
       this.#refuse(state.key, origin, "moved");
       return;
     }
     const before = at(state, place);
     const set = pruned(work.set, this.#floor);
     if (set === EMPTY && this.#floor > 0) return this.#whenDurable(state, place, origin, durability);
-    if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
+    if (before === undefined && !this.#ensureRoom(state.key, place, origin)) return;
     const merged = before === undefined ? set : mergeCopies(before.set, set);
     const changed = before === undefined || !equal(merged, before.set);
     if (this.#env.isQuiet !== true)
@@ -600,7 +602,8 @@ export class Replica implements DiskOwner {
     // An incoming record that is already superseded here was still current at its sender, which may now drop it. Keep
     // it in the history.
     const came = before === undefined || equal(merged, set) ? undefined : { was: set, now: merged };
-    const past = this.#pastOf(state, came);
+    const past = this.#historyOf(state, came);
+    // Even if nothing changes, the acknowledgement waits: the equal record in memory may not be on the disk yet.
     if (!changed && past.writes.length === 0) this.#whenDurable(state, place, origin, durability);
     else this.#write(state, place, { set: merged, minted: before?.minted }, origin, durability, past);
   }
@@ -608,7 +611,7 @@ export class Replica implements DiskOwner {
   /** Coordinates a write. `mint.ts` decides which dot it gets and which versions it replaces. */
   #mint(state: State, work: Work & { kind: "mint" }): void {
     const { place, write, checksum, origin, durability } = work;
-    if (!this.#mayKeep(state.key, place)) {
+    if (!this.#mayChange(state.key, place)) {
       this.#refuse(state.key, origin, "moved");
       return;
     }
@@ -618,18 +621,20 @@ export class Replica implements DiskOwner {
       this.#refuse(state.key, origin, "operation-reused");
       return;
     }
+    // A retry gets no second dot, which would make it a sibling of itself. Its record is only replicated again.
     const earlier = earlierMint(all, write);
     if (earlier !== undefined) {
       this.#env.complete({ kind: "minted", origin, key: state.key, set: all, dot: earlier.dot });
       if (before !== undefined && equal(before.set, all)) this.#whenDurable(state, place, origin, durability);
-      else if (before !== undefined || this.#roomFor(state.key, place, origin))
+      else if (before !== undefined || this.#ensureRoom(state.key, place, origin))
         this.#write(state, place, { set: all, minted: before?.minted }, origin, durability);
       return;
     }
     if (isTooOld(all, write, floorOf(this.#env.ring?.view))) return this.#refuse(state.key, origin, "too-old");
     // The writer only asks for a dot. It computes its value from what its context covers; see `borrowed-dots.ts`.
     if (write.lendAbove === 0 && write.actor !== undefined) return this.#lend(state.key, write.context, work);
-    const existing = write.actor ?? actorToContinue(before, all, write, this.#start);
+    // The actor rule (`mint.ts`): a node that may have forgotten one of its dots must continue under a new actor.
+    const existing = write.actor ?? actorToContinue(before, all, write, this.#memoryPeriod);
     const actor = existing ?? ((this.#env.self + this.#env.random.hex(8)) as Actor);
     const { set: whole, dot, aheadMs } = mint(all, write, actor, checksum);
     // An old context may bring back forgotten entries, together with their markers.
@@ -639,7 +644,7 @@ export class Replica implements DiskOwner {
     if (isBloated(all, set, write)) return this.#refuse(state.key, origin, "too-many-siblings", all.siblings.length);
     if (needsLoan(all, write)) return this.#lend(state.key, all.clock, work);
     if (skipsDots(all, write)) return this.#refuse(state.key, origin, "moved");
-    if (before === undefined && !this.#roomFor(state.key, place, origin)) return;
+    if (before === undefined && !this.#ensureRoom(state.key, place, origin)) return;
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;
     if (entries >= CLOCK_ENTRIES_WARN) this.#env.note({ what: "long-clock", key: state.key, entries });
@@ -648,7 +653,7 @@ export class Replica implements DiskOwner {
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });
     this.#env.complete({ kind: "minted", origin, key: state.key, set, dot });
-    const minted = write.actor === undefined ? { actor, start: this.#start } : before?.minted;
+    const minted = write.actor === undefined ? { actor, start: this.#memoryPeriod } : before?.minted;
     this.#write(state, place, set === whole ? { set, minted } : recordOf(set, minted), origin, durability);
   }
 
@@ -662,13 +667,14 @@ export class Replica implements DiskOwner {
    * Hints may change until the node has left the cluster. After that, no member looks for hints here, and tombstones
    * are reaped without consulting this node.
    */
-  #mayKeep(key: Key, place: Place): boolean {
+  #mayChange(key: Key, place: Place): boolean {
     if (place === "record") return this.#env.mayStore(key);
     const own = this.#env.ring === undefined ? undefined : memberOf(this.#env.ring.view, this.#env.self);
     return own === undefined || !isGone(own);
   }
 
-  #roomFor(key: Key, place: Place, origin: Origin): boolean {
+  /** Returns false, and refuses the write, if it would add a hint beyond `hintsMax`. */
+  #ensureRoom(key: Key, place: Place, origin: Origin): boolean {
     if (place === "record" || this.#hints.has(key, place) || this.#hints.size < this.#env.config.hintsMax) return true;
     this.#env.note({ what: "hint-refused", key, target: place });
     this.#refuse(key, origin, "hints-full");
@@ -679,20 +685,22 @@ export class Replica implements DiskOwner {
    * The durability of a client's write at this node: what it requests, adjusted by this node's configuration. Records
    * that peers send for other purposes are always stored strictly, because the senders may drop their copies.
    */
-  #kept(asked: AskedDurability): AskedDurability {
+  #durabilityFor(asked: AskedDurability): AskedDurability {
     const durability = durabilityOf(this.#env.config);
     if (durability === "strict") return "strict";
+    // The timer of the shared flush could be a second late in a hidden tab, so the write is flushed at once.
     if (asked === "soon" && this.#node.isHidden?.() === true) return "strict";
     return durability === "buffered" && asked === "relaxed" ? "buffered" : asked;
   }
 
   /** What the history keeps of a replaced record, if its bucket has a history. */
-  #pastOf(state: State, change: { readonly was: DvvSet; readonly now: DvvSet | undefined } | undefined): Past {
+  #historyOf(state: State, change: { readonly was: DvvSet; readonly now: DvvSet | undefined } | undefined): Past {
     return change === undefined
       ? NO_PAST
       : (this.#history?.replaced(state.key, state.position, change.was, change.now, this.#env.now) ?? NO_PAST);
   }
 
+  /** Changes a record or hint in memory and starts its store. A record's Merkle sum is in the same transaction. */
   #write(
     state: State,
     place: Place,
@@ -707,7 +715,7 @@ export class Replica implements DiskOwner {
     // A dropped hint has been delivered, so it needs no history entry. A dropped record may have been replaced at the
     // new owners before it arrived there, so it is kept in the history here.
     const replaced = before !== undefined && before !== record?.set && (record !== null || place === "record");
-    const past = this.#pastOf(state, replaced ? { was: before, now: record?.set } : undefined);
+    const past = this.#historyOf(state, replaced ? { was: before, now: record?.set } : undefined);
     const kept = [...past.writes, ...alongside.writes];
     const pastUntil = Math.max(past.until, alongside.until);
     if (place === "record") {
@@ -731,7 +739,7 @@ export class Replica implements DiskOwner {
     const waiters = origin === undefined ? [] : [{ origin }];
     if (place !== "record") {
       const durability = asked === "strict" ? "strict" : "relaxed";
-      if (durability === "relaxed") this.#softTo = ticket;
+      if (durability === "relaxed") this.#lastUnflushed = ticket;
       this.#stores.set(ticket, { state, place, leafChange: undefined, durability, record, pastUntil, waiters });
       const address = hintAddress(state.key, state.position, place);
       this.flush();
@@ -743,7 +751,7 @@ export class Replica implements DiskOwner {
     const address = recordAddress(state.key, state.position);
     const writes: Write[] = [{ store: "records", address, record }, ...leafChange.writes, ...kept];
     if (asked === "buffered" && record !== null && origin !== undefined && this.#mayBuffer(state.key, record)) {
-      this.#softTo = ticket;
+      this.#lastUnflushed = ticket;
       this.#stores.set(ticket, { state, place, leafChange, durability: "buffered", record, pastUntil, waiters: [] });
       this.#buffer.add(ticket, writes, bytesOf(record));
       this.#env.complete({ kind: "stored", origin, key: state.key, durability: "buffered" });
@@ -752,7 +760,7 @@ export class Replica implements DiskOwner {
       return;
     }
     const durability = asked === "strict" ? "strict" : "relaxed";
-    if (durability === "relaxed") this.#softTo = ticket;
+    if (durability === "relaxed") this.#lastUnflushed = ticket;
     this.#stores.set(ticket, { state, place, leafChange, durability, record, pastUntil, waiters });
     this.flush();
     this.#env.store(this, ticket, writes, durability);

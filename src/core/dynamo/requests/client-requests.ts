@@ -123,6 +123,7 @@ export class ClientRequests {
     limitMs = givenMs ?? BACKLOG_MS_MAX,
   ): void {
     const timeoutMs = givenMs ?? this.#env.config.requestTimeoutMs;
+    // A request that is rejected here has cost nothing, and the client knows that it has had no effect.
     const refusal = this.#isFull(this.#lanes[what.kind], timeoutMs)
       ? "overloaded"
       : this.#node.isReady(what.key)
@@ -136,12 +137,12 @@ export class ClientRequests {
     }
     this.#node.taken();
     const startedAt = this.#env.now;
-    const timed = this.#timed(this.#stamped(withoutPin(what)));
+    const timed = this.#withTimestamp(this.#withGeneration(withoutPin(what)));
     this.#accept({
       kind: "client",
       request,
       // Even a put that starts at this node is then coordinated by one of several others.
-      what: what.kind === "put" && what.write.needsOtherDevice ? this.#repeatable(timed) : timed,
+      what: what.kind === "put" && what.write.needsOtherDevice ? this.#withFixedDot(timed) : timed,
       startedAt,
       timeoutMs,
       limitMs: Math.min(limitMs, BACKLOG_MS_MAX),
@@ -212,6 +213,9 @@ export class ClientRequests {
     if (lane?.queue.enter(own, caller.timeoutMs) !== false) this.#begin(own, caller);
   }
 
+  /**
+   * Chooses the coordinator: this node if it is a quorum member, and otherwise a node that the request is forwarded to.
+   */
   #begin(own: RequestId, caller: Caller): void {
     const { what } = caller;
     caller.begunAt = this.#env.now;
@@ -222,25 +226,31 @@ export class ClientRequests {
     if (caller.kind === "peer") {
       const { from, hops } = caller;
       const prefer = preferred === from ? undefined : preferred;
+      // Nodes with different rings could pass a request in a circle, so the last hop coordinates it in any case.
       if (this.#env.listOf(what.key) === undefined || hops >= HOPS_MAX || (countsHere && prefer === undefined))
         return this.#node.coordinate(own, what, timeoutMs);
       this.#env.note({ what: "handed-on", key: what.key, from });
       const plan = { prefer, countsHere, tried: [from], hops: hops + 1 };
-      return this.#node.forward(own, this.#repeatable(what), plan, timeoutMs);
+      return this.#node.forward(own, this.#withFixedDot(what), plan, timeoutMs);
     }
     if (caller.pinnedTo === this.#env.self && !this.#isLight) return this.#node.coordinate(own, what, timeoutMs);
     const prefer = preferred ?? caller.prefer;
-    if (countsHere && !this.#isElsewhere(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
+    if (countsHere && !this.#prefersOtherMember(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     if (what.kind === "get" && this.#node.readsDirectly?.(what) === true)
       return this.#node.coordinate(own, what, timeoutMs);
     this.#statistics.count("forwarded");
-    caller.what = this.#repeatable(what);
+    caller.what = this.#withFixedDot(what);
     caller.choseDot = caller.what !== what;
-    this.#forwardSole(own, caller, prefer, countsHere);
+    this.#forwardFirstAttempt(own, caller, prefer, countsHere);
   }
 
   /** Forwards a request that no node has yet, under its present dot. `caller.what` remains the form for a repeat. */
-  #forwardSole(own: RequestId, caller: Caller & { kind: "client" }, prefer: NodeId | undefined, countsHere: boolean) {
+  #forwardFirstAttempt(
+    own: RequestId,
+    caller: Caller & { kind: "client" },
+    prefer: NodeId | undefined,
+    countsHere: boolean,
+  ) {
     let { what } = caller;
     if (caller.choseDot && what.kind === "put") {
       const lendAbove = this.#dots.lendAbove(what.key, this.#env.config.spareClockEntriesMax + 1);
@@ -264,6 +274,7 @@ export class ClientRequests {
     );
   }
 
+  /** The coordinator has a result. It goes to the caller, unless another coordinator may still succeed. */
   onAnswer(request: RequestId, result: ClientResult): void {
     const caller = this.#callers.get(request);
     if (caller === undefined) return;
@@ -277,17 +288,19 @@ export class ClientRequests {
     if (caller.choseDot && caller.what.kind === "put" && result.outcome === "failed") {
       const { key, write } = caller.what;
       const { failure, report } = result;
+      // No node has used the dot, so the next put of the key may have it.
       if (failure.code === "too-many-siblings" && failure.isFinal) this.#dots.takeBack(key, write);
       if (failure.code === "lent") {
+        // The key's clock is long, so the coordinator has offered an actor that is in it already (`lent-actors.ts`).
         caller.what = { kind: "put", key, write: this.#dots.borrow(key, write, failure.dot) };
-        return this.#forwardSole(request, caller, report?.coordinator, false);
+        return this.#forwardFirstAttempt(request, caller, report?.coordinator, false);
       }
     }
     const deadline = caller.startedAt + caller.timeoutMs;
     const mayFailOver = !this.#isLight && caller.pinnedTo === undefined;
     if (mayFailOver && mayTryElsewhere(result) && !caller.retried && now < deadline) {
       caller.retried = true;
-      caller.what = this.#repeatable(caller.what);
+      caller.what = this.#withFixedDot(caller.what);
       this.#node.forward(request, caller.what, { hops: 1 }, deadline - now);
       return;
     }
@@ -308,8 +321,11 @@ export class ClientRequests {
     }
   }
 
-  /** A put without a stamp is a new write, whatever its timestamp, which a restore takes from its archive. */
-  #stamped(what: ForwardedRequest): ForwardedRequest {
+  /**
+   * In a cluster that forgets, a put names the generation of its first attempt (`horizon/old-writes.ts`). One that
+   * names none is new, even if its timestamp is old, as in a restore from an archive.
+   */
+  #withGeneration(what: ForwardedRequest): ForwardedRequest {
     const since = horizonOf(this.#env.ring?.view)?.generation;
     if (what.kind === "get" || since === undefined || what.write.since !== undefined) return what;
     return { ...what, write: { ...what.write, since } };
@@ -319,7 +335,7 @@ export class ClientRequests {
    * Under last-write-wins the timestamp decides, so a write gets a later one than the versions that this node's clients
    * have seen. Other writes keep their wall-clock time, which point-in-time reads need.
    */
-  #timed(what: ForwardedRequest): ForwardedRequest {
+  #withTimestamp(what: ForwardedRequest): ForwardedRequest {
     if (what.kind === "get" || this.#policyOf(what) !== "last-write-wins") return what;
     const at = this.#clock.stamp(what.key, what.write.at);
     return at === what.write.at ? what : { ...what, write: { ...what.write, at } };
@@ -331,7 +347,7 @@ export class ClientRequests {
   }
 
   /** Fixes the put's dot, so that every coordinator mints the same one. A second dot would create a false sibling. */
-  #repeatable(what: ForwardedRequest): ForwardedRequest {
+  #withFixedDot(what: ForwardedRequest): ForwardedRequest {
     if (what.kind === "get" || what.write.actor !== undefined) return what;
     return { ...what, write: this.#dots.assign(what.key, what.write, this.#policyOf(what)) };
   }
@@ -367,7 +383,7 @@ export class ClientRequests {
   }
 
   /** Whether the preferred coordinator is another quorum member that is reachable. */
-  #isElsewhere(key: Key, prefer: NodeId | undefined): boolean {
+  #prefersOtherMember(key: Key, prefer: NodeId | undefined): boolean {
     if (prefer === undefined || prefer === this.#env.self) return false;
     return this.#env.listOf(key)?.counted.includes(prefer) === true && this.#env.reachable(prefer);
   }

@@ -1,5 +1,7 @@
 /**
- * Forwards client requests to a quorum member, which coordinates them (paper, sections 4.2 and 5). States:
+ * Forwards client requests to a quorum member, which coordinates them (paper, sections 4.5 and 5). Any node accepts any
+ * request, but the coordinator should store the key: it gives a put its version, and its own copy saves a message.
+ * States of a request:
  *
  *   forwarded  The request is sent to one quorum member, if possible one that is neither slow nor a hidden tab.
  *   hedged     Gets only: the reply takes longer than the 99th percentile, so the next member is asked as well.
@@ -19,6 +21,7 @@ import { crc32 } from "../../../base/crc32.ts";
 import { isGuestId } from "../protocol/person.ts";
 import { floorOf } from "../horizon/horizon.ts";
 import { sinceOf } from "../horizon/old-writes.ts";
+import { readsProtocol } from "../protocol/protocol-versions.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedPut, type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -56,12 +59,15 @@ interface Forwarded {
   attempts: number;
   deadline: Millis;
   readonly tried: Set<NodeId>;
-  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly isBare: boolean }>;
+  readonly sent: Map<RequestId, { readonly node: NodeId; readonly at: Millis; readonly omitsValue: boolean }>;
   /** The time at which the next coordinator is tried, regardless of the hedging budget. */
   slowAt: Millis;
   hedged: boolean;
+  /** The only node that may coordinate this put, because two coordinators could each accept a competing update. */
   readonly pinnedTo: NodeId | undefined;
+  /** The only nodes that may coordinate this put, in order; see `key-reservations.ts`. */
   readonly among: readonly NodeId[] | undefined;
+  /** This node is a quorum member itself, so it coordinates the request if the preferred node does not. */
   readonly countsHere: boolean;
   readonly hops: number;
   relayed: boolean;
@@ -166,7 +172,7 @@ export class Forwarding {
     const usual = countsHere ? this.#env.self : counted.find((node) => this.#env.reachable(node));
     if (prefer !== undefined && counted.includes(prefer) && this.#ask(forwarded, prefer)) {
       if (prefer !== usual) this.#env.note({ what: "coordinator-preferred", key: what.key, node: prefer });
-    } else this.#next(forwarded);
+    } else this.#askNext(forwarded);
   }
 
   onReply(from: NodeId, sent: RequestId, reply: ClientResult): void {
@@ -175,6 +181,8 @@ export class Forwarding {
     if (forwarded === undefined || asked?.node !== from) return;
     let result = forwarded.attempts > 1 ? inDoubt(reply) : reply;
     forwarded.unanswered--;
+    // With a generation, the refusal would let the writer stamp the put anew, although a silent coordinator may have
+    // it.
     if (result.outcome === "failed" && result.failure.code === "too-old" && forwarded.unanswered > 0)
       result = { ...result, failure: { code: "too-old", generation: undefined } };
     if (result.outcome !== "failed") this.#busy.onAnswer(from, asked.at, this.#env.now);
@@ -185,13 +193,14 @@ export class Forwarding {
     if (forwarded.attempts > 1 && result.outcome === "failed" && result.failure.code === "lent") {
       // Another node has been sent the put with its first dot, so the put must keep that dot.
       forwarded.tried.delete(from);
-      if (forwarded.sent.size === 0) this.#next(forwarded);
+      if (forwarded.sent.size === 0) this.#askNext(forwarded);
       return;
     }
     const rejection = result.outcome === "failed" && result.failure.code === "too-many-siblings" && result.failure;
-    if (asked.isBare && rejection && !rejection.isFinal) {
+    // The coordinator did not have the omitted value after all, so the put is sent again with it.
+    if (asked.omitsValue && rejection && !rejection.isFinal) {
       forwarded.tried.delete(from);
-      if (!this.#ask(forwarded, from, true)) this.#next(forwarded);
+      if (!this.#ask(forwarded, from, true)) this.#askNext(forwarded);
       return;
     }
     // The node that reserves a key has asked for a later attempt. Another node would bypass its reservations.
@@ -203,9 +212,9 @@ export class Forwarding {
         (result.failure.code === "overloaded" && !(isReserving && forwarded.unanswered === 0)) ||
         isUnchecked(result.failure));
     if (retry && forwarded.pinnedTo === undefined) {
-      if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSole(forwarded);
+      if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSoleAttempt(forwarded);
       forwarded.refusal = result;
-      this.#next(forwarded);
+      this.#askNext(forwarded);
     } else {
       this.#end(forwarded);
       this.#clients.onAnswer(forwarded.request, result, forwarded.unanswered > 0);
@@ -213,7 +222,7 @@ export class Forwarding {
   }
 
   /** No node has the put, so the next coordinator may replace a lent dot whose predecessors it lacks. */
-  #restoreSole(forwarded: Forwarded): void {
+  #restoreSoleAttempt(forwarded: Forwarded): void {
     if (forwarded.sole === undefined || forwarded.attempts > 1) return;
     forwarded.what = forwarded.sole;
     forwarded.attempts = 0;
@@ -228,7 +237,7 @@ export class Forwarding {
         if (node !== peer) continue;
         forwarded.sent.delete(sent);
         this.#bySent.delete(sent);
-        if (forwarded.sent.size === 0) this.#next(forwarded);
+        if (forwarded.sent.size === 0) this.#askNext(forwarded);
       }
   }
 
@@ -236,7 +245,7 @@ export class Forwarding {
   onPeerUp(peer: NodeId): void {
     for (const forwarded of [...this.#requests.values()]) {
       forwarded.tried.delete(peer);
-      if (forwarded.sent.size === 0) this.#next(forwarded);
+      if (forwarded.sent.size === 0) this.#askNext(forwarded);
     }
   }
 
@@ -252,13 +261,13 @@ export class Forwarding {
     if (hedges) {
       this.#env.timers.set(`forward-slow:${request}`, forwarded.slowAt);
       if (this.#hedging.open) this.#hedge(forwarded);
-    } else if (this.#isUsual(forwarded) || this.#isQueued(forwarded))
+    } else if (this.#isUsuallyLate(forwarded) || this.#isQueued(forwarded))
       this.#env.timers.set(`forward-slow:${request}`, this.#env.now + this.#env.config.slowReplyMs);
-    else this.#next(forwarded);
+    else this.#askNext(forwarded);
   }
 
   /** Whether the coordinator is no slower than most peers currently are. Another one would be just as late. */
-  #isUsual({ sent }: Forwarded): boolean {
+  #isUsuallyLate({ sent }: Forwarded): boolean {
     const since = this.#env.now - 3 * this.#env.overdueMs();
     return [...sent.values()].some(({ at }) => at > since);
   }
@@ -317,16 +326,16 @@ export class Forwarding {
     this.#clients.onAnswer(request, refusal);
   }
 
-  #next(forwarded: Forwarded): void {
+  #askNext(forwarded: Forwarded): void {
     if (forwarded.pinnedTo !== undefined) return this.#askPinned(forwarded, forwarded.pinnedTo);
     if (forwarded.among !== undefined) return this.#askAmong(forwarded, forwarded.among);
     if (forwarded.countsHere) {
-      this.#exhaust(forwarded);
+      this.#coordinateHere(forwarded);
       return;
     }
     const counted = this.#env.listOf(forwarded.what.key)?.counted ?? [];
     // The client waits for the coordinator, so slow members and hidden tabs come last.
-    const inOrder = [...counted.filter((node) => !this.#isSluggish(node)), ...counted];
+    const inOrder = [...counted.filter((node) => !this.#isSlowOrHidden(node)), ...counted];
     for (const node of inOrder) if (this.#ask(forwarded, node)) return;
     if (this.#isLight) {
       this.#relay(forwarded);
@@ -338,10 +347,11 @@ export class Forwarding {
       forwarded.relayed = true;
       for (const { node } of this.#env.ring?.view.members ?? []) if (this.#ask(forwarded, node)) return;
     }
-    this.#exhaust(forwarded);
+    this.#coordinateHere(forwarded);
   }
 
-  #exhaust(forwarded: Forwarded): void {
+  /** No other coordinator is left. This node coordinates as a fallback, so that the store stays writable. */
+  #coordinateHere(forwarded: Forwarded): void {
     const { what, unanswered } = forwarded;
     // This node's own refusal would let the writer stamp the put again, although a silent coordinator may have it.
     if (what.kind === "put" && unanswered > 0 && sinceOf(what.write) < floorOf(this.#env.ring?.view))
@@ -350,7 +360,7 @@ export class Forwarding {
     this.#node.exhausted(forwarded.request, forwarded.what, Math.max(1, forwarded.deadline - this.#env.now));
   }
 
-  #isSluggish(node: NodeId): boolean {
+  #isSlowOrHidden(node: NodeId): boolean {
     const { ring } = this.#env;
     return this.#env.slow(node) || (ring !== undefined && memberOf(ring.view, node)?.hidden === true);
   }
@@ -378,12 +388,15 @@ export class Forwarding {
   }
 
   /** The write without its value, if a coordinator has probably stored it already. */
-  #bare(write: ClientWrite, node: NodeId): ClientWrite | undefined {
+  #withoutValue(write: ClientWrite, node: NodeId): ClientWrite | undefined {
     const isRepeat = write.siblingsMax === 0 || this.#largePuts.has(write.operation);
     if (!isRepeat || !isLarge(write) || !handlesLargeValues(this.#env, node)) return undefined;
     return { ...write, value: new Uint8Array(), siblingsMax: 0, omittedChecksum: crc32(write.value!) };
   }
 
+  /**
+   * Sends the request to a coordinator. Returns false if that node was tried, is down, or has too old a build for it.
+   */
   #ask(forwarded: Forwarded, node: NodeId, needsValue = false): boolean {
     const { ring, now, config } = this.#env;
     const { tried, deadline } = forwarded;
@@ -394,16 +407,16 @@ export class Forwarding {
     if (isOlder && what.kind === "put" && needsAfter(what.write)) return false;
     // An older build does not support DW, and would acknowledge without strict commits.
     const strict = what.kind === "put" ? (putQuorum(ring.view, what.key, what.write).strict ?? 0) : 0;
-    if (strict > 0 && !this.#env.reads(node, "recent-request")) return false;
+    if (strict > 0 && !readsProtocol(this.#env, node, 2)) return false;
     // Before protocol 3, a forwarded put has no actor, so a guest's value would appear to be the coordinator's. A
     // coordinator of protocol 3 keeps the actor, but does not know this rule, so it must not forward the put again.
     const isByGuest = what.kind === "put" && isGuestId(what.write.actor ?? "");
-    if (isByGuest && !this.#env.reads(node, "follow-request")) return false;
-    const hops = isByGuest && !this.#env.reads(node, "access-message") ? HOPS_MAX : forwarded.hops;
+    if (isByGuest && !readsProtocol(this.#env, node, 3)) return false;
+    const hops = isByGuest && !readsProtocol(this.#env, node, 4) ? HOPS_MAX : forwarded.hops;
     // This node is handing on a put without its value. An older build might store the empty one.
     if (what.kind === "put" && what.write.omittedChecksum !== undefined && !handlesLargeValues(this.#env, node))
       return false;
-    const bare = what.kind === "put" && !needsValue ? this.#bare(what.write, node) : undefined;
+    const bare = what.kind === "put" && !needsValue ? this.#withoutValue(what.write, node) : undefined;
     const request = this.#env.nextRequest();
     const addressed = { request, ring: ring.digest, ttlMs: Math.max(1, deadline - now), key: what.key, hops };
     const sent = this.#env.send(
@@ -417,7 +430,7 @@ export class Forwarding {
     forwarded.what = asRepeat(what);
     forwarded.attempts++;
     this.#env.note({ what: "forwarded", key: what.key, to: node });
-    forwarded.sent.set(request, { node, at: now, isBare: bare !== undefined });
+    forwarded.sent.set(request, { node, at: now, omitsValue: bare !== undefined });
     if (what.kind === "put" && isLarge(what.write)) this.#largePuts.add(what.write.operation);
     if (this.#largePuts.size > LARGE_PUTS_REMEMBERED) this.#largePuts.delete(this.#largePuts.values().next().value!);
     this.#bySent.set(request, forwarded);

@@ -74,7 +74,7 @@ export class KeyReservations {
   /** The puts of each reserved key. The first one holds the reservation. */
   readonly #queues = new Map<Key, readonly Put[]>();
   /** For each key, the last put that was passed on and got no answer. A stalled link may still deliver it. */
-  readonly #doubts = new BoundedMap<Key, Doubt>(DOUBTS_MAX);
+  readonly #unansweredPuts = new BoundedMap<Key, Doubt>(DOUBTS_MAX);
   /** For each key, the last put that another node has accepted. That node may lack a link to replicate it here. */
   readonly #winners = new BoundedMap<Key, Version & { readonly until: Millis }>(DOUBTS_MAX);
   /** The first and the last of the recent puts for which no other holder was reachable. */
@@ -95,7 +95,7 @@ export class KeyReservations {
   get memory(): unknown {
     return [
       [...this.#puts.values()].map(({ timer: _, ...put }) => put),
-      [...this.#doubts, ...this.#winners],
+      [...this.#unansweredPuts, ...this.#winners],
       this.#alone,
     ];
   }
@@ -113,7 +113,7 @@ export class KeyReservations {
     const queue = this.#queues.get(key) ?? [];
     // After a failover, the holder's own write can arrive a second time, and must not wait for itself.
     const isFree =
-      queue.length === 0 ? !this.#crossesDoubt(from, what) : queue[0]!.what.write.operation === write.operation;
+      queue.length === 0 ? !this.#racesUnansweredPut(from, what) : queue[0]!.what.write.operation === write.operation;
     const isRightNode = () => this.#orderingTabOf(from, what) === undefined && !this.#isFormerHolder(from, what);
     if (isFree && write.needsOtherDevice !== true && isRightNode()) return false;
     const deadline = now + timeoutMs;
@@ -145,13 +145,13 @@ export class KeyReservations {
     const version = { operation: write.operation, dots: [dotOfWrite(write)] };
     const among = put.among!;
     const own = { ...version, among, until: this.#env.now + DOUBT_MS };
-    const doubt = isPartial ? own : this.#doubts.get(key);
+    const doubt = isPartial ? own : this.#unansweredPuts.get(key);
     if (result.outcome === "failed" && result.failure.code === "quorum") {
-      if (among.length > 0) this.#doubts.set(key, own);
+      if (among.length > 0) this.#unansweredPuts.set(key, own);
     } else if (result.outcome === "failed" && doubt !== undefined && doubt.among.length > 1) {
       // After a failover, one node's rejection does not show what the others have done with their copies.
-      this.#doubts.set(key, { ...doubt, until: Math.min(doubt.until, this.#env.now + GRACE_MS) });
-    } else this.#doubts.delete(key);
+      this.#unansweredPuts.set(key, { ...doubt, until: Math.min(doubt.until, this.#env.now + GRACE_MS) });
+    } else this.#unansweredPuts.delete(key);
     if (result.outcome === "put") this.#winners.set(key, own);
     // The answer can overtake a large record, so this node's own copy may not show the winner yet.
     if (result.outcome === "put")
@@ -170,11 +170,11 @@ export class KeyReservations {
   }
 
   /** Whether the sender, or another node, may be accepting this node's unanswered put right now. */
-  #crossesDoubt(from: NodeId, { key, write }: ForwardedPut): boolean {
+  #racesUnansweredPut(from: NodeId, { key, write }: ForwardedPut): boolean {
     const { now } = this.#env;
-    const doubt = this.#doubts.get(key);
+    const doubt = this.#unansweredPuts.get(key);
     if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
-    if (!doubt.among.some((to) => this.#comesFrom(to, from, key, write))) return false;
+    if (!doubt.among.some((to) => this.#mayComeFromDeviceOf(to, from, key, write))) return false;
     if (write.operation > doubt.operation) return true;
     // The sender rejects this node's put, which loses the tie. But after a failover, a node without a reservation may
     // accept it, so its record gets time to arrive. A later acceptance is superseded when the update runs again.
@@ -187,14 +187,14 @@ export class KeyReservations {
     const [holder, ...waiting] = this.#queues.get(key) ?? [];
     // Two nodes that have passed their puts to each other would both wait. The lower operation id goes first.
     const mustYield = ({ from, what: { write } }: Put) =>
-      this.#comesFrom(holder!.among![0], from, key, write) && write.operation > holder!.what.write.operation;
+      this.#mayComeFromDeviceOf(holder!.among![0], from, key, write) && write.operation > holder!.what.write.operation;
     for (const put of waiting.filter(mustYield)) this.#reject(put);
   }
 
   #begin(put: Put): void {
     const { request, what } = put;
     // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
-    if (this.#crossesDoubt(put.from, what) || this.#isFormerHolder(put.from, what))
+    if (this.#racesUnansweredPut(put.from, what) || this.#isFormerHolder(put.from, what))
       return this.#reject(put, { code: "overloaded" });
     put.among = this.#coordinatorsOf(put);
     if (put.among === undefined) {
@@ -240,9 +240,9 @@ export class KeyReservations {
     if (counted.some(isFit)) return counted.filter(isFit);
     if (this.#zoneOf(from) === config.zone) return [...joining, ...fallbacks].filter(isFit);
     // Only this device's holders are left. One of them may have reserved the key for a put that a fallback is storing.
-    const isSister = (node: NodeId) => node !== this.#env.self && this.#zoneOf(node) === config.zone;
-    const sisters = counted.filter((node) => isSister(node) && this.#env.reachable(node));
-    return sisters.length > 0 ? sisters : undefined;
+    const isOwnDevice = (node: NodeId) => node !== this.#env.self && this.#zoneOf(node) === config.zone;
+    const ownTabs = counted.filter((node) => isOwnDevice(node) && this.#env.reachable(node));
+    return ownTabs.length > 0 ? ownTabs : undefined;
   }
 
   /**
@@ -287,7 +287,7 @@ export class KeyReservations {
   }
 
   /** Whether the write may have had its first check on the device to which this node has passed its own put. */
-  #comesFrom(to: NodeId | undefined, from: NodeId, key: Key, write: ClientWrite): boolean {
+  #mayComeFromDeviceOf(to: NodeId | undefined, from: NodeId, key: Key, write: ClientWrite): boolean {
     const { ring, self, config } = this.#env;
     // A put keeps its flag when it is passed to a fallback, although the sender has checked it and reserved the key.
     const isAtFallback = this.#zoneOf(from) !== config.zone && this.#env.listOf(key)?.counted.includes(self) === false;

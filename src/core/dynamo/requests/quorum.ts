@@ -1,5 +1,9 @@
 /**
- * Counts the replies to one request: which nodes were asked, which have answered, and whether enough still can.
+ * Quorums (paper, section 4.5). A get needs replies from R of a key's N replicas, and a put from W. If R + W > N, the
+ * two sets share a node, so a get sees every acknowledged put as long as no fallback stands in for an owner.
+ *
+ * A `Tally` counts the replies to one request: which nodes were asked, which have answered, and whether enough still
+ * can. Its outcome is one of these:
  *
  *   pending      Not enough have answered, but enough still may.
  *   met          Enough have answered.

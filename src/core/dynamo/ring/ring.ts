@@ -70,7 +70,7 @@ export class Ring {
   }
 
   preferenceList(partition: Partition): PreferenceList {
-    return (this.#lists[partition] ??= this.#list(partition));
+    return (this.#lists[partition] ??= this.#buildList(partition));
   }
 
   ownersOf(partition: Partition): readonly NodeId[] {
@@ -114,7 +114,10 @@ export class Ring {
     return this.view.members.filter((member) => isDormant(member) && member.capacity > 0).map(({ node }) => node);
   }
 
-  /** Walks only as far as necessary to find N zones. */
+  /**
+   * Finds N owners in as many zones as possible, because the tabs of one browser close together and share a disk. The
+   * walk goes only as far as necessary.
+   */
   #findOwners(partition: Partition, nodesMax: number): NodeId[] {
     const met = this.#walk(partition, nodesMax);
     const n = Math.min(this.view.parameters.n, met.length);
@@ -132,7 +135,7 @@ export class Ring {
     return owners;
   }
 
-  #list(partition: Partition): PreferenceList {
+  #buildList(partition: Partition): PreferenceList {
     const owners = this.ownersOf(partition);
     const others = this.#walk(partition).filter((node) => !owners.includes(node));
     const tokenless = this.view.members.filter(
@@ -213,8 +216,8 @@ function sameTokens(a: View, b: View): boolean {
   if (a.claims !== b.claims) return false;
   if (a.members === b.members) return true;
   if (b.parameters.placement === 3) {
-    const going = ({ members }: View) => members.filter((member) => !stays(member)).map((member) => member.node);
-    return going(a).join() === going(b).join();
+    const leaving = ({ members }: View) => members.filter((member) => !stays(member)).map((member) => member.node);
+    return leaving(a).join() === leaving(b).join();
   }
   return (
     a.members.length === b.members.length &&

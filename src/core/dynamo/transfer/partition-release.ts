@@ -109,7 +109,7 @@ export class PartitionRelease implements DiskOwner {
   /** Partitions that this node holds, and those that may still have records here. */
   get remaining(): number {
     const { ring } = this.#env;
-    return (ring === undefined ? 0 : this.#held(ring).length) + this.#toClear.size;
+    return (ring === undefined ? 0 : this.#heldPartitions(ring).length) + this.#toClear.size;
   }
 
   get memory(): unknown {
@@ -148,11 +148,11 @@ export class PartitionRelease implements DiskOwner {
       if (ring.owns(self, p)) owned.add(p);
       else if (holds(own, p)) {
         // The copy was completed after all and other nodes count on it, so this node must leave the quorum first.
-        if (this.#toClear.has(p)) this.#keep(p);
+        if (this.#toClear.has(p)) this.#cancelRelease(p);
       } else if (this.#owned.has(p)) this.#toClear.add(p);
     }
     this.#owned = owned;
-    for (const p of owned) this.#keep(p);
+    for (const p of owned) this.#cancelRelease(p);
     this.#dropChanged(ring);
     if (this.#releasable(ring).length > 0) this.#env.timers.set("hand-over", this.#env.now + ASK_AFTER_MS);
     this.#arm();
@@ -290,12 +290,12 @@ export class PartitionRelease implements DiskOwner {
 
   /** Partitions that this node holds but does not own, and that all owners hold according to the view. */
   #releasable(ring: Ring): Partition[] {
-    return this.#held(ring).filter(
+    return this.#heldPartitions(ring).filter(
       (p) => !ring.owns(this.#env.self, p) && !this.#closing.has(p) && isHeldByOwners(ring, p),
     );
   }
 
-  #held(ring: Ring): Partition[] {
+  #heldPartitions(ring: Ring): Partition[] {
     const own = memberOf(ring.view, this.#env.self);
     return own === undefined ? [] : [...ring.view.claims.keys()].filter((p) => holds(own, p));
   }
@@ -386,7 +386,7 @@ export class PartitionRelease implements DiskOwner {
   }
 
   /** Cancels the release, because this node owns the partition again or other nodes count on its copy. */
-  #keep(partition: Partition): void {
+  #cancelRelease(partition: Partition): void {
     this.#toClear.delete(partition);
     this.#clear.delete(partition);
     this.#released.delete(partition);

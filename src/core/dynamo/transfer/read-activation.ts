@@ -71,7 +71,7 @@ export class ReadActivation {
   get waitsFor(): ReadonlyMap<Partition, readonly NodeId[]> {
     const waits = new Map<Partition, readonly NodeId[]>();
     for (const partition of this.#membership.unopened.keys()) {
-      const { alreadyOpen, needed } = this.#needs(partition);
+      const { alreadyOpen, needed } = this.#comparisonsNeeded(partition);
       const silent = alreadyOpen.filter((node) => !this.#env.reachable(node) && !this.#isCompared(node, partition));
       if (alreadyOpen.length - silent.length < needed) waits.set(partition, silent);
     }
@@ -178,7 +178,7 @@ export class ReadActivation {
   #openReady(unopened: ReadonlyMap<Partition, number>): void {
     const open: Partition[] = [];
     for (const partition of unopened.keys()) {
-      const { others, alreadyOpen, needed } = this.#needs(partition);
+      const { others, alreadyOpen, needed } = this.#comparisonsNeeded(partition);
       if (this.#awaitsMerging(partition, others)) continue;
       const through = alreadyOpen.filter((node) => this.#isCompared(node, partition)).length;
       const busy = others.some((node) => this.#peers.get(node)?.comparing?.failures.has(partition) === true);
@@ -229,7 +229,11 @@ export class ReadActivation {
    * if there are fewer. Each compared member had every write that it acknowledged before it knew about this node, and
    * those writes are now here. For later writes, its replies inform the writer, and every reader, about this node.
    */
-  #needs(partition: Partition): { others: readonly NodeId[]; alreadyOpen: readonly NodeId[]; needed: number } {
+  #comparisonsNeeded(partition: Partition): {
+    others: readonly NodeId[];
+    alreadyOpen: readonly NodeId[];
+    needed: number;
+  } {
     const { ring, self } = this.#env;
     const others = (ring?.preferenceList(partition).counted ?? []).filter((node) => node !== self);
     const { n = 1, r = 1, w = 1 } = ring?.view.parameters ?? {};

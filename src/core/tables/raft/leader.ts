@@ -253,7 +253,10 @@ export class Leader {
     return Math.min(log.commitIndex, ...full.map((node) => this.#followers.get(node)?.matchIndex ?? 0));
   }
 
-  /** The index up to which log replicas may drop entries. Beside a single full voter, theirs is the second disk. */
+  /**
+   * The index up to which log replicas may drop entries. If a log replica and one full voter are the only voters, the
+   * log replica drops nothing, because its log is the only second copy of those entries.
+   */
   get #floor(): number {
     const voters = votersOf(this.#replica.log.config);
     return voters.length === 2 && voters.some((node) => this.isLogReplica(node)) ? 0 : this.#floorOf(this.#heirs);

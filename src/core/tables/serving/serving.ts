@@ -187,7 +187,7 @@ export class Service {
     if (!isTransferring) this.#sweeper.keepStreams();
     if (!isTransferring) this.#sweeper.finishDrops();
     this.#answerWrites();
-    this.#openGate();
+    this.#createGateIfNeeded();
     this.#gate?.advance(isTransferring);
     if (this.#served.size === 0) return;
     const pass: Pass = { isTransferring, lease: this.#leader.votesOfLease(), isUndecided: false };
@@ -348,7 +348,7 @@ export class Service {
   /** Appends the result of the write to the log. */
   #evaluateWrite(turn: Turn<WriteRequest>): TableResult | "wait" {
     const { request, served, meter } = turn;
-    if (request.kind === "partition" || request.route !== undefined) this.#openGate(true);
+    if (request.kind === "partition" || request.route !== undefined) this.#createGateIfNeeded(true);
     const [replica, pending, gate] = [this.#replica, this.#pending, this.#gate];
     gate?.recordStamp(request);
     const decision = decisionOf(withIndexes(request, replica), { replica, pending, gate, clock: served.clock!, meter });
@@ -463,7 +463,7 @@ export class Service {
     return kept.size > 0 && textOf(kept) !== textOf();
   }
 
-  #openGate(isNeeded = false): void {
+  #createGateIfNeeded(isNeeded = false): void {
     const { group, log } = this.#replica;
     if (this.#gate === undefined && (isNeeded || group !== 0 || CATALOG.in(log.rows, this.#pending.rows) !== undefined))
       this.#gate = new Gate(this.#replica, this.#pending, (index) => this.#leader.isCopied(index));
