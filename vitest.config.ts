@@ -8,6 +8,7 @@ import { defineConfig } from "vitest/config";
 import type { BrowserConfigOptions } from "vitest/node";
 import { chromiumLaunch } from "./e2e/support/browser.ts";
 import { FULL } from "./e2e/support/full.ts";
+import { ENGINE_FLAGS } from "./src/sim/engine-flags.mjs";
 import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { withSlimSimplePeer } from "./tool/package/slim-simple-peer.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
@@ -61,16 +62,6 @@ if (!Number.isSafeInteger(propertySeed)) throw new Error("PROPERTY_SEED must be 
 /** The test commands set TABRING_SUITE, because Vitest's `--exclude` flag has no effect on projects. */
 const exclude = ["**/node_modules/**", "**/dist/**", ...excludedFiles(process.env["TABRING_SUITE"])];
 
-/**
- * Tests allocate many short-lived objects, and run most functions too briefly to repay their optimization. These flags
- * save about a fifth of the CPU time. Newer versions of Node have a cheaper compiler, and lack the last flag.
- */
-const ENGINE_FLAGS = [
-  "--min-semi-space-size=64",
-  "--max-semi-space-size=64",
-  ...(process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : []),
-];
-
 /** The examples import the package by its name. */
 const aliasesOf = (entries: typeof ENTRY_POINTS) =>
   Object.entries(entries).map(([name, path]) => ({
@@ -86,7 +77,7 @@ export default defineConfig({
     // Vitest leaves one core free by default.
     maxWorkers: availableParallelism(),
     restoreMocks: true,
-    setupFiles: ["./tool/checks/property-tests.setup.ts", "./tool/checks/host-crypto.setup.ts"],
+    setupFiles: ["./tool/checks/property-tests.setup.ts"],
     provide: { propertySeed, isFullSize: FULL },
     unstubGlobals: true,
     // Node loads the recorded builds itself, because Vite needs seconds to transform them.
@@ -111,6 +102,7 @@ export default defineConfig({
           // because the only module-level state is caches, and the cryptography that a setup file resets.
           isolate: false,
           execArgv: ENGINE_FLAGS,
+          setupFiles: ["./tool/checks/host-crypto.setup.ts"],
           include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", ...exclude],
         },

@@ -10,7 +10,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { parseArgs, stripVTControlCharacters } from "node:util";
-import { root, run, runTool } from "./packages.mjs";
+import { ENGINE_FLAGS } from "../src/sim/engine-flags.mjs";
+import { root, run } from "./packages.mjs";
 
 const REPORTS = join(root, "test-results");
 const MINUTE_MS = 60_000;
@@ -35,10 +36,12 @@ const countExit = ({ code }) => (code === 0 ? count(1, 0) : count(0, 1));
 /** Converts a step's options to those of `run`. `minutes` is the time limit. */
 const limited = ({ minutes = 30, ...options } = {}) => ({ ...options, timeoutMs: minutes * MINUTE_MS });
 
-const runTypeScript = (args, options) => run(process.execPath, ["--import", "tsx", ...args], limited(options));
+const runNode = (args, options) => run(process.execPath, [...ENGINE_FLAGS, ...args], limited(options));
+const runTypeScript = (args, options) => runNode(["--import", "tsx", ...args], options);
+const runScript = (script, args, options) => runNode([join(root, "node_modules", script), ...args], options);
 
 /** Runs a script from `node_modules` that passes or fails as a whole. */
-export const tool = async (script, args, options) => countExit(await runTool(script, args, limited(options)));
+export const tool = async (script, args, options) => countExit(await runScript(script, args, options));
 
 /** Runs one of the repository's TypeScript programs, which passes or fails as a whole. */
 export const program = async (args, options) => countExit(await runTypeScript(args, options));
@@ -60,7 +63,7 @@ export const buildDemo = (options) => tool("vite/bin/vite.js", ["build", "app", 
 async function runWithReport(path, script, args, options) {
   mkdirSync(REPORTS, { recursive: true });
   rmSync(path, { force: true });
-  const { code } = await runTool(script, args, limited(options));
+  const { code } = await runScript(script, args, options);
   return { code, report: existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : undefined };
 }
 

@@ -15,6 +15,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, wri
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { publint } from "publint";
+import { ENGINE_FLAGS } from "../../src/sim/engine-flags.mjs";
 import { assertFoldersSupported } from "../../tool/browsers/check.ts";
 import { exampleSolutionsIn } from "../support/example-solutions.ts";
 import { FULL } from "../support/full.ts";
@@ -45,6 +46,8 @@ const ONLY_ON_REQUEST = [
 
 const run = (cwd: string, command: string, ...args: string[]): string => runAsUser(command, args, { cwd });
 const node = (cwd: string, ...args: string[]): string => run(cwd, process.execPath, ...args);
+/** Runs a compiler or a test runner. */
+const build = (cwd: string, ...args: string[]): string => node(cwd, ...ENGINE_FLAGS, ...args);
 const tool = (script: string): string => outside("tarball", "node_modules", script);
 const readJson = (path: string): object => JSON.parse(readFileSync(path, "utf8")) as object;
 const filesIn = (folder: string): string[] =>
@@ -204,7 +207,7 @@ await fullStep("arethetypeswrong reports nothing", () =>
 await step("runs in Node without the optional peers", () => node(plain, "in-node.js"));
 await step("import and require load every entry point", () => node(fromTarball, "in-node.js"));
 const jest = (name: string): string =>
-  node(join(fromTarball, "recipes/jest"), tool(`${name}/bin/jest.js`), "--runInBand", "--testTimeout=60000");
+  build(join(fromTarball, "recipes/jest"), tool(`${name}/bin/jest.js`), "--runInBand", "--testTimeout=60000");
 await step("Jest 30 loads the package with its default configuration", () => jest("jest"));
 await fullStep("Jest 29 loads the package with its default configuration", () => jest("jest-29"));
 await step("the manual's recipes for Vitest, and the tests with Keyv 5 and 6, pass", () =>
@@ -214,7 +217,7 @@ await step("the command of the manual's container serves its service name", () =
 await step("the types pass TypeScript 7 in strict mode, with nothing else installed", () =>
   node(plain, join(ROOT, "node_modules/@typescript/native/bin/tsc")),
 );
-await step("the types of every entry point pass in strict mode", () => node(fromTarball, "check-every.js"));
+await step("the types of every entry point pass in strict mode", () => build(fromTarball, "check-every.js"));
 await step("the installed command creates the starter, which installs, builds and passes the lint rules", () => {
   const starter = outside("starter");
   node(outside(), join(plain, "node_modules/tabring/dist/signaling/main.js"), "create", "starter");
@@ -235,7 +238,7 @@ await step("the test with Keyv 5 and 6 passes the lint rules", () => {
   lint(folder);
 });
 await step("the examples pass the type check", () =>
-  node(
+  build(
     join(fromTarball, "examples"),
     tool("svelte-check/bin/svelte-check"),
     "--tsconfig",
@@ -243,11 +246,11 @@ await step("the examples pass the type check", () =>
     "--fail-on-warnings",
   ),
 );
-await step("Vite, React, esbuild, webpack and the examples build", () => node(fromTarball, "build.js"));
+await step("Vite, React, esbuild, webpack and the examples build", () => build(fromTarball, "build.js"));
 await step("the builds of the starter and the examples run in the oldest supported browsers", () =>
   assertFoldersSupported(outside("starter", "dist"), join(fromTarball, "site/examples")),
 );
 await step("SvelteKit builds and renders on the server", () => {
-  node(join(fromTarball, "sveltekit"), tool("vite/bin/vite.js"), "build");
+  build(join(fromTarball, "sveltekit"), tool("vite/bin/vite.js"), "build");
   assert.match(readFileSync(join(fromTarball, "site/sveltekit/index.html"), "utf8"), /openStore is a function/);
 });

@@ -1,6 +1,6 @@
 /** Runs one seed of any workload, for the command line and its workers. */
 
-import { type SeedOrder, type SeedReport, runOrder } from "./seed-order.ts";
+import type { SeedOrder, SeedReport } from "./seed-order.ts";
 
 /**
  * These workloads run whole stores, which are asynchronous and lie above the simulator's layer. The commands therefore
@@ -19,7 +19,7 @@ export const hasWholeStores = (options: SeedOrder["options"]): boolean => module
 
 export async function runAnyOrder(order: SeedOrder): Promise<SeedReport> {
   const path = moduleOf(order.options);
-  if (path === undefined) return runOrder(order);
+  if (path === undefined) return (await import("./seed-order.ts")).runOrder(order);
   const workload = (await import(path)) as { runOrder(order: SeedOrder): Promise<SeedReport> };
   return workload.runOrder(order);
 }

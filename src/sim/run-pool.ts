@@ -9,6 +9,7 @@
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { ENGINE_FLAGS } from "./engine-flags.mjs";
 import type { SeedOrder, SeedReport } from "./seed-order.ts";
 
 /** A seed whose worker exited without a report. */
@@ -39,13 +40,14 @@ export async function runInPool(
   report: (report: SeedReport | Unanswered) => boolean,
 ): Promise<void> {
   const worker = inBrowser ? BROWSER_WORKER : beside("run-pool-worker.ts");
+  const execArgv = [...ENGINE_FLAGS, "--import", "tsx"];
   const queue = orders[Symbol.iterator]();
   let shouldContinue = true;
   const work = async (): Promise<void> => {
     let child: ChildProcess | undefined;
     try {
       for (let next = queue.next(); shouldContinue && next.done !== true; next = queue.next()) {
-        child ??= fork(worker, [beside("seed-order.ts")], { execArgv: ["--import", "tsx"], serialization: "advanced" });
+        child ??= fork(worker, [beside("seed-order.ts")], { execArgv, serialization: "advanced" });
         const answer = await runInWorker(child, next.value, seedMsMax);
         if ("why" in answer) child = undefined;
         shouldContinue = report(answer) && shouldContinue;

@@ -21,18 +21,18 @@
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { runMutated } from "./mutants/run-mutated.ts";
 import { CommandLine } from "./run-arguments.ts";
 import { SEED_MS_MAX, type Unanswered, runInPool } from "./run-pool.ts";
 import type { SeedOrder, SeedReport } from "./seed-order.ts";
-import { describeOptions, shrink } from "./shrink.ts";
+import { describeOptions } from "./option-words.ts";
+import { HARNESS } from "./checkers/invariant.ts";
 import { versionsReadPoints } from "./checkers/sometimes.ts";
 import { clusterOfSeed } from "./faults/focused-faults.ts";
 import { requiredPoints } from "./required-points.ts";
 import { hasWholeStores, runAnyOrder } from "./run-order.ts";
 import { linkOfSeed } from "./seed-link.ts";
-import { type AnySeedOptions, runAnySeed } from "./any-seed.ts";
-import { HARNESS, type SeedOutcome } from "./swarm.ts";
+import type { AnySeedOptions } from "./any-seed.ts";
+import type { SeedOutcome } from "./swarm.ts";
 import { WORKLOAD_FLAGS, type WorkloadChoice, parseWorkloads } from "./workloads.ts";
 
 const SHRINK_SECONDS = 60;
@@ -76,7 +76,13 @@ function replayOf(seed: number, options: AnySeedOptions, ...flags: readonly stri
 }
 
 /** Shrinks a failing seed and prints what remains. Returns the options of the shrunken run. */
-function explainFailure(seed: number, options: AnySeedOptions, write: (text: string) => void): AnySeedOptions {
+async function explainFailure(
+  seed: number,
+  options: AnySeedOptions,
+  write: (text: string) => void,
+): Promise<AnySeedOptions> {
+  // The workers run the seeds, so this process loads the simulator only if one has failed.
+  const [{ shrink }, { runAnySeed }] = await Promise.all([import("./shrink.ts"), import("./any-seed.ts")]);
   const until = performance.now() + SHRINK_SECONDS * 1_000;
   const shrunk = shrink(seed, options, () => performance.now() < until);
   const replay = runAnySeed(seed, { ...shrunk.options, trace: true });
@@ -103,13 +109,10 @@ function explainFailure(seed: number, options: AnySeedOptions, write: (text: str
 
 const given = process.argv.slice(2);
 const mutantAt = given.indexOf("--mutant");
-if (mutantAt >= 0)
-  process.exit(
-    await runMutated(
-      given[mutantAt + 1] ?? "",
-      given.filter((_, i) => i !== mutantAt && i !== mutantAt + 1),
-    ),
-  );
+if (mutantAt >= 0) {
+  const { runMutated } = await import("./mutants/run-mutated.ts");
+  process.exit(await runMutated(given[mutantAt + 1] ?? "", given.toSpliced(mutantAt, 2)));
+}
 const line = new CommandLine(USAGE, given, {
   flags: ["json", "trace", "all", "shrink", "hashes", "small", "browser", "tables", "fast-clocks", "guests", "splits"],
   values: ["seeds", "first", "seed", "jobs", "minutes", "budget", "without", "drop", "callers", "workload"],
@@ -244,7 +247,7 @@ if (line.has("trace")) {
 const failed = settings.all || isWholeStores ? undefined : verdicts.get(Math.min(...verdicts.keys()));
 if (failed !== undefined) {
   const { seed } = failed;
-  const needed = explainFailure(seed, settings.options, err);
+  const needed = await explainFailure(seed, settings.options, err);
   if (line.has("shrink")) {
     const path = `src/sim/scenarios/seed-${seed}.txt`;
     writeFileSync(path, `# Seed ${seed}: ${failed.failure?.message ?? ""}\nseed ${seed} ${describeOptions(needed)}\n`);

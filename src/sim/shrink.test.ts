@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { describeOptions, parseOptions, shrink } from "./shrink.ts";
+import { describeOptions, parseOptions } from "./option-words.ts";
+import { shrink } from "./shrink.ts";
 import { type SeedOptions, type SeedOutcome, runSeed } from "./swarm.ts";
 
 test("options are written and read back", () => {

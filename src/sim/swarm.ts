@@ -21,7 +21,7 @@ import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../host/wire
 import { BucketWorkload } from "./bucket-workload.ts";
 import { CostModels, type CostReports } from "./checkers/cost-models.ts";
 import { stepOf } from "./checkers/end-to-end.ts";
-import { InvariantViolation } from "./checkers/invariant.ts";
+import { HARNESS, InvariantViolation } from "./checkers/invariant.ts";
 import { checkLimits } from "./checkers/limits-checker.ts";
 import { Sometimes } from "./checkers/sometimes.ts";
 import { LightClients } from "./clients/light-clients.ts";
@@ -46,8 +46,6 @@ import { WriteLedger } from "./write-ledger.ts";
  */
 const SETTLE_MS_MAX: Millis = 180_000;
 const LIMITS_MS: Millis = 5_000;
-/** The invariant name reported if the simulator or a checker itself threw, which says nothing about the nodes. */
-export const HARNESS = "harness";
 
 export interface SeedOptions extends PlanOptions {
   /** Writes a line for every event and effect, which is slow. */

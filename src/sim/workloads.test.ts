@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { runAnySeed } from "./any-seed.ts";
 import { type Phase, together } from "./phase.ts";
-import { describeOptions, parseOptions } from "./shrink.ts";
+import { describeOptions, parseOptions } from "./option-words.ts";
 import { parseWorkloads, workloadsOf } from "./workloads.ts";
 
 test("workloads are put in their usual order, and the default is the buckets", () => {

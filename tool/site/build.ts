@@ -10,6 +10,7 @@ import { execFile } from "node:child_process";
 import { readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { build, createServer } from "vitepress";
+import { ENGINE_FLAGS } from "../../src/sim/engine-flags.mjs";
 import { deadLinks } from "./dead-links.ts";
 import { GENERATED, OUTPUT, ROOT } from "./paths.ts";
 import { redirects } from "./redirects.ts";
@@ -20,7 +21,10 @@ const SITE = `${ROOT}tool/site`;
 /** Runs in a child process, so that it overlaps with TypeDoc. */
 async function buildDemo(): Promise<void> {
   const args = ["node_modules/vite/bin/vite.js", "build", "app", "--outDir", `${ROOT}${GENERATED}/public/demo`];
-  await promisify(execFile)(process.execPath, args, { cwd: ROOT, env: { ...process.env, VITE_MANUAL: "../docs/" } });
+  await promisify(execFile)(process.execPath, [...ENGINE_FLAGS, ...args], {
+    cwd: ROOT,
+    env: { ...process.env, VITE_MANUAL: "../docs/" },
+  });
 }
 
 function assertNoDeadLinks(): void {

@@ -152,3 +152,6 @@ export class InvariantViolation extends Error {
     this.invariant = invariant;
   }
 }
+
+/** The invariant name reported if the simulator or a checker itself threw, which says nothing about the nodes. */
+export const HARNESS = "harness";

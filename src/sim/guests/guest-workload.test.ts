@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
-import { describeOptions, parseOptions } from "../shrink.ts";
+import { describeOptions, parseOptions } from "../option-words.ts";
 
 test("eight seeds with guests keep every invariant, while guests are both served and denied @long", () => {
   const outcomes = Array.from({ length: 8 }, (_, i) => runAnySeed(i + 1, { workloads: ["guests"] }));

@@ -11,7 +11,7 @@ import { readFileSync } from "node:fs";
 import type { AnySeedOptions } from "../any-seed.ts";
 import { runAnyOrder } from "../run-order.ts";
 import { runScenario } from "../scenarios/scenario.ts";
-import { HARNESS } from "../swarm.ts";
+import { HARNESS } from "../checkers/invariant.ts";
 import { parseWorkloads } from "../workloads.ts";
 
 export interface FailedSeed {

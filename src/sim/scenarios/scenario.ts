@@ -7,7 +7,7 @@
 
 import type { Write } from "../../core/dynamo/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
-import { parseOptions } from "../shrink.ts";
+import { parseOptions } from "../option-words.ts";
 import { runAnySeed } from "../any-seed.ts";
 import type { StorageProfile } from "../world/virtual-storage.ts";
 import { ScenarioChecks } from "./scenario-checks.ts";

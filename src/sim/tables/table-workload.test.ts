@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { runAnySeed } from "../any-seed.ts";
-import { describeOptions, parseOptions } from "../shrink.ts";
+import { describeOptions, parseOptions } from "../option-words.ts";
 
 const workloads = ["buckets", "tables"] as const;
 

@@ -10,6 +10,7 @@
 
 import { setMaxListeners } from "node:events";
 import { Prng } from "../../../base/prng.ts";
+import { useNativeCrypto } from "../../../client/node/native-crypto.ts";
 import { SLOWEST_KBITS } from "../../lines/line-rates.ts";
 import type { SeedOrder, SeedReport } from "../../seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../swarm.ts";
@@ -56,6 +57,8 @@ const TIMELINE_LINES = 2_000;
 
 // Node warns of a page with more than ten documents, because each listens for the store to close.
 setMaxListeners(0);
+// Node's cryptography returns the same bytes as that of a page, in a fraction of the time.
+useNativeCrypto();
 
 export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
   const outcome = await runSeed(seed, options);

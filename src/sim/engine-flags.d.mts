@@ -1,0 +1,1 @@
+export const ENGINE_FLAGS: readonly string[];
