@@ -125,6 +125,38 @@ test("a server copies all data when it gets a capacity, and keeps it while no ta
   expect((await notes(running.store).get("a")).value).toBe("kept");
 });
 
+test("a server that starts to keep data does not claim to have all of it while the tab that has it is away", async ({
+  expect,
+  onTestFinished,
+}) => {
+  const { server, tab } = await world(onTestFinished);
+  const signaling = await server("first", { capacity: 0 });
+  let address = signaling.invite.seeds[0]!;
+  const socket = class extends WebSocket {
+    constructor() {
+      super(address);
+    }
+  };
+  const ada = await tab(signaling.invite, { socket }, 1);
+  await until(() => signaling.store.status.partitionsHeld === 0);
+  await notes(ada).put("a", "kept");
+  ada.faults.cutOff();
+  await signaling.close();
+
+  const notices: string[] = [];
+  const keeping = await server("first", { dormantAfterMs: 1_000, onNotice: (text) => notices.push(text) });
+  await holdsAll(keeping.store);
+  await until(() => notices.some((text) => text.startsWith("This server has ")));
+  expect((await notes(keeping.store).get("a")).value).toBeUndefined();
+  expect(notices.filter((text) => text.startsWith("This server has "))).toEqual([
+    expect.stringContaining("dormant members may have more"),
+  ]);
+
+  address = keeping.invite.seeds[0]!;
+  ada.faults.heal();
+  await expect.poll(async () => (await notes(keeping.store).get("a")).value, { timeout: 60_000 }).toBe("kept");
+});
+
 test("a server keeps more light clients than a tab does, and has what each of them wrote @long", async ({
   expect,
   onTestFinished,

@@ -2,7 +2,7 @@
 
 import type { Store, TableVotes } from "../../api.ts";
 import { acquaintanceOf, isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import { hasDeparted } from "../../core/dynamo/membership/membership.ts";
+import { hasDeparted, isKeeper } from "../../core/dynamo/membership/membership.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { briefViewOf } from "./brief-view.ts";
 
@@ -31,13 +31,24 @@ function onlyServersVote(store: Store): boolean {
   return tables.tableVotes === "servers" && voters.every(({ node }) => servers.includes(node));
 }
 
+const hasOtherKeeper = (store: Store): boolean => store.nodes().some((node) => !node.self && isKeeper(node));
+
+const WITHOUT_DORMANT =
+  "This server has copied the data of the tabs that it reached, but dormant members may have more. " +
+  "Open the page on their devices, and leave it open for a minute.";
+
 /** With the rule "servers", the data is complete only when no tab has a vote, so that the tabs can be closed. */
 export function noticeKeeping(store: Store, notice: (text: string) => void, rule: TableVotes | undefined): void {
-  const complete = "This server has all data now.";
+  let complete = "This server has all data now.";
   let last = complete;
   let awaitsVotes = rule === "servers";
-  store.on("status", ({ state, parameters, partitionsOwned }) => {
+  let copiesFromTabs = false;
+  store.on("status", ({ state, parameters, partitionsOwned, partitionsHeld, dormant }) => {
     if (parameters === undefined || state === "closed" || state === "leaving") return;
+    // A copy also ends when the tabs that had the data become dormant, and the server then holds partitions that may
+    // be empty. It cannot tell when a returning tab has sent everything, so it does not announce that later.
+    if (copiesFromTabs && dormant > 0 && partitionsHeld === parameters.partitions) complete = WITHOUT_DORMANT;
+    copiesFromTabs = partitionsHeld < parameters.partitions && !hasOtherKeeper(store);
     let text = complete;
     if (isSharded(store))
       text =
