@@ -9,7 +9,7 @@ import { LeapingClock } from "./leaping-clock.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { Transport, TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./testing/transport-contract.ts";
-import { pageClock } from "../browser/page-clock.ts";
+import { realClock } from "./testing/real-clock.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];
@@ -24,11 +24,11 @@ describeTransportContract("in front of memory, without a fault", async () => {
         self,
         cluster: "shop",
         secret: new Uint8Array(32).fill(fill),
-        clock: pageClock,
+        clock: realClock,
         random,
       }),
       random,
-      pageClock,
+      realClock,
       decodeMessage,
       () => undefined,
     );

@@ -9,7 +9,7 @@ import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
 import type { TransportHandlers } from "./ports.ts";
 import { describeTransportContract } from "./testing/transport-contract.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
-import { pageClock } from "../browser/page-clock.ts";
+import { realClock } from "./testing/real-clock.ts";
 
 const idOf = (name: string) => name.repeat(32) as NodeId;
 const [ada, bob, cat] = [idOf("a"), idOf("b"), idOf("c")];
@@ -20,7 +20,7 @@ const random = (bytes: number) => Uint8Array.from({ length: bytes }, () => prng.
 describeTransportContract("memory", async () => {
   const hub = new MemoryHub();
   const make = (self: NodeId, secret: Uint8Array) =>
-    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: pageClock, random });
+    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: realClock, random });
   return {
     a: make(ada, filled(1)),
     b: make(bob, filled(1)),
@@ -32,9 +32,9 @@ describeTransportContract("memory", async () => {
 });
 
 describeTransportContract("memory, each delivery 1 ms later", async () => {
-  const hub = new MemoryHub((task) => void pageClock.after(1, task));
+  const hub = new MemoryHub((task) => void realClock.after(1, task));
   const make = (self: NodeId, secret: Uint8Array) =>
-    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: pageClock, random });
+    new MemoryTransport(hub, { self, cluster: "shop", secret, clock: realClock, random });
   // Here the node with the lower id accepts the connection; in the suite above, it dials.
   return {
     a: make(bob, filled(1)),

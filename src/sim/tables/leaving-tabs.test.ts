@@ -1,4 +1,4 @@
-/** Tests where the votes go when the tabs of a cluster leave, and what idle tables cost, on complete simulated nodes. */
+/** Tests on complete simulated nodes where the votes go when the tabs leave, and what idle tables cost. */
 
 import { expect, test, vi } from "vitest";
 import { assert } from "../../base/assert.ts";
