@@ -125,7 +125,9 @@ describe.each(["CONTRIBUTING.md", ...pages()])("%s", (page) => {
   const text = textOf(page);
 
   test("the page has at most 12,000 bytes", () => {
-    expect(Buffer.byteLength(text), "Say fewer things, or move details to doc comments").toBeLessThanOrEqual(12_000);
+    expect(Buffer.byteLength(text), "Split the page, or move rare cases to a reference page").toBeLessThanOrEqual(
+      12_000,
+    );
   });
 
   test("every code block is run or checked", () => {

@@ -190,6 +190,7 @@ class Keeper {
   }
 }
 
+// Paper: D22.
 test("a hint is delivered when its target returns, and dropped once it is durable there", () => {
   const keeper = new Keeper();
   keeper.goDown(ONE);
@@ -253,6 +254,7 @@ test("a reply counts only if it matches the node and id of a request in flight",
   expect(keeper.dropped).toEqual([]);
 });
 
+// Paper: D22.
 test("a hint that has changed since it was sent is kept", () => {
   const keeper = new Keeper();
   const before = keeper.keep(KEY, ONE);
@@ -535,6 +537,7 @@ class Copies {
   }
 }
 
+// Paper: D22.
 test("under random failures, no hint is dropped before its recipients have it, and all are delivered", () => {
   fc.assert(
     fc.property(fc.array(act, { maxLength: 200, size: "max" }), (acts) => {

@@ -6,7 +6,7 @@
  * This file is the second half: it delivers each hint once its target is reachable again. The hint counted towards the
  * put's quorum, so it is deleted only after the target has stored the record durably. States of a hint:
  *
- *   kept        on the disk (`replica.ts` stores it, `hint-index.ts` lists it)
+ *   kept        on the disk (`replica/replica.ts` stores it, `hint-index.ts` lists it)
  *   reading     the target is reachable again, and the hint is being read
  *   offering    only a large hint: the target is asked whether it has the record already (`hint-offer`)
  *   delivering  a `replica-put` is in flight, as background work
