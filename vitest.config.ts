@@ -101,7 +101,7 @@ export default defineConfig({
           // Test files share a process and load common modules only once, which is three times as fast. This is safe
           // because the only module-level state is caches, and the cryptography that a setup file resets.
           isolate: false,
-          execArgv: ENGINE_FLAGS,
+          execArgv: [...ENGINE_FLAGS],
           setupFiles: ["./tool/checks/host-crypto.setup.ts"],
           include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", ...exclude],

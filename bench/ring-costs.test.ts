@@ -12,8 +12,10 @@ test("an empty ring forms with few messages and flushes, however many partitions
   expect(twelve.joinMs).toBeLessThan(1_000);
 });
 
-test("twelve overloaded tabs send barely more messages per request than lightly loaded tabs @long", () => {
-  const [calm, overloaded] = [loadCost(12), loadCost(256)];
-  expect(overloaded.messages).toBeLessThan(1.3 * calm.messages);
+test("twelve overloaded tabs do not multiply their messages by retrying @long", () => {
+  const overloaded = loadCost(256);
+  // A request that involves all three replicas takes 5.65 messages on average. The bound is fixed, because a lightly
+  // loaded ring needs fewer than that: its gets ask only two replicas.
+  expect(overloaded.messages).toBeLessThan(1.3 * 5.65);
   expect(overloaded.failed).toBe(0);
 });

@@ -9,7 +9,7 @@ const page = readFileSync(new URL("README.md", FOLDER), "utf8");
 
 function urlOf(name: string): URL {
   if (name.endsWith(".txt")) return new URL(`src/sim/scenarios/${name}`, ROOT);
-  return new URL(name, /^(src|tool)\//.test(name) ? ROOT : FOLDER);
+  return new URL(name, /^(src|tool|e2e)\//.test(name) ? ROOT : FOLDER);
 }
 
 test("every source file, test and scenario that the README names exists", () => {

@@ -42,7 +42,10 @@ export class DiskWipe {
     return [this.#state, this.#movedAt, this.#ticket, [...this.#compactions.values()].map(({ upTo }) => upTo)];
   }
 
-  /** Takes the next step. Returns undefined until the wipe has ended. `owner` passes the result of the store to `onStored`. */
+  /**
+   * Takes the next step. Returns undefined until the wipe has ended. `owner` passes the result of the store to
+   * `onStored`.
+   */
   advance(owner: DiskOwner): "done" | "failed" | undefined {
     if (this.#state !== "compacting") return this.#state === "wiping" ? undefined : this.#state;
     const env = this.#env;
