@@ -106,8 +106,8 @@ export abstract class MemoryNodes {
     const device = entryOf(this.devices, n, MemoryDevice);
     const store = new build.TabringStore({
       node: link.self,
-      memberCode,
-      keeperCode,
+      // A recorded build would accept this code too, and would then run the current node instead of its own.
+      ...(build.TabringStore === TabringStore && { memberCode, keeperCode }),
       secretBytes: secret,
       cluster,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),
