@@ -61,7 +61,7 @@ test("servers with peer addresses serve without the first, which an empty one th
   const [second, third] = [await start(1, { invite }), await start(2, { invite, replaces: idOf(first) })];
   await first.store.setTable("seats", { partition: "seat" }, { timeoutMs: 60_000 });
   await healed(first, second, third);
-  expect(notices.join()).toContain("was not replaced: it is still running");
+  await expect.poll(() => notices.join(), POLL).toContain("was not replaced: it is still running");
   expect(await ask(1, "health")).toBe("200 ok\n");
   expect(await ask(1, "health?verbose")).toBe("200 ok\n1 more server may fail (buckets: 1, tables: 1).\n");
   expect([first, second, third].map((each) => each.invite.seeds)).toEqual(Array(3).fill(invite.seeds));
