@@ -282,7 +282,9 @@ const rule = oneOf("servers", "shared");
 const seatList = list(MEMBERS_MAX, object({ node, votes: integer(1, 2) }));
 const seatSets = { now: seatList, old: maybe(seatList), reserved: maybe(list(MEMBERS_MAX, node)) };
 export const knownSeats = object({ ...seatSets, index: count });
-const voteCount = { needed: count, reached: seatList, missing: seatList };
+/** A server that is down before it has got its vote is missing with 0 votes. */
+const missing = list(MEMBERS_MAX, object({ node, votes: integer(0, 2) }));
+const voteCount = { needed: count, reached: seatList, missing };
 
 const budget = object({ table: text(1, 256), index: maybe(text(1, 255)), kind: oneOf("reads", "writes") });
 const rate = only<number>((given) => Number.isFinite(given) && Number(given) > 0);
