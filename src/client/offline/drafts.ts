@@ -290,7 +290,10 @@ export class Drafts {
     const row = previous?.terms.kind === "put" || skipped.length > 0 || terms.replacesShown ? undefined : previous?.row;
     const isBetween = (other: Row) =>
       other.order > row!.order && other.order < order && !this.#device.outbox.holds.isInCall(other);
-    const isChained = row !== undefined && (isCurrent || isConditional(row)) && !covers(stored.clock, dotOf(row));
+    // An update that a put has replaced never runs again, so its base lacks what a read has found for that put.
+    const staysOnOldBase =
+      row !== undefined && isConditional(row) && (terms.kind !== "put" || draft.base === undefined);
+    const isChained = row !== undefined && (isCurrent || staysOnOldBase) && !covers(stored.clock, dotOf(row));
     if (isChained && !previous!.isTaken && !this.#device.outbox.rowsOf(key).some(isBetween))
       return { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" };
     const earlier = (own: Row) => skipped.every((each) => each.row !== own);

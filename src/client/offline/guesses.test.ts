@@ -309,6 +309,42 @@ test("a put that replaces a guess just as the link returns is not hidden by a se
   expect([value, new Set(values)]).toEqual([["fresh"], new Set([["fresh"], LIST])]);
 });
 
+test.each([
+  ["delete", "a value", []],
+  ["delete", "a record", []],
+  ["put", "a value", [DEFAULTS]],
+])("a %s behind an unfinished update replaces %s that the device did not know", async (call, kind, expected) => {
+  const cluster = await OfflineCluster.withServers(1);
+  const bucketOf = (tab: Tab) => (kind === "a record" ? cards(tab) : tab.store.bucket<typeof CARD>("cards"));
+  const [server, phone] = [bucketOf(cluster.tabs[0]!), bucketOf(await cluster.light())];
+  await cluster.during(server.put("a", CARD));
+  await cluster.pass(1_000);
+  const rename = phone.update("a", (card = DEFAULTS) => ({ ...card, title: "Stove" }));
+  await cluster.during(Promise.all([rename, call === "put" ? phone.put("a", DEFAULTS) : phone.delete("a")]));
+  expect((await cluster.during(server.get("a"))).values).toEqual(expected);
+});
+
+test("a further guess does not take another device's guess off the page", async () => {
+  const cluster = await OfflineCluster.withServers(1);
+  const [phone, tablet] = [await cluster.light(), await cluster.light()];
+  for (const tab of [phone, tablet]) {
+    await cluster.setOffline(tab, true);
+    await cluster.during(append(tab, tab === phone ? "jam" : "tea"));
+  }
+  await cluster.reload(tablet);
+  await cluster.setOffline(tablet, false);
+  // The page learns the value from another tab's read, so its own guess has not run again yet.
+  await cluster.during(lists(await cluster.light(phone.device)).get("a"));
+  await cluster.pass(5_000);
+  await cluster.during(phone.store[INTERNALS][1].refresh("lists/a"));
+  const shown: string[] = [];
+  const live = lists(phone).live("a");
+  live.subscribe((items) => items && shown.push(items.join()));
+  await cluster.pass(1_000);
+  await cluster.during(append(phone, "honey"));
+  expect([...new Set(shown)]).toEqual(["tea", "tea,jam,honey"]);
+});
+
 test("a guess runs again together with the next one, which is being saved when the real value arrives", async () => {
   const cluster = await OfflineCluster.withServers(1);
   const device = new MemoryDevice();

@@ -299,6 +299,15 @@ export function belowRival(row: Row, stored: DvvSet): Row {
   return rivalsOf(row, stored).includes(newest) ? { ...row, at: Math.min(row.at, newest.at - 1) } : row;
 }
 
+/**
+ * How to show a guess that has yet to run again on the stored value. That value may be another device's guess, and
+ * guesses rank by their dates, so a further edit would otherwise take it off the page.
+ */
+export function datedAsFirstGuess(row: Row, rows: readonly Row[], stored: DvvSet): Row {
+  if (row.guess === undefined || !isStale(row, stored)) return row;
+  return { ...row, at: rows.find((each) => each.guess !== undefined && includes(row, each))!.at };
+}
+
 export function withoutRivals(stored: DvvSet, row: Row): DvvSet {
   const clock = clockWithout(stored.clock, rivalsOf(row, stored));
   return { clock, siblings: stored.siblings.filter(({ dots }) => dots.every((dot) => covers(clock, dot))) };

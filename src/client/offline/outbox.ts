@@ -31,6 +31,7 @@ import {
   UNSENT,
   asStored,
   belowRival,
+  datedAsFirstGuess,
   fileRowsPrefix,
   fromDisk,
   includes,
@@ -143,7 +144,8 @@ export class Outbox {
     if (rows.length === 0) return set;
     // Successive drafts cover each other, so going backwards skips nearly all of them.
     const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
-    const shownAs = (row: Row) => recordOf(row.spared && !this.holds.isHeld(row) ? belowRival(row, set) : row);
+    const ranked = (row: Row) => (this.holds.isHeld(row) ? datedAsFirstGuess(row, rows, set) : belowRival(row, set));
+    const shownAs = (row: Row) => recordOf(row.spared ? ranked(row) : row);
     return sync(
       set,
       rows.reduceRight((merged, row) => (isIn(merged, row) ? merged : sync(merged, shownAs(row))), EMPTY),
