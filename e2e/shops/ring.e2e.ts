@@ -107,8 +107,9 @@ function compareWith(count: number): void {
     await click(writer, onRing(writer, absent));
     await expect(absent.page.getByTestId("status-cuts")).toHaveText("This tab is cut off");
     await add(writer, book);
-    const holder = count > 3 ? `the fallback ${letterOf(list[3]!)}` : "";
-    await writerHasSaid(`${holder} took a hint for ${letterOf(absent)}`);
+    // On a busy computer, another owner can be late and get a fallback too. `expectTrue` checks who has which hint.
+    const holder = count > 3 ? `the fallback [${list.slice(3).map(letterOf).join("")}]` : "";
+    await writerHasSaid(`${holder} took a hint for [^;.]*${letterOf(absent)}`);
     await expect(writer.page.locator("[data-testid=ring-node][data-hint=true]")).not.toHaveCount(0);
     await expectTrue(writer, (tab) => tab !== absent);
     await expectTrue(absent, (tab) => tab === absent);

@@ -199,8 +199,11 @@ function copyLegs(from: string, answered: readonly string[], arrivals: readonly 
 }
 
 function hintWords(arrivals: readonly Arrival[], { labelOf, owners }: Setting): string {
-  const holder = arrivals.findLast(({ hintFor }) => hintFor.length > 0);
-  if (holder === undefined) return "";
-  const name = `${owners.includes(holder.node) ? "" : "the fallback "}${labelOf(holder.node)}`;
-  return `; ${name} took a hint for ${listed(holder.hintFor.map(labelOf).sort())}`;
+  // A node reports again when it gets a further hint, so its last report counts.
+  const hints = new Map(arrivals.filter(({ hintFor }) => hintFor.length > 0).map((one) => [one.node, one.hintFor]));
+  const clauses = [...hints].map(([node, targets]) => {
+    const name = `${owners.includes(node) ? "" : "the fallback "}${labelOf(node)}`;
+    return `; ${name} took a hint for ${listed(targets.map(labelOf).sort())}`;
+  });
+  return clauses.join("");
 }
