@@ -54,7 +54,11 @@ export class Database {
         for (const [listener, { clock }] of this.#listeners) {
           if (listener === own || clock.isStopped) continue;
           const copies = structuredClone(entries);
-          clock.after(1, () => void (this.#listeners.has(listener) && listener.changed(copies)));
+          // Browsers delay the timers of a hidden page, but not its messages.
+          this.#clock.after(
+            1,
+            () => void (!clock.isStopped && this.#listeners.has(listener) && listener.changed(copies)),
+          );
         }
       },
       close: () => void this.#listeners.delete(own!),
