@@ -11,6 +11,7 @@
 import { setMaxListeners } from "node:events";
 import { Prng } from "../../../base/prng.ts";
 import { useNativeCrypto } from "../../../client/node/native-crypto.ts";
+import { loadLightClient } from "../../../host/driver/driver.ts";
 import { SLOWEST_KBITS } from "../../lines/line-rates.ts";
 import type { SeedOrder, SeedReport } from "../../seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../swarm.ts";
@@ -61,6 +62,8 @@ setMaxListeners(0);
 useNativeCrypto();
 
 export async function runOrder({ seed, options, twice }: SeedOrder): Promise<SeedReport> {
+  // While this code loads for the first time, pages that open together can swap places, so the run would not repeat.
+  await loadLightClient();
   const outcome = await runSeed(seed, options);
   return { outcome, same: !twice || (await runSeed(seed, options)).transcriptHash === outcome.transcriptHash };
 }
