@@ -1,7 +1,8 @@
 /**
  * Takes a bucket's write from its call to the sender (`client/offline/sender.ts`), or to `direct-writes.ts`. The write
  * is saved as a draft at once. It is handed on at once too, unless the key's Unicode form has to be found first, or a
- * read, a bulk call or a direct write of the key was called earlier.
+ * read, a bulk call or a direct write of the key was called earlier. A call that comes before the device is usable, as
+ * on a first visit, gets its draft in its turn, and so do the calls behind it.
  */
 
 import type { BucketPutResult } from "../../../api.ts";
@@ -41,12 +42,16 @@ export class BucketWrite<Value> {
   readonly #given: WriteOptions;
 
   constructor(steps: BucketSteps<Value>, forms: KeyForms, call: WriteCall, given: WriteOptions) {
+    const { host } = steps;
     const { all, fresh } = (this.#forms = forms);
     this.#steps = steps;
     this.#call = call;
     this.#given = given;
-    steps.host.conflicts.onWrite(steps.versions);
-    this.#moveTo((all.length > 1 ? all.find((form) => steps.host.device.knows(form)) : undefined) ?? fresh);
+    host.conflicts.onWrite(steps.versions);
+    // Drafts are sent in the order in which they begin, so this one must not begin before that of an earlier call.
+    if (host.hasUndrafted(fresh)) return;
+    this.#moveTo((all.length > 1 ? all.find((form) => host.device.knows(form)) : undefined) ?? fresh);
+    if (!host.device.isUsable && host.isInPage()) host.markUndrafted(fresh);
   }
 
   /** Runs a single call, and withdraws its draft if it fails before the sender has it. */

@@ -1,0 +1,30 @@
+/** Tests calls that wait for a device's first meeting with its cluster. Later calls of the key must not overtake them. */
+
+import { expect, test } from "vitest";
+import { MemoryDevice } from "../../host/driver/device-disk.ts";
+import { INTERNALS } from "../store/internals.ts";
+import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+
+const lists = ({ store }: Tab) => store.bucket<string[]>("lists");
+const CALLS = {
+  put: (tab: Tab, item: string) => lists(tab).put("a", [item]),
+  putMany: (tab: Tab, item: string) => lists(tab).putMany([["a", [item]]]),
+  update: (tab: Tab, item: string) => lists(tab).update("a", (items = []) => [...items, item]),
+  delete: (tab: Tab) => lists(tab).delete("a"),
+};
+type Call = keyof typeof CALLS;
+
+const cases = (["put", "putMany", "update"] as const).flatMap((first) =>
+  (Object.keys(CALLS) as Call[]).map((last) => [last, first] as const),
+);
+
+test.each(cases)("a %s just after the first meeting follows the %s and the update before it", async (last, first) => {
+  const cluster = await OfflineCluster.withServers(1);
+  const phone = await cluster.light(new MemoryDevice(), true);
+  const early = [CALLS[first](phone, "milk"), CALLS.update(phone, "eggs")];
+  await cluster.setOffline(phone, false, 0);
+  while (!phone.store[INTERNALS][1].isUsable) await cluster.pass(1);
+  await cluster.during(Promise.all([...early, CALLS[last](phone, "tea")]));
+  const expected = { put: [["tea"]], putMany: [["tea"]], update: [["milk", "eggs", "tea"]], delete: [] }[last];
+  expect((await cluster.during(lists(cluster.tabs[0]!).get("a"))).values).toEqual(expected);
+});
