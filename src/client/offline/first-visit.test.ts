@@ -1,4 +1,4 @@
-/** Tests calls that wait for a device's first meeting with its cluster. Later calls of the key must not overtake them. */
+/** Tests that later calls of a key do not overtake those that wait for a device's first meeting with its cluster. */
 
 import { expect, test } from "vitest";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";

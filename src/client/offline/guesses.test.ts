@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import type { Store } from "../../api.ts";
 import type { TabringError } from "../../base/errors.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../../crdt.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { INTERNALS } from "../store/internals.ts";
@@ -336,7 +337,7 @@ test("a further guess does not take another device's guess off the page", async 
   // The page learns the value from another tab's read, so its own guess has not run again yet.
   await cluster.during(lists(await cluster.light(phone.device)).get("a"));
   await cluster.pass(5_000);
-  await cluster.during(phone.store[INTERNALS][1].refresh("lists/a"));
+  await cluster.during(phone.store[INTERNALS][1].refresh("lists/a" as Key));
   const shown: string[] = [];
   const live = lists(phone).live("a");
   live.subscribe((items) => items && shown.push(items.join()));
