@@ -12,6 +12,7 @@ import { ENGINE_FLAGS } from "./src/sim/engine-flags.mjs";
 import { ENTRY_POINTS, NODE_ENTRY_POINTS } from "./tool/package/entry-points.ts";
 import { withSlimSimplePeer } from "./tool/package/slim-simple-peer.ts";
 import { pageSnippets } from "./tool/docs/page-snippets.ts";
+import { plainExports } from "./tool/suites/plain-exports.ts";
 import { excludedFiles } from "./tool/suites/unit-suites.ts";
 
 // Without this list, Vite discovers these packages during the first run on a machine, and reloads the page mid-test.
@@ -93,7 +94,7 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        plugins: [svelte({ configFile: false }), pageSnippets("node")],
+        plugins: [svelte({ configFile: false }), pageSnippets("node"), plainExports()],
         resolve: { alias: aliasesOf(NODE_ENTRY_POINTS) },
         test: {
           name: "node",
