@@ -72,7 +72,10 @@ async function erasedDuringOutage(count: number) {
   return { ...world, servers, mailServer };
 }
 
-test.each([1, 3])("a purge takes a failing delete's key off %i disks, and the delete still arrives", async (count) => {
+test.each([
+  ["one disk", 1],
+  ["three disks @long", 3],
+])("a purge takes a failing delete's key off %s, and the delete still arrives", async (_, count) => {
   const { hosts, notices, servers, mailServer, settled } = await erasedDuringOutage(count);
   await servers[0]!.store.purge();
   expect(await filesWith("friend@", hosts.folder)).toEqual([]);

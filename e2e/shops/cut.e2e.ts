@@ -83,7 +83,7 @@ for (const [name, capacity] of [
   ["a signaling server", 0],
 ] as const)
   for (const [time, options, lastsMs] of [
-    ["a short dormancy time", BRIEF, 7_000],
+    [`a short dormancy time${capacity > 0 ? " @long" : ""}`, BRIEF, 7_000],
     ["45 s @long", {}, 55_000],
   ] as const)
     test.describe(() => {
