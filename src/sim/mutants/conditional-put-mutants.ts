@@ -44,6 +44,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "this.#racesUnansweredPut(from, what)",
       replace: "false",
     },
+    "only-check-ignores-the-doubt": {
+      trap: "A laptop with two tabs and a phone update a key while a third device is down, and one edit is hidden.",
+      bug: "A node that is the only check of a put accepts it, although its rival is on the way to the writer's device.",
+      ...by("update-checked-by-one-node-after-a-stall"),
+      find: "return isOnlyCheck &&",
+      replace: "return false &&",
+    },
     "one-rejection-ends-the-doubt": {
       trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
       bug: "After a failover, one coordinator's rejection counts for all that were sent the put.",

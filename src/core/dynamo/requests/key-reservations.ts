@@ -170,11 +170,16 @@ export class KeyReservations {
   }
 
   /** Whether the sender, or another node, may be accepting this node's unanswered put right now. */
-  #racesUnansweredPut(from: NodeId, { key, write }: ForwardedPut): boolean {
+  #racesUnansweredPut(from: NodeId, what: ForwardedPut): boolean {
     const { now } = this.#env;
+    const { key, write } = what;
     const doubt = this.#unansweredPuts.get(key);
     if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
-    if (!doubt.among.some((to) => this.#mayComeFromDeviceOf(to, from, key, write))) return false;
+    if (!doubt.among.some((to) => this.#mayComeFromDeviceOf(to, from, key, write))) {
+      // This node would be the put's only check, so no other node would order it against the unanswered put.
+      const isOnlyCheck = write.needsOtherDevice === true && this.#coordinatorsOf({ from, what }) === undefined;
+      return isOnlyCheck && doubt.among.some((to) => this.#zoneOf(to) === this.#zoneOf(from));
+    }
     if (write.operation > doubt.operation) return true;
     // The sender rejects this node's put, which loses the tie. But after a failover, a node without a reservation may
     // accept it, so its record gets time to arrive. A later acceptance is superseded when the update runs again.
@@ -224,7 +229,7 @@ export class KeyReservations {
   }
 
   /** Undefined if this node coordinates the put itself. */
-  #coordinatorsOf({ from, what }: Put): NodeId[] | undefined {
+  #coordinatorsOf({ from, what }: Pick<Put, "from" | "what">): NodeId[] | undefined {
     const { ring, config } = this.#env;
     const { key, write } = what;
     if (write.needsOtherDevice !== true) {
