@@ -14,13 +14,15 @@ const CALLS = {
 };
 type Call = keyof typeof CALLS;
 
-const cases = (["put", "putMany", "update"] as const).flatMap((first) =>
-  (Object.keys(CALLS) as Call[]).map((last) => [last, first] as const),
+const cases = (["light client", "member"] as const).flatMap((role) =>
+  (["put", "putMany", "update"] as const).flatMap((first) =>
+    (Object.keys(CALLS) as Call[]).map((last) => [role, last, first] as const),
+  ),
 );
 
-test.each(cases)("a %s just after the first meeting follows the %s and the update before it", async (last, first) => {
-  const cluster = await OfflineCluster.withServers(1);
-  const phone = await cluster.light(new MemoryDevice(), true);
+test.each(cases)("a %s's %s after the first meeting follows its %s and update", async (role, last, first) => {
+  const cluster = await (role === "member" ? OfflineCluster.of(2) : OfflineCluster.withServers(1));
+  const phone = await (role === "member" ? cluster.member(true) : cluster.light(new MemoryDevice(), true));
   const early = [CALLS[first](phone, "milk"), CALLS.update(phone, "eggs")];
   await cluster.setOffline(phone, false, 0);
   while (!phone.store[INTERNALS][1].isUsable) await cluster.pass(1);

@@ -310,19 +310,21 @@ test("a put that replaces a guess just as the link returns is not hidden by a se
   expect([value, new Set(values)]).toEqual([["fresh"], new Set([["fresh"], LIST])]);
 });
 
-test.each([
-  ["delete", "a value", []],
-  ["delete", "a record", []],
-  ["put", "a value", [DEFAULTS]],
-])("a %s behind an unfinished update replaces %s that the device did not know", async (call, kind, expected) => {
-  const cluster = await OfflineCluster.withServers(1);
+test.each(
+  ["light client", "new member"].flatMap((role) => [
+    [role, "delete", "a value"],
+    [role, "delete", "a record"],
+    [role, "put", "a value"],
+  ]),
+)("a %s's %s behind an unfinished update replaces %s that the device did not know", async (role, call, kind) => {
+  const cluster = await (role === "new member" ? OfflineCluster.of(3) : OfflineCluster.withServers(1));
   const bucketOf = (tab: Tab) => (kind === "a record" ? cards(tab) : tab.store.bucket<typeof CARD>("cards"));
-  const [server, phone] = [bucketOf(cluster.tabs[0]!), bucketOf(await cluster.light())];
-  await cluster.during(server.put("a", CARD));
-  await cluster.pass(1_000);
+  const first = bucketOf(cluster.tabs[0]!);
+  await cluster.during(first.put("a", CARD));
+  const phone = bucketOf(await (role === "new member" ? cluster.member() : cluster.light()));
   const rename = phone.update("a", (card = DEFAULTS) => ({ ...card, title: "Stove" }));
   await cluster.during(Promise.all([rename, call === "put" ? phone.put("a", DEFAULTS) : phone.delete("a")]));
-  expect((await cluster.during(server.get("a"))).values).toEqual(expected);
+  expect((await cluster.during(first.get("a"))).values).toEqual(call === "put" ? [DEFAULTS] : []);
 });
 
 test("a further guess does not take another device's guess off the page", async () => {

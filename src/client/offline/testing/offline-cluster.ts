@@ -63,6 +63,16 @@ export class OfflineCluster {
     return tab;
   }
 
+  /** Opens a member on a new device. */
+  async member(isOffline = false): Promise<Tab> {
+    const node = this.tabs.filter(({ isLight }) => !isLight).length + 1;
+    const tab = { node, isLight: false, device: new MemoryDevice(), isOffline } as Tab;
+    this.tabs.push(tab);
+    await this.#start(tab);
+    await this.pass(1_000);
+    return tab;
+  }
+
   /** Reloads a tab. No time passes after the new page has opened its store. */
   async reload(tab: Tab): Promise<void> {
     await this.during(tab.store.close());
