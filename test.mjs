@@ -94,7 +94,6 @@ function smokeFiles() {
 
 /** The parts share one run of Playwright, which builds its pages once and keeps both of its workers busy. */
 async function browserTests(command, parts) {
-  if (parts.includes("package")) await fetchProxies();
   const projects = parts.flatMap((part) => PROJECTS[part]).map((name) => `--project=${name}`);
   const files = command === "quick" ? smokeFiles() : [];
   const options = { ...QUIET, env: { TABRING_SUITE: command } };

@@ -84,7 +84,8 @@ function editsInTabs() {
 }
 
 function classroom() {
-  const args = ["--grep=@full|@long", "--grep-invert=(hidden|firefox|webkit)\\.full", "--workers=1"];
+  // The excluded files have steps of their own.
+  const args = ["--grep=@full|@long", "--grep-invert=(hidden|firefox|webkit)\\.full|three-servers", "--workers=1"];
   return browserTests(args, { ...FULL_SIZE, minutes: 120 });
 }
 

@@ -51,7 +51,9 @@ test("a wrong merge gets a counterexample that replays in the lab, and a right o
   await expect(page.getByTestId("exercise-check")).toBeFocused();
 });
 
-test("a node's failure can be stepped through and opened by a link, and a right node passes", async ({ openPage }) => {
+test("a node's failure can be stepped through and opened by a link, and a right node passes @long", async ({
+  openPage,
+}) => {
   const page = await openPage("#/lab/exercise/broadcast?seed=1", { reducedMotion: "reduce" });
   await page.setViewportSize({ width: 1280, height: 800 });
   await check(

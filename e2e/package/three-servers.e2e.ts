@@ -42,7 +42,7 @@ function longestPause(times: readonly number[], since: number): string {
 const nginx = findProxy("nginx");
 if (nginx === undefined) console.warn("nginx is not installed, so the steps of docs/servers.md were not run.");
 else
-  test("users sign in and lose no edit while one of three servers fails", async ({ browser }) => {
+  test("users sign in and lose no edit while one of three servers fails @long", async ({ browser }) => {
     test.setTimeout(FULL ? 1_200_000 : 400_000);
     const folder = await mkdtemp(join(tmpdir(), "tabring-starter-"));
     const cluster = new StarterCluster(outside("starter"), folder);

@@ -18,7 +18,7 @@ const dataOf = ({ page }: Device, testId: string) =>
   page.getByTestId(testId).evaluateAll((all: HTMLElement[]) => all.map(({ dataset }) => ({ ...dataset })));
 const copiesIn = (books: readonly unknown[], book: string): number => books.filter((each) => each === book).length;
 
-test("under random faults, a shared cart loses no saved addition and counts none twice", async ({ tabring }) => {
+test("under random faults, a shared cart loses no saved addition and counts none twice @long", async ({ tabring }) => {
   test.setTimeout(DURATION_MS + 300_000);
   for (const name of ["ada", "bela", "chidi"]) {
     const { page } = await tabring.device(name, { link: `${tabring.link}&cart=shared` });

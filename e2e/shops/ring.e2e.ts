@@ -85,8 +85,8 @@ async function expectTrue(viewer: Tab, isHeard: (tab: Tab) => boolean = () => tr
   await expect(async () => expect(await drawn(viewer)).toEqual(await stored(isHeard))).toPass({ timeout: 30_000 });
 }
 
-function compareWith(count: number): void {
-  test(`with ${count} tabs, the ring shows the nodes' preference list, copies and hints`, async () => {
+function compareWith(count: number, tag = ""): void {
+  test(`with ${count} tabs, the ring shows the nodes' preference list, copies and hints${tag}`, async () => {
     const firstHasSaid = await recordSentences(first);
     await cluster.growTo(count, { shop: true });
     await expect(first.page.getByTestId("ring-shares").getByRole("listitem")).toHaveCount(count);
@@ -165,7 +165,7 @@ test("messages move, unless the visitor prefers reduced motion", async () => {
   }
 });
 
-compareWith(6);
+compareWith(6, " @long");
 
 test("a closed tab that becomes dormant leaves the ring, and is named below it @long", async () => {
   await cluster.closeTab(cluster.tabs[5]!);

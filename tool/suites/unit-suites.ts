@@ -67,6 +67,7 @@ export const LONG = [
   "src/client/store/buckets/list-costs.test.ts",
   "src/client/store/large-ring.test.ts",
   "src/client/store/slow-background.test.ts",
+  "src/sim/stores/application/busy-edits.test.ts",
   "src/sim/stores/application/ending.test.ts",
   "src/sim/stores/years/years.test.ts",
   "src/host/wire/recent-writes-bytes.test.ts",
