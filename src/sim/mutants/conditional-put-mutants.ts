@@ -46,7 +46,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
     },
     "only-check-ignores-the-doubt": {
       trap: "A laptop with two tabs and a phone update a key while a third device is down, and one edit is hidden.",
-      bug: "A node that is the only check of a put accepts it, although its rival is on the way to the writer's device.",
+      bug: "The only node that checks a put accepts it, although its rival is on the way to the writer's device.",
       ...by("update-checked-by-one-node-after-a-stall"),
       find: "return isOnlyCheck &&",
       replace: "return false &&",
