@@ -48,8 +48,15 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       trap: "A laptop with two tabs and a phone update a key while a third device is down, and one edit is hidden.",
       bug: "The only node that checks a put accepts it, although its rival is on the way to the writer's device.",
       ...by("update-checked-by-one-node-after-a-stall"),
-      find: "return isOnlyCheck &&",
-      replace: "return false &&",
+      find: "return this.#isCheckedOnlyOnThisDevice(from, what)",
+      replace: "return false",
+    },
+    "own-second-tab-counts-as-a-check": {
+      trap: "A laptop that holds two replicas returns to the network, and an edit that it had just sent is hidden.",
+      bug: "A put that only two tabs of one device check is accepted, although its rival is on the way elsewhere.",
+      ...by("update-checked-by-one-device-after-a-stall"),
+      find: "(this.#coordinatorsOf({ from, what }) ?? []).every(isHere)",
+      replace: "this.#coordinatorsOf({ from, what }) === undefined",
     },
     "one-rejection-ends-the-doubt": {
       trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",

@@ -175,15 +175,20 @@ export class KeyReservations {
     const { key, write } = what;
     const doubt = this.#unansweredPuts.get(key);
     if (doubt === undefined || now >= doubt.until || !isRival(doubt, write)) return false;
-    if (!doubt.among.some((to) => this.#mayComeFromDeviceOf(to, from, key, write))) {
-      // This node would be the put's only check, so no other node would order it against the unanswered put.
-      const isOnlyCheck = write.needsOtherDevice === true && this.#coordinatorsOf({ from, what }) === undefined;
-      return isOnlyCheck && doubt.among.some((to) => this.#zoneOf(to) === this.#zoneOf(from));
-    }
+    // Any other put is ordered against the unanswered one by the holder on another device that checks it too.
+    if (!doubt.among.some((to) => this.#mayComeFromDeviceOf(to, from, key, write)))
+      return this.#isCheckedOnlyOnThisDevice(from, what);
     if (write.operation > doubt.operation) return true;
     // The sender rejects this node's put, which loses the tie. But after a failover, a node without a reservation may
     // accept it, so its record gets time to arrive. A later acceptance is superseded when the update runs again.
     return doubt.among.length > 1 && now < (doubt.rivalAt ??= now) + GRACE_MS;
+  }
+
+  /** Whether another device's put has had no check so far, and no holder on a third device is left to give it one. */
+  #isCheckedOnlyOnThisDevice(from: NodeId, what: ForwardedPut): boolean {
+    const isHere = (node: NodeId) => this.#zoneOf(node) === this.#env.config.zone;
+    if (what.write.needsOtherDevice !== true || isHere(from)) return false;
+    return (this.#coordinatorsOf({ from, what }) ?? []).every(isHere);
   }
 
   #advance(key: Key): void {
