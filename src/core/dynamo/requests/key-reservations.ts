@@ -13,7 +13,8 @@
  *   passed    The put has been forwarded to another device. The reservation ends with the answer.
  *
  * Limits: `requestsMax` puts, each with its timeout, and the latest puts of DOUBTS_MAX keys. Reservations are not
- * stored, so a restart can lead to siblings.
+ * stored, so a restart can lead to siblings. So can a missing link to the first holder if a key has more than three,
+ * because two pairs then need not share a node.
  */
 
 import { assert } from "../../../base/assert.ts";
