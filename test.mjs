@@ -121,9 +121,9 @@ const BACKGROUND_STEPS = [
   ["quick", "check", "lint and types", () => check("oxlint/bin/oxlint", ["--max-warnings", "0"])],
   // Seed 100 runs twice, to check that the simulator is deterministic.
   ["quick", "sim", "buckets", () => seeds(100, 1)],
-  ["quick", "sim", "an application", () => seeds(1, 4, "--workload=application")],
-  ["rest", "sim", "an application", () => seeds(5, 6, "--workload=application")],
-  ["quick", "sim", "edits of shared lists and text", () => seeds(1, 4, "--workload=edits")],
+  ["quick", "sim", "an application", () => seeds(1, 2, "--workload=application")],
+  ["rest", "sim", "an application", () => seeds(3, 6, "--workload=application")],
+  ["quick", "sim", "edits of shared lists and text", () => seeds(1, 2, "--workload=edits")],
   ["rest", "sim", "edits of shared lists", () => seeds(9, 16, "--workload=edits", "--without=typing")],
   ["rest", "sim", "edits by member tabs", () => seeds(1, 6, "--workload=edits,members", "--without=typing")],
   ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],

@@ -69,9 +69,7 @@ test("the tutorial shows every file of its application in full", () => {
     expect(page).toContain(`file=${FOLDER}/${name}\n${readFileSync(join(ROOT, FOLDER, name), "utf8")}\`\`\``);
 });
 
-test("two users of the tutorial's application share a group, within its role and its check @smoke", async ({
-  browser,
-}) => {
+test("two users of the tutorial's application share a group, within its role and its check", async ({ browser }) => {
   await buildPage();
   const { href, port } = await startServer("0");
   await using ada = await browser.newPage();
