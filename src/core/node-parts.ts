@@ -636,6 +636,7 @@ export class NodeParts {
   /** Called when a peer becomes reachable, over a direct link or through other members. */
   #peerReached(peer: NodeId, mayShareData = true): void {
     this.fence.onPeerUp(peer);
+    this.reservations.onLinkChanged(peer);
     this.merge.onPeerUp();
     this.autoRemoval?.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
@@ -661,6 +662,7 @@ export class NodeParts {
     this.dormancy.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
+    this.reservations.onLinkChanged(peer);
     this.forwarding.onPeerDown(peer);
     this.handoff.onPeerDown(peer);
     this.transfer.onPeerDown(peer);

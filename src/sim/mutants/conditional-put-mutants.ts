@@ -58,6 +58,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "(this.#coordinatorsOf({ from, what }) ?? []).every(isHere)",
       replace: "this.#coordinatorsOf({ from, what }) === undefined",
     },
+    "first-holder-is-skipped-at-once": {
+      trap: "A tab returns to the network while a key moves, and updates it along with another. One edit is hidden.",
+      bug: "Among more than three holders, a node bypasses the first one before its link has had time to return.",
+      ...by("update-before-all-links-return"),
+      find: "holders.length <= 3 || this.#env.reachable(holders[0]!)",
+      replace: "true",
+    },
     "one-rejection-ends-the-doubt": {
       trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
       bug: "After a failover, one coordinator's rejection counts for all that were sent the put.",

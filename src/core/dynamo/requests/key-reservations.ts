@@ -13,12 +13,12 @@
  *   passed    The put has been forwarded to another device. The reservation ends with the answer.
  *
  * Limits: `requestsMax` puts, each with its timeout, and the latest puts of DOUBTS_MAX keys. Reservations are not
- * stored, so a restart can lead to siblings. So can a missing link to the first holder if a key has more than three,
- * because two pairs then need not share a node.
+ * stored, so a restart can lead to siblings. If a key has more than three holders, so can a partial partition in which
+ * only some of them reach the first one.
  */
 
 import { assert } from "../../../base/assert.ts";
-import { BoundedMap } from "../../../base/bounded-map.ts";
+import { BoundedMap, LatestMap } from "../../../base/bounded-map.ts";
 import { isKeeper, memberOf } from "../membership/membership.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -80,6 +80,8 @@ export class KeyReservations {
   readonly #winners = new BoundedMap<Key, Version & { readonly until: Millis }>(DOUBTS_MAX);
   /** The first and the last of the recent puts for which no other holder was reachable. */
   #alone = { since: 0, lastAt: -Infinity };
+  /** When each member last became reachable or unreachable. */
+  readonly #linkChanges = new LatestMap<NodeId, Millis>(DOUBTS_MAX);
 
   constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: ReservationActions) {
     this.#env = env;
@@ -96,7 +98,7 @@ export class KeyReservations {
   get memory(): unknown {
     return [
       [...this.#puts.values()].map(({ timer: _, ...put }) => put),
-      [...this.#unansweredPuts, ...this.#winners],
+      [...this.#unansweredPuts, ...this.#winners, ...this.#linkChanges],
       this.#alone,
     ];
   }
@@ -160,6 +162,10 @@ export class KeyReservations {
     this.#advance(key);
   }
 
+  onLinkChanged(member: NodeId): void {
+    this.#linkChanges.set(member, this.#env.now);
+  }
+
   onTimeout(request: RequestId): void {
     const { self, ring } = this.#env;
     const put = this.#puts.get(request);
@@ -205,7 +211,11 @@ export class KeyReservations {
   #begin(put: Put): void {
     const { request, what } = put;
     // The unanswered put may have been lost instead, so the writer is asked to retry, not told that it has lost.
-    if (this.#racesUnansweredPut(put.from, what) || this.#isFormerHolder(put.from, what))
+    if (
+      this.#racesUnansweredPut(put.from, what) ||
+      this.#isFormerHolder(put.from, what) ||
+      this.#awaitsFirstHolder(put)
+    )
       return this.#reject(put, { code: "overloaded" });
     put.among = this.#coordinatorsOf(put);
     if (put.among === undefined) {
@@ -280,6 +290,18 @@ export class KeyReservations {
     const since = now - this.#alone.lastAt < DOUBT_MS ? this.#alone.since : now;
     this.#alone = { since, lastAt: now };
     return now < since + GRACE_MS;
+  }
+
+  /**
+   * Among more than three holders, two pairs share a node only because both include the first reachable holder. While
+   * this node's links are changing, the others may still reach a holder that it does not, so that link gets time too.
+   */
+  #awaitsFirstHolder({ what: { key, write } }: Put): boolean {
+    const { now, config } = this.#env;
+    if (write.needsOtherDevice !== true || isKeeper(config)) return false;
+    const holders = this.#env.listOf(key)?.counted ?? [];
+    if (holders.length <= 3 || this.#env.reachable(holders[0]!)) return false;
+    return holders.some((node) => now < (this.#linkChanges.get(node) ?? -Infinity) + GRACE_MS);
   }
 
   /** Whether the put's sender takes this node for a holder, although only another node can test the condition now. */
