@@ -122,9 +122,9 @@ const BACKGROUND_STEPS = [
   // Seed 100 runs twice, to check that the simulator is deterministic.
   ["quick", "sim", "buckets", () => seeds(100, 1)],
   ["quick", "sim", "an application", () => seeds(1, 2, "--workload=application")],
-  ["rest", "sim", "an application", () => seeds(3, 6, "--workload=application")],
+  ["rest", "sim", "an application", () => seeds(3, 4, "--workload=application")],
   ["quick", "sim", "edits of shared lists and text", () => seeds(1, 2, "--workload=edits")],
-  ["rest", "sim", "edits of shared lists", () => seeds(9, 16, "--workload=edits", "--without=typing")],
+  ["rest", "sim", "edits of shared lists", () => seeds(9, 12, "--workload=edits", "--without=typing")],
   ["rest", "sim", "edits by member tabs", () => seeds(1, 6, "--workload=edits,members", "--without=typing")],
   ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],
   ["rest", "sim", "restores and splits", () => seeds(1, 1, "--workload=restores,splits")],

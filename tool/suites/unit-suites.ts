@@ -47,7 +47,11 @@ export const QUICK = [
 export const LONG = [
   "app/lab/assignments/break-it.test.ts",
   "app/lab/assignments/pictures.test.ts",
+  "app/lab/exercises/grade.test.ts",
   "app/lab/exercises/ladder/strictness.test.ts",
+  "app/lab/exercises/limits.test.ts",
+  "app/lab/exercises/nodes/systematic.test.ts",
+  "app/lab/exercises/sandbox/hidden-names.test.ts",
   "app/lab/exercises/strictness.test.ts",
   "e2e/node/aws-cli.test.ts",
   "e2e/node/backup-script.test.ts",
@@ -59,7 +63,9 @@ export const LONG = [
   "src/sim/capacity/capacity-load.test.ts",
   "src/sim/exhaustive/horizon-model.test.ts",
   "src/sim/exhaustive/small-world.test.ts",
+  "src/sim/idle-cost.test.ts",
   "src/sim/light-clients-swarm.test.ts",
+  "src/sim/mutants/run-unit-test.test.ts",
   "src/sim/run-pool.test.ts",
   "src/sim/swarm.test.ts",
   "src/sim/tables/table-workload.test.ts",
@@ -71,6 +77,7 @@ export const LONG = [
   "src/sim/stores/application/ending.test.ts",
   "src/sim/stores/years/years.test.ts",
   "src/host/wire/recent-writes-bytes.test.ts",
+  "src/host/wire/tree-exchange-bytes.test.ts",
 ];
 
 export function suiteOf(path: string): Suite {

@@ -61,7 +61,7 @@ test("a failure is shrunk to the steps that cause it", async () => {
   ]);
 });
 
-test.each(BUDGETS.map((_, seed) => seed))("budget %i is met by the settings that theory predicts", async (seed) => {
+test.each(BUDGETS.map((_, seed) => seed))("budget %i is met by the predicted settings @long", async (seed) => {
   const { stalePercent, downForReads, downForWrites } = budgetOf(seed);
   const ways = (n: number, k: number): number => (k === 0 ? 1 : (ways(n - 1, k - 1) * n) / k);
   const [, ...right] = /n: (\d), r: (\d), w: (\d)/.exec(SOLUTIONS["choose-quorum"].right(seed))!.map(Number);

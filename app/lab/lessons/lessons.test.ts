@@ -68,7 +68,10 @@ test.each([
 );
 
 describe.each(lessons)("$id", (lesson) => {
-  test("ends as the sources say", () => {
+  // These two lessons simulate a heavy load.
+  const tag = ["hot-key", "hot-partition"].includes(lesson.id) ? " @long" : "";
+
+  test(`ends as the sources say${tag}`, () => {
     const seen = observed(lesson);
     expect(
       seen.map(({ answer }) => answer),

@@ -105,7 +105,7 @@ test("a seed catches a mutant and passes without it @long", async () => {
   expect(await runSeeds(undefined, ["--each", String(caught.failed[0]!.seed)])).toEqual({ seeds: 1, failed: [] });
 });
 
-test("a scenario catches its mutant and passes without it", async () => {
+test("a scenario catches its mutant and passes without it @long", async () => {
   const mutant = seedMutants.find(({ scenario }) => scenario !== undefined)!;
   const words = ["--scenario", mutant.scenario!];
   expect((await runSeeds(mutant, words)).failed).toMatchObject([{ invariant: "scenario" }]);

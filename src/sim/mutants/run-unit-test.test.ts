@@ -13,7 +13,7 @@ test("a missing test is not a catch", async () => {
   await expect(runTest(mutant, { ...unit, title: "no such title" })).rejects.toThrow('"no such title" is missing');
 });
 
-test("a patch that does not compile or load is not a catch @long", async () => {
+test("a patch that does not compile or load is not a catch", async () => {
   await expect(runTest({ ...mutant, replace: "if (" }, unit)).rejects.toThrow("Transform failed");
   const throwing = { ...mutant, find: "export class", replace: 'throw new Error("at load");\nexport class' };
   await expect(runTest(throwing, unit)).rejects.toThrow(/^no test .* ran: at load/);

@@ -54,7 +54,7 @@ test("the load before the swaps counts each request at every owner; after them t
   for (const { before, after } of plan.plan.tokens) expect(after).toBe(before);
 });
 
-test("the action moves what the plan shows, and a plan for another ring is refused", () => {
+test("the action moves what the plan shows, and a plan for another ring is refused @long", () => {
   const world = loaded();
   const node = world.idOf("n0");
   const { swaps, plan } = movePlanAt(world, node)!;
