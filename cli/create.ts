@@ -32,7 +32,7 @@ export const create: Command = {
   details: `FOLDER must be new or empty. The application shares expenses in groups. It has accounts, files, an offline
 shell, tests and a Dockerfile, and uses React, Vite and Express. It gets its own copy of this Tabring, as a tarball.
 
-  npx --package ./tabring-0.6.0.tgz tabring create my-app
+  npx --package ./tabring-0.7.0.tgz tabring create my-app
   npx --package git+https://example.org/tabring.git tabring create my-app`,
   flags: {},
   isOffline: true,

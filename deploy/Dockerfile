@@ -1,6 +1,6 @@
 # Builds an application's pages, and serves them with its Tabring server. See docs/deployment.md.
 # Install the tarball from this folder as a regular dependency, because development dependencies are pruned.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json tabring-*.tgz ./
 RUN npm ci
@@ -8,7 +8,7 @@ COPY . .
 # `--omit=dev` would keep Vite and Playwright, because Tabring names them as optional peers.
 RUN npm run build && npm pkg delete devDependencies && npm prune --legacy-peer-deps
 
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules
 COPY --from=build /app/dist dist

@@ -1,4 +1,4 @@
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json tabring-*.tgz ./
 RUN npm ci
@@ -6,7 +6,7 @@ COPY . .
 # `--omit=dev` would keep Vite and Playwright, because Tabring names them as optional peers.
 RUN npm run build && npm pkg delete devDependencies && npm prune --legacy-peer-deps
 
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 COPY --from=build /app/package.json ./
 COPY --from=build /app/node_modules node_modules

@@ -12,13 +12,12 @@ import { fileURLToPath } from "node:url";
 /** The repository root. */
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
-const NODE_MIN = [20, 19];
+const NODE_MIN = 26;
 
 /** Exits with an explanation if Node is too old. */
 export function requireNode() {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  if (major > NODE_MIN[0] || (major === NODE_MIN[0] && minor >= NODE_MIN[1])) return;
-  console.error(`Tabring needs Node ${NODE_MIN.join(".")} or newer; this is ${process.versions.node}.`);
+  if (Number.parseInt(process.versions.node) >= NODE_MIN) return;
+  console.error(`Tabring needs Node ${NODE_MIN} or newer; this is ${process.versions.node}.`);
   console.error("Install a newer version from https://nodejs.org/ and run the same command again.");
   process.exit(1);
 }

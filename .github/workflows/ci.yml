@@ -1,5 +1,4 @@
-# Runs the checks of `.ci/run` once, in parallel shards. Other versions of Node test only what users run with them: the
-# server and the installed package.
+# Runs the checks of `.ci/run` once, in parallel shards.
 name: ci
 on:
   push:
@@ -9,24 +8,17 @@ permissions:
   contents: read
 jobs:
   test:
-    name: ${{ matrix.parts }} (Node ${{ matrix.node }})
+    name: ${{ matrix.parts }}
     runs-on: ubuntu-latest
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { node: 24, parts: check sim }
-          - { node: 24, parts: unit }
-          - { node: 24, parts: e2e }
-          - { node: 24, parts: package site }
-          - { node: 20, parts: server package }
-          - { node: 22, parts: server package }
-          - { node: 26, parts: server package }
+        parts: [check sim, unit, e2e, package site]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
           cache: npm
       - run: npm run test:all -- ${{ matrix.parts }}

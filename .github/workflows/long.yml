@@ -41,7 +41,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       # The runner already has Chrome and Firefox. The job does not run as root, so the script cannot install WebKit.
       - if: matrix.part == 'webkit'

@@ -16,8 +16,6 @@ export async function yWebsocket({ folder, guests, rows }: Setup): Promise<Crowd
   const load = createRequire(resolve("bench/compare/package.json"));
   const { Doc } = load("yjs") as typeof Yjs;
   const { WebsocketProvider } = load("y-websocket") as { WebsocketProvider: Provider };
-  // The provider reads the constants of the global class, which Node 20 does not have.
-  globalThis.WebSocket ??= WebSocket as never;
   // Each provider listens for the end of the process.
   process.setMaxListeners(0);
   const server = new ServerProcess<YWebsocketCalls>("y-websocket-server", folder);

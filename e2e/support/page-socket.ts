@@ -1,4 +1,4 @@
-/** A WebSocket for a page's code that runs in Node 20, which has none of its own. */
+/** A WebSocket for a page's code that runs in Node. Unlike Node's own, it lets a test drop its events. */
 
 import { WebSocket } from "ws";
 

@@ -1,22 +1,15 @@
-/** Checks the files that no test can run: the Dockerfiles, the workflows and the range of the SQLite binding. */
+/** Checks the files that no test can run: the Dockerfiles and the workflows. */
 
 import { readFileSync, readdirSync } from "node:fs";
-import { satisfies } from "semver";
 import { expect, test } from "vitest";
 
 const root = new URL("../../", import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, root), "utf8");
 
-test("npm can choose a maintained SQLite binding on newer versions of Node, and the last one for Node 20", () => {
-  const manifest = JSON.parse(textOf("package.json")) as { optionalDependencies: Record<string, string> };
-  const range = manifest.optionalDependencies["@photostructure/sqlite"]!;
-  expect(["1.2.1", "2.6.0"].filter((version) => satisfies(version, range))).toEqual(["1.2.1", "2.6.0"]);
-});
-
 test.each(["deploy/Dockerfile", "starter/Dockerfile"])(
   "%s has the manual's Node, and prunes optional peers",
   (path) => {
-    const [, recommended] = /Use Node (\d+) for a server/.exec(textOf("docs/deployment.md")) ?? [];
+    const [, recommended] = /A server needs Node (\d+)/.exec(textOf("docs/deployment.md")) ?? [];
     const text = textOf(path);
     expect(text.match(/(?<=^FROM node:)\d+/gm)).toEqual([recommended, recommended]);
     expect(text).toMatch(/^RUN .*npm pkg delete devDependencies && npm prune --legacy-peer-deps$/m);

@@ -9,9 +9,6 @@ interface Locked {
   readonly deprecated?: string;
 }
 
-/** Several tools skip the odd-numbered versions of Node, and the releases of Node 22 before 22.13. */
-const LATER_VERSIONS = ["22.13.0", "24.0.0", "26.0.0"];
-
 describe.each(["package-lock.json", "starter/package-lock.json"])("%s", (path) => {
   const text = readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
   const { packages } = JSON.parse(text) as { packages: Record<string, Locked> };
@@ -19,8 +16,8 @@ describe.each(["package-lock.json", "starter/package-lock.json"])("%s", (path) =
     Object.keys(packages).filter((name) => matches(packages[name]!));
   const oldest = minVersion(packages[""]!.engines!.node!)!.version;
 
-  test.each([oldest, ...LATER_VERSIONS])("every package supports Node %s", (version) => {
-    expect(where(({ engines }) => !satisfies(version, engines?.node ?? "*"))).toEqual([]);
+  test(`every package supports Node ${oldest}`, () => {
+    expect(where(({ engines }) => !satisfies(oldest, engines?.node ?? "*"))).toEqual([]);
   });
 
   test("no package is deprecated", () => {

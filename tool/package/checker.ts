@@ -22,7 +22,7 @@ export async function buildChecker(outDir: string): Promise<string[]> {
       ssr: `${ROOT}cli/checker/worker.ts`,
       outDir,
       emptyOutDir: true,
-      target: "node20",
+      target: "node26",
       rolldownOptions: {
         checks: { bundlerTimings: false, ineffectiveDynamicImport: false },
         output: { entryFileNames: "worker.js", codeSplitting: false, minify: true },

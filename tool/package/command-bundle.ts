@@ -38,7 +38,7 @@ export async function bundleCommand(
       // Minifying would save a fifteenth of the start, but make stack traces unreadable.
       minify: false,
       sourcemap: hasMaps && "hidden",
-      target: "node20",
+      target: "node26",
       rolldownOptions: {
         checks: { bundlerTimings: false, ineffectiveDynamicImport: false },
         output: {

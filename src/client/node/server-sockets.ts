@@ -1,6 +1,6 @@
 /**
  * The WebSockets of a store in Node. Unlike a browser, Node tells why a connection failed, and this file turns that
- * into advice. It uses `ws`, because Node 20 has no WebSocket and later versions hide the cause too.
+ * into advice. It uses `ws`, because Node's own WebSocket hides the cause too.
  */
 
 import type { SocketConstructor } from "../../host/browser/signaling-client.ts";

@@ -1,6 +1,6 @@
 services:
   dynamodb:
-    image: node:24-slim
+    image: node:26-slim
     volumes: ["./node_modules:/app/node_modules:ro"]
     command: /app/node_modules/.bin/tabring dynamodb-dev --host 0.0.0.0
     ports: ["127.0.0.1:8000:8000"]

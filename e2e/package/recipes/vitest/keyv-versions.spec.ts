@@ -1,8 +1,8 @@
 /**
  * The adapter under both major versions of Keyv, which divide the work on namespaces and expiry differently.
  *
- * Keyv 6 declares that it needs Node 22, so npm would warn on Node 20 if the repository depended on it. Only
- * `projects/package.json` does, and this file is type-checked and run there, against the installed package.
+ * Keyv's test suite needs Keyv 5, so the repository depends on that version. Only `projects/package.json` has both,
+ * and this file is type-checked and run there, against the installed package.
  */
 
 import { Keyv as Keyv5 } from "keyv";
