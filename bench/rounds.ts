@@ -43,14 +43,12 @@ export const requestsIn = (samples: readonly Sample[]): number =>
   sum(samples.map(({ gets, puts }) => gets.length + puts.length));
 
 export function settingsOf({ drivers: all, workloads, inFlight: counts }: Plan, keys: number): Setting[] {
-  return (
-    all
-      .flatMap((drivers) =>
-        workloads.flatMap((workload) => counts.map((inFlight) => ({ workload, inFlight, drivers, keys }))),
-      )
-      // One request in flight always comes from one tab.
-      .filter(({ inFlight, drivers }) => inFlight > 1 || drivers === all[0])
-  );
+  return all
+    .flatMap((drivers) =>
+      workloads.flatMap((workload) => counts.map((inFlight) => ({ workload, inFlight, drivers, keys }))),
+    )
+    // One request in flight always comes from one tab.
+    .filter(({ inFlight, drivers }) => inFlight > 1 || drivers === all[0]);
 }
 
 /** Loads the keys, and runs gets and puts from all tabs, so that caches are full and code is compiled. */

@@ -33,7 +33,9 @@
   }
 </script>
 
-<svelte:head><title>{title} · Tabring</title></svelte:head>
+<svelte:head>
+  <title>{title} · Tabring</title>
+</svelte:head>
 
 <main class="snug">
   <header class="row spread">

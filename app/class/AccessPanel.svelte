@@ -47,9 +47,11 @@
       <option value="">Choose a name</option>
       {#each groups as group (group.id)}
         <optgroup label={group.name}>
-          {#each guests.filter((guest) => guest.group === group.id) as { id, name } (id)}<option value={id}>
+          {#each guests.filter((guest) => guest.group === group.id) as { id, name } (id)}
+            <option value={id}>
               {name}
-            </option>{/each}
+            </option>
+          {/each}
         </optgroup>
       {/each}
     </select>

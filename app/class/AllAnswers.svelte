@@ -50,7 +50,10 @@
           {/each}
         {/each}
         {#if pupil.answers.length === 0}
-          <tr><th scope="row"><bdi>{pupil.name}</bdi></th><td colspan="3" class="soft">No answers</td></tr>
+          <tr>
+            <th scope="row"><bdi>{pupil.name}</bdi></th>
+            <td colspan="3" class="soft">No answers</td>
+          </tr>
         {/if}
       {/each}
     </Table>

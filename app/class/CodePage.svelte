@@ -22,7 +22,9 @@
   }
 </script>
 
-<svelte:head><title>Join a class · Tabring</title></svelte:head>
+<svelte:head>
+  <title>Join a class · Tabring</title>
+</svelte:head>
 
 <main class="stack article">
   <header class="stack">

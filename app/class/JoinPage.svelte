@@ -14,7 +14,9 @@
   void knownSeats().then((seats) => (all = seats));
 </script>
 
-<svelte:head><title>Join the class · Tabring</title></svelte:head>
+<svelte:head>
+  <title>Join the class · Tabring</title>
+</svelte:head>
 
 <main class="stack article">
   <header class="stack">
@@ -32,9 +34,8 @@
   {/if}
   {#if invite.grant !== undefined && known.length >= PUPILS_PER_BROWSER_MAX}
     <p class="card heed">
-      This browser has no room for another student. Use another device, or press “Forget” on <a href="#/">
-        the start page
-      </a>.
+      This browser has no room for another student. Use another device, or press “Forget” on
+      <a href="#/">the start page</a>.
     </p>
   {:else}
     <NameForm
@@ -47,7 +48,8 @@
   <p class="soft">
     {invite.grant === undefined
       ? "Your teacher and your class can see this name and your answers."
-      : "Your name appears on your teacher’s screen. Your answers go only to your teacher."} A first name is enough.
+      : "Your name appears on your teacher’s screen. Your answers go only to your teacher."}
+    A first name is enough.
   </p>
 </main>
 

@@ -125,16 +125,27 @@
 >
   <div class="line">
     <p class="small" role="status">
-      {#if notice !== undefined}Not connected to the class.
-      {:else if me.otherGroup !== undefined}Your group’s session has ended.
-      {:else if isHeldBack}Your answer is sent when your teacher continues the class.
-      {:else if me.now === undefined && trouble !== ""}{trouble}
-      {:else if me.backlog !== undefined}{DELIVERY_WORDS[me.backlog]}
-      {:else if me.isTeacherAway}Your teacher’s page does not answer. You can work on.
-      {:else if me.now === undefined}Looking for your class…
-      {:else if delivery !== undefined}{DELIVERY_WORDS[delivery]}
-      {:else if task === undefined}You are in the class. Tasks open here by themselves.
-      {:else}Your task: <strong>{task.title}</strong>{/if}
+      {#if notice !== undefined}
+        Not connected to the class.
+      {:else if me.otherGroup !== undefined}
+        Your group’s session has ended.
+      {:else if isHeldBack}
+        Your answer is sent when your teacher continues the class.
+      {:else if me.now === undefined && trouble !== ""}
+        {trouble}
+      {:else if me.backlog !== undefined}
+        {DELIVERY_WORDS[me.backlog]}
+      {:else if me.isTeacherAway}
+        Your teacher’s page does not answer. You can work on.
+      {:else if me.now === undefined}
+        Looking for your class…
+      {:else if delivery !== undefined}
+        {DELIVERY_WORDS[delivery]}
+      {:else if task === undefined}
+        You are in the class. Tasks open here by themselves.
+      {:else}
+        Your task: <strong>{task.title}</strong>
+      {/if}
     </p>
     {#if me.now !== undefined && !isThere && !isRefused}
       <a class="alone small" href={task?.place ?? shop} data-testid="pupil-on">
@@ -145,7 +156,8 @@
       {me.name}
     </button>
   </div>
-  {#if notice !== undefined}<div class="notice"><NoAccess {notice} /></div>
+  {#if notice !== undefined}
+    <div class="notice"><NoAccess {notice} /></div>
   {:else if me.otherGroup !== undefined}
     <div class="notice card heed snug" data-testid="pupil-other-group">
       <p class="breaks">
@@ -153,9 +165,9 @@
         New answers count only if you join this group.
       </p>
       <button class="primary breaks" onclick={joinGroup}>Join it as {me.pupil.name}</button>
-      {#if isFull}<p class="bad" role="alert">
-          This browser has no room for another student. Use another browser or device.
-        </p>{/if}
+      {#if isFull}
+        <p class="bad" role="alert">This browser has no room for another student. Use another browser or device.</p>
+      {/if}
     </div>
   {/if}
   <!-- The shop shows its own copy of this notice. -->

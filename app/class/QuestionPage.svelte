@@ -14,7 +14,9 @@
   const first = $derived(given && Number(firstVotes(given)[0]?.answer?.[0] ?? last));
 </script>
 
-<svelte:head><title>Your teacher’s question · Tabring</title></svelte:head>
+<svelte:head>
+  <title>Your teacher’s question · Tabring</title>
+</svelte:head>
 
 <main class="stack" data-testid="own-question">
   {#if hold?.question === undefined}
@@ -41,7 +43,8 @@
     <p role="status">
       {#if !isOver}
         {last === undefined ? "Vote now." : "✓ Your vote is in. You can change it until your teacher ends the vote."}
-      {:else if right === undefined}The vote has ended.
+      {:else if right === undefined}
+        The vote has ended.
       {:else}
         {#if last !== undefined}<strong>{last === right ? "✓ Right." : "✗ Not right."}</strong>{/if}
         The answer is {choiceLetter(right)}.

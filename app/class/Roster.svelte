@@ -53,12 +53,15 @@
       </li>
     {/each}
   </ul>
-  {#if room.list === "loading"}<p class="soft">Reading the list…</p>
+  {#if room.list === "loading"}
+    <p class="soft">Reading the list…</p>
   {:else if room.list === "offline"}
     <p class="small soft">
       The server or a tab with copies of this list is away. Earlier answers of absent students may be missing.
     </p>
-  {:else if rows.length === 0}<p class="soft">Names appear here as students join.</p>{/if}
+  {:else if rows.length === 0}
+    <p class="soft">Names appear here as students join.</p>
+  {/if}
 </section>
 
 <style>

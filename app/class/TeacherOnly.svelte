@@ -5,7 +5,9 @@
   let { invite }: { invite: Invite | undefined } = $props();
 </script>
 
-<svelte:head><title>For the teacher only · Tabring</title></svelte:head>
+<svelte:head>
+  <title>For the teacher only · Tabring</title>
+</svelte:head>
 
 <main class="stack article" data-testid="teacher-only">
   <h1>This page is for the teacher</h1>
@@ -14,9 +16,9 @@
     prints after “Teach a class”, or use the browser in which you started the class.
   </p>
   <div class="row">
-    {#if invite !== undefined}<a class="button" href={fragmentOf({ ...invite, class: "pupil" })}>
-        Join as a student
-      </a>{/if}
+    {#if invite !== undefined}
+      <a class="button" href={fragmentOf({ ...invite, class: "pupil" })}>Join as a student</a>
+    {/if}
     <a class="button plain" href="#/">To the start page</a>
   </div>
 </main>

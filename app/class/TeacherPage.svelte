@@ -146,7 +146,9 @@
 </script>
 
 <svelte:window onfocus={() => saved.load()} />
-<svelte:head><title>Your class · Tabring</title></svelte:head>
+<svelte:head>
+  <title>Your class · Tabring</title>
+</svelte:head>
 
 {#snippet codes()}
   <JoinCard link={forPupils && address.chosen && address.linkOf(forPupils)} address={shortAddress} code={code.text} />
@@ -218,9 +220,11 @@
         <div class="stack">
           {#if place === undefined}<p>Join, type your name, and put a book into your cart.</p>{/if}
           <Roster {room} {pupils} {asked} isStrip={place !== undefined} />
-          {#if !hasKeeper && room.present.length >= CROWD}<p class="card heed">
+          {#if !hasKeeper && room.present.length >= CROWD}
+            <p class="card heed">
               One tab serves at most 48 phones. For more, open the link “Teach a class” that the server prints.
-            </p>{/if}
+            </p>
+          {/if}
         </div>
       </div>
     {/if}
@@ -229,9 +233,8 @@
   {#if room !== undefined && access !== undefined}
     <div class="desk" class:stack={!isProjecting} hidden={isProjecting}>
       <p class="soft">
-        Keep this tab open. Answers are saved {hasKeeper
-          ? "on the server"
-          : "in the tabs that store the data, such as this one"}.
+        Keep this tab open. Answers are saved
+        {hasKeeper ? "on the server" : "in the tabs that store the data, such as this one"}.
       </p>
       <PlanPanel {saved} id={planId} {plan} choose={(id: string) => keep({ plan: id })} {place} had={own.had} {set} />
       <div class="tiles" style:--tile="18rem">

@@ -16,7 +16,11 @@
 
 <table class="numbers" data-testid="teach-tally">
   <thead>
-    <tr><th scope="col">{noun}</th><th scope="col">First</th><th scope="col">Last</th></tr>
+    <tr>
+      <th scope="col">{noun}</th>
+      <th scope="col">First</th>
+      <th scope="col">Last</th>
+    </tr>
   </thead>
   <tbody>
     {#each rows as { said, first, last } (said)}
@@ -26,7 +30,9 @@
           {said}
         </th>
         {#each [first, last] as times, i (i)}
-          <td><div><b>{times}</b><span style:--share="{(100 * times) / (ballots.length || 1)}%"></span></div></td>
+          <td>
+            <div><b>{times}</b><span style:--share="{(100 * times) / (ballots.length || 1)}%"></span></div>
+          </td>
         {/each}
       </tr>
     {/each}

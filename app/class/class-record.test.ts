@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Answer, allAnswers, answersCodec, latestNow, nowCodec } from "./class-record.ts";
 
@@ -15,8 +15,8 @@ const answer: fc.Arbitrary<Answer> = fc.record({
   n: fc.nat(3),
 });
 
-test("a class state survives encoding, and an invalid one is refused", () => {
-  fc.assert(
+test("a class state survives encoding, and an invalid one is refused", async () => {
+  await fc.assert(
     fc.property(now, (one) => {
       expect(nowCodec.decode(nowCodec.encode(one))).toEqual(one);
     }),
@@ -32,8 +32,8 @@ test("a class state survives encoding, and an invalid one is refused", () => {
     expect(() => nowCodec.decode(new TextEncoder().encode(JSON.stringify(bad)))).toThrow("cannot be read");
 });
 
-test("of concurrent class states, the one with the highest number wins in any order", () => {
-  fc.assert(
+test("of concurrent class states, the one with the highest number wins in any order", async () => {
+  await fc.assert(
     fc.property(fc.array(now, { minLength: 1, maxLength: 4 }), (siblings) => {
       const latest = latestNow(siblings);
       expect(latest.n).toBe(Math.max(...siblings.map(({ n }) => n)));
@@ -43,8 +43,8 @@ test("of concurrent class states, the one with the highest number wins in any or
   );
 });
 
-test("merging answer lists in any order keeps each student's latest answer to each assignment", () => {
-  fc.assert(
+test("merging answer lists in any order keeps each student's latest answer to each assignment", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(answer, { maxLength: 4 }), { minLength: 1, maxLength: 3 }), (lists) => {
       const all = allAnswers(lists);
       const keys = (answers: readonly Answer[]) =>

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/api.ts";
 import { testCluster } from "../../src/testing.ts";
@@ -26,10 +26,10 @@ test("students with one name are numbered in the order in which they took it", (
   expect(toldApart(pupils.reverse()).map(({ name }) => name)).toEqual(["Ada", "Ada (2)", "ada (3)"]);
 });
 
-test("versions of a student merge to the last one, in any order and with a clock that goes back", () => {
+test("versions of a student merge to the last one, in any order and with a clock that goes back", async () => {
   const step = fc.tuple(fc.constantFrom("x", "y"), fc.subarray(["a", "b"]), fc.nat(9));
   const clock = vi.spyOn(Date, "now");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const versions = [ADA];
       for (const [task, answer, time] of steps) {

@@ -120,7 +120,9 @@
 
 <div class="cluster" class:hasRing={ring} role="group" aria-label={label} {...rest}>
   <div class="parts">
-    {#if ring}<div class="keys"><KeyRing {ring} {nodes} /></div>{/if}
+    {#if ring}
+      <div class="keys"><KeyRing {ring} {nodes} /></div>
+    {/if}
     <div class="network" bind:clientWidth={width} bind:clientHeight={height} style:--em="{em}px">
       <svg aria-hidden="true">
         {#if width > 0}{@render backdrop?.({ width, height })}{/if}

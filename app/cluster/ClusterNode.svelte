@@ -44,7 +44,9 @@
   {...node.attributes}
 >
   <span class="body" style:--letters={letter.length}>{letter}</span>
-  {#if health === "down"}<svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>{/if}
+  {#if health === "down"}
+    <svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>
+  {/if}
   {#if rank}<span class="badge {rank.role}" class:onLeft={node.labelSide === "left"}>{rank.number}</span>{/if}
   <span
     class="labels {node.labelSide ?? ''}"

@@ -48,9 +48,7 @@
       <div class="stack">
         <h2>{book.title}</h2>
         <p>{book.author}<br /><span class="soft">First published {yearText(book.year)}</span></p>
-        <p class="soft small">
-          {catalogue.shelves[shelf]?.name ?? ""}{sold > 0 ? ` · ${sold} sold` : ""}
-        </p>
+        <p class="soft small">{catalogue.shelves[shelf]?.name ?? ""}{sold > 0 ? ` · ${sold} sold` : ""}</p>
         <p class="lead numbers">{price(book.cents)}</p>
       </div>
     </div>
@@ -58,7 +56,8 @@
       {#if read?.book !== undefined}
         Read from the key <code>catalogue/{book.id}</code>. One copy (replica) is enough to answer.
       {:else}
-        As listed on its shelf. {read === undefined
+        As listed on its shelf.
+        {read === undefined
           ? "Looking for the book’s own record…"
           : "No tab that answers has a record of this book alone."}
       {/if}

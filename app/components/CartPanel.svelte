@@ -104,9 +104,8 @@
   {:else}
     {#if !cart.known}
       <p class="small heed card" role="status" data-testid="cart-unread">
-        What is in this cart cannot be read right now: {whyUnread}. {rows.length > 0
-          ? "This is what this device knows of it."
-          : "It may well have books."} You can still change it.
+        What is in this cart cannot be read right now: {whyUnread}.
+        {rows.length > 0 ? "This is what this device knows of it." : "It may well have books."} You can still change it.
       </p>
     {:else if cart.readFault !== undefined}
       <p class="small soft" role="status" data-testid="cart-stale">
@@ -143,8 +142,8 @@
             </div>
             {#if cameBack.includes(id)}
               <p class="small heed card" data-testid="came-back">
-                <strong>Removed, and back again.</strong> Keeping every book never loses an “Add”, but it can undo a “Remove”.
-                Amazon accepted that for its carts (Dynamo paper, section 4.4).
+                <strong>Removed, and back again.</strong> Keeping every book never loses an “Add”, but it can undo a
+                “Remove”. Amazon accepted that for its carts (Dynamo paper, section 4.4).
               </p>
             {/if}
             <div class="copies" role="group" aria-label="Copies of {title}">
@@ -217,9 +216,9 @@
         />
         <button data-testid="cart-id-open">Open cart</button>
       </div>
-      {#if refused}<p class="small warn" role="alert">
-          A cart’s name is 1 to 24 letters a to z, digits or hyphens.
-        </p>{/if}
+      {#if refused}
+        <p class="small warn" role="alert">A cart’s name is 1 to 24 letters a to z, digits or hyphens.</p>
+      {/if}
     </form>
     {#if cluster.invite.grant === undefined && cluster.ready && !cluster.stopped}
       <details bind:open={showsSharing}>

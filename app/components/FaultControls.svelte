@@ -64,9 +64,7 @@
     <div id="sides" class="stack" data-testid="sides">
       {#each [...tabs, ...servers] as node (node.node)}
         <fieldset data-testid="side" data-node={node.node}>
-          <legend>
-            <TabName {cluster} node={node.node} />{node.reachability === "down" ? ", away" : ""}
-          </legend>
+          <legend><TabName {cluster} node={node.node} />{node.reachability === "down" ? ", away" : ""}</legend>
           {#each [1, 2] as side (side)}
             <label class="check">
               <input

@@ -79,10 +79,11 @@
   <button data-testid="invite-copy" onclick={copy}>Copy the link</button>
   <p class="small optional" role="status">{told}</p>
   {#if !isNear}
-    {#if light || showsCode}<LocalAddress {address} />
-    {:else if isLocal}<p class="small soft">
-        This link is for this computer. For others, tick “For a phone” or show the code.
-      </p>{/if}
+    {#if light || showsCode}
+      <LocalAddress {address} />
+    {:else if isLocal}
+      <p class="small soft">This link is for this computer. For others, tick “For a phone” or show the code.</p>
+    {/if}
     <details bind:open={showsCode}>
       <summary data-testid="invite-code">Show as a QR code</summary>
       {#if showsCode && address.chosen !== undefined}

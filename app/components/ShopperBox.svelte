@@ -54,9 +54,9 @@
         </button>
       {/if}
     </p>
-    {#if desk.pupil === undefined}<button class="plain" data-testid="shopper-change" onclick={edit}>
-        Not you?
-      </button>{/if}
+    {#if desk.pupil === undefined}
+      <button class="plain" data-testid="shopper-change" onclick={edit}>Not you?</button>
+    {/if}
   {/if}
 </div>
 

@@ -82,8 +82,8 @@
       {#if cart.versions.length > 1}
         <p>
           This cart was changed in tabs that had not heard from each other. So there are
-          {cart.versions.length} versions (siblings). The shop keeps
-          {cart.versions.length === 2 ? "both" : "all"} and asks you.
+          {cart.versions.length} versions (siblings). The shop keeps {cart.versions.length === 2 ? "both" : "all"} and
+          asks you.
         </p>
       {/if}
       {#if readable.length < cart.versions.length}
@@ -134,9 +134,9 @@
     {@const comparison = cart.comparison}
     <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
     <p class="small">
-      Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{MERGE_CHOICES[
-        defaultCartStrategy
-      ]}”.
+      Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{
+        MERGE_CHOICES[defaultCartStrategy]
+      }”.
     </p>
     <ul class="tiles" style:--tile="15rem">
       {#each outcomes as outcome (outcome.strategy)}

@@ -24,11 +24,14 @@
 {#if cluster.status !== undefined && !cluster.stopped}<StatusNotes status={cluster.status} />{/if}
 <details class="card" data-testid="details" bind:open>
   <summary>What is going on underneath</summary>
-  {#if open}<div class="inside">
+  {#if open}
+    <div class="inside">
       <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
       <div class="table" tabindex="0" role="group" aria-label="Tabs">
         <table class="small">
-          <caption class="unseen">The nodes of this cluster, as this tab sees them</caption>
+          <caption class="unseen">
+            The nodes of this cluster, as this tab sees them
+          </caption>
           <thead>
             <tr>
               <th scope="col">Tab (node)</th>
@@ -73,9 +76,9 @@
           {#each cluster.trace as line (line.number)}
             <li>
               <span class="soft numbers">{timeOfDay(line.atMs)}</span>
-              {#each noteWords(line.note) as part, i (i)}{#if i % 2 === 0}{part}{:else}<NodeName
-                    {...tabMark(part)}
-                  />{/if}{/each}
+              {#each noteWords(line.note) as part, i (i)}
+                {#if i % 2 === 0}{part}{:else}<NodeName {...tabMark(part)} />{/if}
+              {/each}
             </li>
           {/each}
         </ol>

@@ -30,22 +30,27 @@
   <p class="small" data-testid="light-meaning">
     {status.guest === undefined ? "This tab is a light client" : "You are a guest here"}: you can shop like everybody,
     but this tab keeps no copies for others. Your changes wait on this device while there is no connection.
-    {#if !isSecureContext && status.guest === undefined}Keeping copies, and reloading without the server, need an https
-      address.{/if}
+    {#if !isSecureContext && status.guest === undefined}
+      Keeping copies, and reloading without the server, need an https address.
+    {/if}
   </p>
 {/if}
 
 <p class="row small soft">
-  {#if status.hintsOwed > 0}<span data-testid="status-hints" data-count={status.hintsOwed}>
+  {#if status.hintsOwed > 0}
+    <span data-testid="status-hints" data-count={status.hintsOwed}>
       This tab keeps {count(status.hintsOwed, "copy", "copies")} for others that are away (hints)
-    </span>{/if}
+    </span>
+  {/if}
   <span data-testid="status-seed" data-seed={status.seed}>
     {SEED_WORDS[status.seed]}
   </span>
-  {#if isRelayed && staysRelayed}<span data-testid="status-relayed">
-      No direct link to {count(status.relayedPeers, "tab")}: the {status.seed === "same-browser" ? "browser" : "server"} passes
-      messages on
-    </span>{/if}
+  {#if isRelayed && staysRelayed}
+    <span data-testid="status-relayed">
+      No direct link to {count(status.relayedPeers, "tab")}: the
+      {status.seed === "same-browser" ? "browser" : "server"} passes messages on
+    </span>
+  {/if}
   {#if status.partitionsJoining > 0}
     <span data-testid="status-joining">
       Still copying {count(status.partitionsJoining, "part")} of the data (partitions)

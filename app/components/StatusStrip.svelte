@@ -49,14 +49,16 @@
     {#if status?.seed === "same-browser"}
       <span class="pill" data-tone="some" data-testid="same-browser">This browser only: no server</span>
     {/if}
-    {#if faults.length > 0}<span
+    {#if faults.length > 0}
+      <span
         class="pill"
         data-tone="bad"
         data-testid="status-faults"
         title="These faults were set on purpose, in the lab or in code. You can end them in the lab."
       >
         On purpose: {listed(faults.map((fault) => FAULT_WORDS[fault]))}
-      </span>{/if}
+      </span>
+    {/if}
     {#if status !== undefined && tabs.length > 0 && !isStopped}
       <span data-testid="status-nodes" data-reachable={status.reachable} data-members={status.members}>
         {answering} of {count(tabs.length, "tab")} answer{answering === 1 ? "s" : ""}
@@ -64,7 +66,11 @@
     {/if}
   </p>
 
-  {#if status !== undefined && !isStopped && (status.state === "waiting" || status.state === "leaving" || status.diskRefusal !== undefined)}
+  {#if
+    status !== undefined &&
+    !isStopped &&
+    (status.state === "waiting" || status.state === "leaving" || status.diskRefusal !== undefined)
+  }
     <p data-testid="status-reason">{status.reason}</p>
   {/if}
 </section>

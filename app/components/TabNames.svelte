@@ -6,7 +6,6 @@
   let { cluster, nodes }: { cluster: ClusterState; nodes: readonly string[] } = $props();
 </script>
 
-{#each nodes as node, i (node)}{i === 0 ? "" : i === nodes.length - 1 ? " and " : ", "}<TabName
-    {cluster}
-    {node}
-  />{/each}
+{#each nodes as node, i (node)}
+  {i === 0 ? "" : i === nodes.length - 1 ? " and " : ", "}<TabName {cluster} {node} />
+{/each}

@@ -21,7 +21,11 @@
 
 <Scroll {label}>
   <table {...attributes}>
-    {#if caption !== undefined}<caption>{@render show(caption)}</caption>{/if}
+    {#if caption !== undefined}
+      <caption>
+        {@render show(caption)}
+      </caption>
+    {/if}
     <thead>
       <tr>
         {#each columns as column, i (i)}
@@ -29,6 +33,8 @@
         {/each}
       </tr>
     </thead>
-    <tbody class:numbers>{@render children?.()}</tbody>
+    <tbody class:numbers>
+      {@render children?.()}
+    </tbody>
   </table>
 </Scroll>

@@ -62,9 +62,12 @@
     {/if}
     {#if seats.length > 1}
       <p role="status">
-        {#if hasMajority}<strong>A sale needs a majority: {tables.needed} of {total} votes.</strong>
-        {:else}<strong>This side has {votesOf(reached)} of {total} votes, so it cannot sell.</strong>
-          These are the voters that it last knew. A majority elsewhere may have changed them.{/if}
+        {#if hasMajority}
+          <strong>A sale needs a majority: {tables.needed} of {total} votes.</strong>
+        {:else}
+          <strong>This side has {votesOf(reached)} of {total} votes, so it cannot sell.</strong> These are the voters
+          that it last knew. A majority elsewhere may have changed them.
+        {/if}
       </p>
       <ul class="row" aria-label="Voters">
         {#each seats as seat (seat.node)}

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { generate } from "lean-qr";
 import { expect, test } from "vitest";
 import { newInvite, fragmentOf } from "../shared/invite.ts";
@@ -18,8 +18,8 @@ function drawn({ size, get }: Squares): string {
   ).join("\n");
 }
 
-test("the path covers exactly the dark squares", () => {
-  fc.assert(
+test("the path covers exactly the dark squares", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.array(fc.boolean(), { minLength: 6, maxLength: 6 }), { minLength: 6, maxLength: 6 }),
       (rows) => {

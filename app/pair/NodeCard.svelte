@@ -65,10 +65,14 @@
     </ul>
   {/if}
   <footer class="soft">
-    {#if clocks.length === 1}<span><span class="word">Vector clock</span> <code>{clocks[0]}</code></span>{/if}
-    {#if hints.length > 0}<span class="conflict">
+    {#if clocks.length === 1}
+      <span><span class="word">Vector clock</span> <code>{clocks[0]}</code></span>
+    {/if}
+    {#if hints.length > 0}
+      <span class="conflict">
         {hints.length === 1 ? "Hint" : "Hints"} for {hints.join(", ")}<span class="word">&nbsp;(no fallback)</span>
-      </span>{/if}
+      </span>
+    {/if}
   </footer>
 </section>
 

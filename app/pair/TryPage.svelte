@@ -25,7 +25,9 @@
   scrollTo(0, 0);
 </script>
 
-<svelte:head><title>Three nodes, one cart · Tabring</title></svelte:head>
+<svelte:head>
+  <title>Three nodes, one cart · Tabring</title>
+</svelte:head>
 
 <div class="page">
   <header>

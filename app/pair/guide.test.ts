@@ -1,6 +1,6 @@
 /** Runs the guide against three real stores on a virtual clock. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../src/base/testing/sample.ts";
 import { LeapingClock } from "../../src/host/driver/leaping-clock.ts";
@@ -75,7 +75,7 @@ test("after any actions at any pace, the guide leads to a removed book that is r
     fc.record({ kind: fc.constantFrom("cut", "cut", "heal"), links: fc.subarray([...LINKS], { minLength: 1 }) }),
   );
   const actions = fc.array(fc.tuple(action, fc.constantFrom(0, 300, 2_000)), { maxLength: 10, size: "max" });
-  const property = fc.asyncProperty(actions, async (history) => {
+  const property = fc.property(actions, async (history) => {
     await using page = await openCluster();
     for (const [each, pauseMs] of history) {
       await page.act(each);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { REFUSED, REPAIRED } from "../../src/client/open/testing/invite-variants.ts";
 import { fragmentOf, newInvite, parseInvite, projectedPlaceIn, readInvite } from "./invite.ts";
 
@@ -25,7 +25,7 @@ test("an invite link has all its data in the fragment", () => {
   expect(url.pathname).toBe("/");
 });
 
-test("an incomplete or malformed invite is refused", () => {
+test("an incomplete or malformed invite is refused", async () => {
   const { cluster, secret } = newInvite();
   const bad = [
     "",
@@ -41,7 +41,7 @@ test("an incomplete or malformed invite is refused", () => {
     ),
   ];
   for (const text of bad) expect(parseInvite(text), text.slice(0, 90)).toBeUndefined();
-  fc.assert(fc.property(fc.string(), (text) => parseInvite(text) === undefined));
+  await fc.assert(fc.property(fc.string(), (text) => parseInvite(text) === undefined));
 });
 
 const page = "http://laptop.test:8787/school/";
@@ -56,8 +56,8 @@ const linksOf = (secret: string) => [
 ];
 const SECRET = "3D_a-Zk09".repeat(5).slice(0, 42) + "w";
 
-test.each(Object.entries(REPAIRED))("a class link leads to the class after %s", (_, change) => {
-  fc.assert(
+test.each(Object.entries(REPAIRED))("a class link leads to the class after %s", async (_, change) => {
+  await fc.assert(
     fc.property(secrets, (secret) => {
       for (const link of linksOf(secret)) expect(readInvite(change(link))).toEqual({ invite: classOf(secret), page });
     }),

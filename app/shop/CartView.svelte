@@ -39,7 +39,9 @@
   });
 </script>
 
-<svelte:head><title>A shared cart · Tabring Books</title></svelte:head>
+<svelte:head>
+  <title>A shared cart · Tabring Books</title>
+</svelte:head>
 
 <main class="stack article" data-testid="cart-view" data-state={cart?.state}>
   <header class="snug">

@@ -204,7 +204,7 @@
       rel="noopener"
       data-testid="to-tabs-lab"
     >
-      See it in the lab<span class="unseen"> (a new tab)</span>
+      See it in the lab<span class="unseen">(a new tab)</span>
     </a>
   </div>
 </header>
@@ -225,7 +225,9 @@
           {#if cluster.phase === "closed"}
             This tab’s node, its part of the cluster, is stopped. It is still a member: this browser keeps its data and
             its id. The other tabs continue without it and keep the writes that it misses.
-          {:else}{cluster.status?.reason}{/if}
+          {:else}
+            {cluster.status?.reason}
+          {/if}
         </p>
         <div>
           <button class="primary" data-testid="node-reopen" onclick={() => cluster.open()}>Open it again</button>
@@ -323,9 +325,11 @@
 <!-- The button floats, and would cover the text of a conflict. -->
 {#if cart !== undefined && cart.opened && notice === undefined && !isConflictInView}
   <button class="to-cart" data-testid="to-cart" onclick={() => goTo("cart")}>
-    Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}<small>
-        several versions
-      </small>{:else if cart.progress !== undefined}<small>{keptWord(cart.progress, cluster.status?.node)}</small>{/if}
+    Cart{cart.known || cart.copies > 0 ? ` · ${count(cart.copies, "book")}` : ""}{#if cart.conflicted}
+      <small>several versions</small>
+    {:else if cart.progress !== undefined}
+      <small>{keptWord(cart.progress, cluster.status?.node)}</small>
+    {/if}
   </button>
 {/if}
 

@@ -92,7 +92,9 @@
   }
 </script>
 
-<svelte:head><title>Tabring: Amazon’s Dynamo, with browser tabs as nodes</title></svelte:head>
+<svelte:head>
+  <title>Tabring: Amazon’s Dynamo, with browser tabs as nodes</title>
+</svelte:head>
 
 <main class="stack article">
   {#if fault !== undefined}
@@ -230,12 +232,11 @@
               <span class="small soft">Data is kept here, but the link is needed to open it.</span>
             {:else}
               <button onclick={() => open(invite)} aria-label="Open {cluster}">Open</button>
-              {#if mayTeach(invite)}<button
-                  onclick={() => open({ ...invite, class: "teacher" })}
-                  aria-label="Teach with {cluster}"
-                >
+              {#if mayTeach(invite)}
+                <button onclick={() => open({ ...invite, class: "teacher" })} aria-label="Teach with {cluster}">
                   Teach
-                </button>{/if}
+                </button>
+              {/if}
             {/if}
             <button class="plain danger" onclick={() => forget(cluster)} aria-label="Forget {cluster}">Forget</button>
           </li>

@@ -101,12 +101,9 @@
 {:else if invite?.class === "teacher" && !teaches(invite)}
   <TeacherOnly {invite} />
 {:else if invite?.view}
-  {#key nameOf(invite)}<Loaded
-      code={cartView()}
-      props={{ openStore, invite }}
-      waiting="Opening the cart…"
-      {failed}
-    />{/key}
+  {#key nameOf(invite)}
+    <Loaded code={cartView()} props={{ openStore, invite }} waiting="Opening the cart…" {failed} />
+  {/key}
 {:else if invite?.class === "teacher"}
   {#key nameOf(invite)}
     <Loaded code={teacherPage()} props={{ openStore, invite }} waiting="Opening your class…" {failed} />

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { FaultChannel, parseFaultMessage } from "./fault-channel.ts";
 
@@ -29,7 +29,7 @@ test("two tabs learn each other's nodes, whichever opens first", async () => {
   await expect.poll(() => [early.nodes.at(-1), late.nodes.at(-1)]).toEqual([B, A]);
 });
 
-test("any other message on the channel is ignored", () => {
+test("any other message on the channel is ignored", async () => {
   const bad = [
     null,
     1,
@@ -40,5 +40,5 @@ test("any other message on the channel is ignored", () => {
     { kind: "split", sides: [[A], ["x"]] },
   ];
   for (const data of bad) expect(parseFaultMessage(data)).toBeUndefined();
-  fc.assert(fc.property(fc.anything(), (data) => parseFaultMessage(data)?.kind !== "split"));
+  await fc.assert(fc.property(fc.anything(), (data) => parseFaultMessage(data)?.kind !== "split"));
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { TabringError } from "../../src/base/errors.ts";
 import { books, shelves } from "../shop/books.ts";
 import { bookCodec, markerCodec, sessionCodec, shelfCodec } from "./records.ts";
@@ -12,11 +12,11 @@ test("books, shelves and sessions survive encoding", () => {
   expect(sessionCodec.decode(sessionCodec.encode(session))).toEqual(session);
 });
 
-test("anything else is refused with a named error", () => {
+test("anything else is refused with a named error", async () => {
   const bad = ["", "{}", "[]", "null", '{"name":"<b>","at":1}', '{"name":"ada","at":1,"more":2}', '{"__proto__":{}}'];
   for (const codec of [bookCodec, shelfCodec, markerCodec, sessionCodec]) {
     for (const text of bad) expect(() => codec.decode(new TextEncoder().encode(text)), text).toThrow(TabringError);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 30 }), (bytes) => {
         expect(() => codec.decode(bytes)).toThrow(TabringError);
       }),

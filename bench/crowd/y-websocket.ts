@@ -2,7 +2,6 @@
 
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { WebSocket } from "ws";
 import type * as Yjs from "yjs";
 import { range } from "../items.ts";
 import { GROUP_SIZE, groupName, groupOf, newExpense, userName } from "./expense.ts";

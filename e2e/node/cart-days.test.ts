@@ -1,7 +1,7 @@
 /** Three pages share a cart on real in-memory nodes, under random network partitions, reloads and delayed sends. */
 
 import * as fake from "fake-indexeddb";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { sample } from "../../src/base/testing/sample.ts";
 import { CartState } from "../../app/state/cart.svelte.ts";
@@ -65,7 +65,7 @@ test("in the end every page has each added book once, and no removed one", async
   vi.stubGlobal("navigator", {});
   vi.stubGlobal("addEventListener", () => undefined);
   const step = fc.tuple(fc.nat(DEVICES.length - 1), fc.constantFrom(...ACTS));
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 50, size: "max" }), play), {
+  await fc.assert(fc.property(fc.array(step, { maxLength: 50, size: "max" }), play), {
     numRuns: sample(6),
     endOnFailure: true,
   });

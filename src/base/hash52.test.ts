@@ -3,7 +3,7 @@
  * differences between digests matter too.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { HASH52_END, hash52 } from "./hash52.ts";
 
@@ -32,8 +32,8 @@ const digests = texts.map(hash52);
 const bitOf = (digest: number, bit: number): number => Math.floor(digest / 2 ** bit) % 2;
 
 describe("hash52", () => {
-  test("is an integer from 0 to 2^52 - 1", () => {
-    fc.assert(
+  test("is an integer from 0 to 2^52 - 1", async () => {
+    await fc.assert(
       fc.property(units, (codes) => {
         const digest = hash52(textOf(codes));
         expect(Number.isSafeInteger(digest)).toBe(true);
@@ -49,8 +49,8 @@ describe("hash52", () => {
     ]);
   });
 
-  test("depends on every bit and the position of every code unit", () => {
-    fc.assert(
+  test("depends on every bit and the position of every code unit", async () => {
+    await fc.assert(
       fc.property(units, fc.nat(), fc.nat(15), fc.nat(), (codes, place, bit, other) => {
         const digest = hash52(textOf(codes));
         expect(hash52(textOf([...codes, 0]))).not.toBe(digest);

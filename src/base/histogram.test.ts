@@ -1,6 +1,6 @@
 /** Checks histograms against a sorted array of all values. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   BUCKETS_MAX,
@@ -31,8 +31,8 @@ const values = fc.array(value, { maxLength: 200 });
 
 describe("a percentile", () => {
   // Paper: D40.
-  test("matches the sorted list, to within the error", () => {
-    fc.assert(
+  test("matches the sorted list, to within the error", async () => {
+    await fc.assert(
       fc.property(values, fc.constantFrom(0, 10, 50, 90, 99, 99.9, 99.99, 100), (list, percent) => {
         const sorted = list.slice().sort((a, b) => a - b);
         const rank = Math.max(1, Math.ceil((Math.round(percent * 1_000) * list.length) / 100_000));
@@ -57,8 +57,8 @@ describe("a percentile", () => {
   });
 });
 
-test("count, sum, mean and maximum are exact", () => {
-  fc.assert(
+test("count, sum, mean and maximum are exact", async () => {
+  await fc.assert(
     fc.property(values, (list) => {
       const histogram = of(list);
       const sum = list.reduce((a, b) => a + b, 0);
@@ -71,8 +71,8 @@ test("count, sum, mean and maximum are exact", () => {
 });
 
 // Paper: D40.
-test("merging is commutative and associative, and equals counting everything in one histogram", () => {
-  fc.assert(
+test("merging is commutative and associative, and equals counting everything in one histogram", async () => {
+  await fc.assert(
     fc.property(values, values, values, (a, b, c) => {
       const [x, y, z] = [of(a).data, of(b).data, of(c).data];
       expect(merged(x, y)).toEqual(merged(y, x));
@@ -83,7 +83,7 @@ test("merging is commutative and associative, and equals counting everything in 
   );
 });
 
-test("buckets are bounded and sorted for any input", () => {
+test("buckets are bounded and sorted for any input", async () => {
   const histogram = of([-5, 0.9, VALUE_MAX, 2 ** 40, Number.POSITIVE_INFINITY]);
   expect(histogram.data).toEqual({
     sum: 3 * VALUE_MAX,
@@ -93,7 +93,7 @@ test("buckets are bounded and sorted for any input", () => {
       { bucket: BUCKETS_MAX - 1, count: 3 },
     ],
   });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (a, b) => {
       const [low, high] = [Math.min(a, b), Math.max(a, b)].map((one) => of([one]).data.buckets[0]!.bucket);
       expect(low).toBeLessThanOrEqual(high!);

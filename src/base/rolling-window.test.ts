@@ -1,12 +1,12 @@
 /** Checks the rolling window against an array of all events. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RollingWindow } from "./rolling-window.ts";
 
-test("returns exactly the events within its slices, newest first", () => {
+test("returns exactly the events within its slices, newest first", async () => {
   const events = fc.array(fc.record({ afterMs: fc.nat(40), counts: fc.boolean() }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(events, fc.integer({ min: 1, max: 5 }), (script, slicesMax) => {
       const window = new RollingWindow(10, slicesMax, () => ({ count: 0 }));
       const times: number[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SortedList } from "./sorted-list.ts";
 
@@ -9,7 +9,7 @@ const number = fc.nat(2_500);
 // Runs of keys are long enough to split leaves and to empty them.
 const run = fc.tuple(fc.boolean(), number, fc.nat(1_200), fc.integer({ min: 1, max: 3 }));
 
-test("a sorted list behaves like a sorted map", () => {
+test("a sorted list behaves like a sorted map", async () => {
   const check = (runs: [boolean, number, number, number][], ranges: [number, number][]) => {
     const [list, model] = [new SortedList<Item>(), new Map<string, Item>()];
     const wrong = [];
@@ -29,7 +29,7 @@ test("a sorted list behaves like a sorted map", () => {
       expect([...list.between(first, last, true)].join()).toBe(within.reverse().join());
     }
   };
-  fc.assert(fc.property(fc.array(run), fc.array(fc.tuple(number, number)), check), { numRuns: 40 });
+  await fc.assert(fc.property(fc.array(run), fc.array(fc.tuple(number, number)), check), { numRuns: 40 });
 });
 
 test("a string is its own key", () => {

@@ -1,6 +1,6 @@
 /** Checks the token bucket with examples, and against a record of all tokens ever taken. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TokenBucket } from "./token-bucket.ts";
 
@@ -30,8 +30,8 @@ const rate = fc.integer({ min: 1, max: 8 }).map((n) => 8 * n);
 const burst = fc.integer({ min: 1, max: 20 });
 
 // Paper: E4.
-test("in any period it gives at most the burst and what was refilled, and refuses nothing within that", () => {
-  fc.assert(
+test("in any period it gives at most the burst and what was refilled, and refuses nothing within that", async () => {
+  await fc.assert(
     fc.property(takes, rate, burst, (script, perSecond, most) => {
       const bucket = new TokenBucket(perSecond, most, 0);
       const given: { readonly at: number; readonly cost: number }[] = [];

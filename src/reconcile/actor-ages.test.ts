@@ -1,6 +1,6 @@
 /** Values that drop old actors must read like values that keep them all, whatever old siblings arrive. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../base/testing/sample.ts";
 import { type Era, birthOf, lineOf } from "./actor-ages.ts";
@@ -101,9 +101,9 @@ function run(
   return { shown, sizes };
 }
 
-test.each(Object.keys(KINDS))("a %s reads the same with and without its old actors, and stays small", (name) => {
+test.each(Object.keys(KINDS))("a %s reads the same with and without its old actors, and stays small", async (name) => {
   const days = fc.array(fc.array(visit, { minLength: 1, maxLength: 3 }), { minLength: 80, maxLength: 80 });
-  fc.assert(
+  await fc.assert(
     fc.property(days, (visits) => {
       const [aging, keeping] = [run(KINDS[name]!, visits, true), run(KINDS[name]!, visits, false)];
       expect(aging.shown).toEqual(keeping.shown);
@@ -139,27 +139,30 @@ test("removed items that an older build has merged back in are dropped again", (
   expect(sets.itemsOf(sets.setFromJson(sets.setToJson(union))!)).toEqual(sets.itemsOf(aged));
 });
 
-test.each(Object.entries(KINDS))("a %s that has an actor under its old and its new name counts it once", (_, kind) => {
-  const choices = fc.array(fc.nat(27), { minLength: 1, maxLength: 4 });
-  const property = fc.property(choices, choices, (sent, unsent) => {
-    const actors = new OwnActors(() => "id");
-    const own = { actor: "0.id", after: 0, sum: 0 };
-    let tokens = 0;
-    const after = (state: unknown, all: number[]) =>
-      all.reduce(
-        (last, choice) =>
-          actors.newRuns()(() => kind.change(last, choice, ++tokens, actors), undefined, { generation: 0, floor: 0 }),
-        state,
-      );
-    const redated = (state: unknown) => {
-      const json: unknown = JSON.parse(JSON.stringify(kind.toJson(state)));
-      redate(json, own, 5);
-      return kind.fromJson(json);
-    };
-    // The first and last changes add something, so that both copies have the actor and the second is ahead.
-    const earlier = after(kind.empty, [1, ...sent]);
-    const later = after(earlier, [...unsent, 1]);
-    expect(kind.toJson(redated(kind.merge(later, redated(earlier))))).toEqual(kind.toJson(redated(later)));
-  });
-  fc.assert(property, { numRuns: sample(200) });
-});
+test.each(Object.entries(KINDS))(
+  "a %s that has an actor under its old and its new name counts it once",
+  async (_, kind) => {
+    const choices = fc.array(fc.nat(27), { minLength: 1, maxLength: 4 });
+    const property = fc.property(choices, choices, (sent, unsent) => {
+      const actors = new OwnActors(() => "id");
+      const own = { actor: "0.id", after: 0, sum: 0 };
+      let tokens = 0;
+      const after = (state: unknown, all: number[]) =>
+        all.reduce(
+          (last, choice) =>
+            actors.newRuns()(() => kind.change(last, choice, ++tokens, actors), undefined, { generation: 0, floor: 0 }),
+          state,
+        );
+      const redated = (state: unknown) => {
+        const json: unknown = JSON.parse(JSON.stringify(kind.toJson(state)));
+        redate(json, own, 5);
+        return kind.fromJson(json);
+      };
+      // The first and last changes add something, so that both copies have the actor and the second is ahead.
+      const earlier = after(kind.empty, [1, ...sent]);
+      const later = after(earlier, [...unsent, 1]);
+      expect(kind.toJson(redated(kind.merge(later, redated(earlier))))).toEqual(kind.toJson(redated(later)));
+    });
+    await fc.assert(property, { numRuns: sample(200) });
+  },
+);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Prng } from "../base/prng.ts";
 import { sample } from "../base/testing/sample.ts";
 import { compareStrategies, type Outcome } from "./cart-comparison.ts";
@@ -47,9 +47,9 @@ test("Yjs brings back copies when the quantity changed on the other side", () =>
 });
 
 // Paper: D26.
-test("for any edits, results and differences add up, and each difference names a version", () => {
+test("for any edits, results and differences add up, and each difference names a version", async () => {
   const step = fc.record({ who: fc.nat(1), item: fc.constantFrom("emma", "faust", "walden"), copies: fc.nat(3) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 6 }), fc.array(step, { maxLength: 8 }), (common, rest) => {
       const { ada, bob } = shoppers();
       const change = (cart: Cart, { who, item, copies }: { who: number; item: string; copies: number }) =>

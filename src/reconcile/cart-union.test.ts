@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { unionCart } from "./cart-union.ts";
 import { sortedMap } from "./quantities.ts";
 
@@ -8,8 +8,8 @@ const quantities = fc
   .map((entries) => sortedMap(new Map(entries)));
 const entriesOf = (map: ReadonlyMap<string, number>) => [...map];
 
-test("the union is commutative, associative and idempotent, down to the order of the entries", () => {
-  fc.assert(
+test("the union is commutative, associative and idempotent, down to the order of the entries", async () => {
+  await fc.assert(
     fc.property(quantities, quantities, quantities, (a, b, c) => {
       expect(entriesOf(unionCart([a, b]))).toEqual(entriesOf(unionCart([b, a])));
       expect(entriesOf(unionCart([unionCart([a, b]), c]))).toEqual(entriesOf(unionCart([a, unionCart([b, c])])));

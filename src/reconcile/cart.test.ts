@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { utf8Decode, utf8Encode } from "../base/bytes.ts";
 import { Prng } from "../base/prng.ts";
 import { sample } from "../base/testing/sample.ts";
@@ -40,8 +40,8 @@ function apart(common: readonly { who: number; item: string; copies: number }[],
   return [0, 1].map((who) => rest.filter((step) => step.who === who).reduce(change, base));
 }
 
-test("the three representations agree after any edit or merge, and the encoding round-trips", () => {
-  fc.assert(
+test("the three representations agree after any edit or merge, and the encoding round-trips", async () => {
+  await fc.assert(
     fc.property(edits, edits, fc.constantFrom(...cartStrategies), (common, rest, strategy) => {
       const siblings = apart(common, rest);
       const writer = cartWriters(1, 7)[0]!;
@@ -58,8 +58,8 @@ test("the three representations agree after any edit or merge, and the encoding 
   );
 });
 
-test("the default strategy gives the same bytes in any order, and merging again changes no quantity", () => {
-  fc.assert(
+test("the default strategy gives the same bytes in any order, and merging again changes no quantity", async () => {
+  await fc.assert(
     fc.property(edits, edits, (common, rest) => {
       const [a, b] = apart(common, rest) as [Cart, Cart];
       const one = reconcileCarts([a, b], "observed-remove", cartWriters(1, 7)[0]!, "eva");
@@ -85,8 +85,8 @@ describe("bytes that are not a cart", () => {
   const [ada] = cartWriters(1) as [CartWriter];
   const good = encodeCart(setCopies(setCopies(EMPTY_CART, "walden", 2, ada, "ada"), "emma", 1, ada, "ada"));
 
-  test("with one byte changed they either throw MalformedCartError or decode to a consistent cart", () => {
-    fc.assert(
+  test("with one byte changed they either throw MalformedCartError or decode to a consistent cart", async () => {
+    await fc.assert(
       fc.property(fc.nat(good.length - 1), fc.nat(255), (at, byte) => {
         const bytes = good.slice();
         bytes[at] = byte;

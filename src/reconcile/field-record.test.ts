@@ -1,6 +1,6 @@
 /** The laws of the merge of records, on the states that random histories of three replicas pass through. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../base/testing/sample.ts";
 import { EMPTY_RECORD, type FieldRecord, changed, mergeRecords } from "./field-record.ts";
@@ -35,7 +35,7 @@ const triples = fc
 
 const stored = (record: FieldRecord) => JSON.stringify(recordToJson(record));
 
-test("the merge is commutative, associative and idempotent, and a record survives being stored", () => {
+test("the merge is commutative, associative and idempotent, and a record survives being stored", async () => {
   const property = fc.property(triples, ([a, b, c]) => {
     const merged = mergeRecords(a, b);
     expect(stored(merged)).toBe(stored(mergeRecords(b, a)));
@@ -44,5 +44,5 @@ test("the merge is commutative, associative and idempotent, and a record survive
     expect(mergeRecords(a, a)).toEqual(a);
     expect(recordFromJson(JSON.parse(stored(merged)))).toEqual(merged);
   });
-  fc.assert(property, { numRuns: sample(500) });
+  await fc.assert(property, { numRuns: sample(500) });
 });

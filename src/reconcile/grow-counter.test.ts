@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { utf8Encode } from "../base/bytes.ts";
 import {
   decodeCounter,
@@ -22,8 +22,8 @@ const counter = fc
   .array(fc.tuple(fc.constantFrom("a", "b", "c"), fc.integer({ min: 1, max: 9 })), { maxLength: 4 })
   .map((entries): GrowCounter => sortedMap(new Map(entries)));
 
-test("merging is commutative, associative and idempotent, down to the encoded bytes", () => {
-  fc.assert(
+test("merging is commutative, associative and idempotent, down to the encoded bytes", async () => {
+  await fc.assert(
     fc.property(counter, counter, counter, (a, b, c) => {
       const merge = (x: GrowCounter, y: GrowCounter) => mergeGrowCounters([x, y]);
       expect(encodeCounter(merge(a, b))).toEqual(encodeCounter(merge(b, a)));
@@ -50,7 +50,7 @@ test("a sale with an unknown outcome is not hidden by the next one based on an o
   expect(total(mergeGrowCounters([uncertain, next]))).toBe(2);
 });
 
-test("bytes that are not a counter throw MalformedCounterError", () => {
+test("bytes that are not a counter throw MalformedCounterError", async () => {
   const bad = [
     "",
     "[]",
@@ -63,7 +63,7 @@ test("bytes that are not a counter throw MalformedCounterError", () => {
     "[1,[[1,1]]]",
   ];
   for (const text of bad) expect(() => decodeCounter(utf8Encode(text)), text).toThrow(MalformedCounterError);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         decodeCounter(bytes);

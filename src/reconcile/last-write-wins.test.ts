@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { lastWriteWins } from "./last-write-wins.ts";
 
 interface Stamped {
@@ -12,8 +12,8 @@ const reconcile = lastWriteWins<Stamped>(
 );
 const stamped = fc.record({ at: fc.integer({ min: 0, max: 5 }), text: fc.string({ maxLength: 2 }) });
 
-test("the order and the number of siblings do not matter", () => {
-  fc.assert(
+test("the order and the number of siblings do not matter", async () => {
+  await fc.assert(
     fc.property(stamped, stamped, stamped, (a, b, c) => {
       expect(reconcile([a, b])).toEqual(reconcile([b, a]));
       expect(reconcile([reconcile([a, b]), c])).toEqual(reconcile([a, reconcile([b, c])]));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   EMPTY_OBSERVED,
   observedQuantities,
@@ -47,8 +47,8 @@ function play(history: typeof steps extends fc.Arbitrary<infer T> ? T : never): 
 
 // Paper: D28.
 describe("laws, for histories of three shoppers who also read older versions", () => {
-  test("merging is commutative, associative and idempotent in every entry", () => {
-    fc.assert(
+  test("merging is commutative, associative and idempotent in every entry", async () => {
+    await fc.assert(
       fc.property(steps, (history) => {
         const [a, b, c] = play(history) as [ObservedCart, ObservedCart, ObservedCart];
         const merge = (x: ObservedCart, y: ObservedCart) => observedRemoveCart([x, y]);
@@ -60,7 +60,7 @@ describe("laws, for histories of three shoppers who also read older versions", (
     );
   });
 
-  test("agrees with a naive model that tags every copy and keeps every removed tag", () => {
+  test("agrees with a naive model that tags every copy and keeps every removed tag", async () => {
     interface Naive {
       readonly added: ReadonlyMap<string, string>;
       readonly removed: ReadonlySet<string>;
@@ -74,7 +74,7 @@ describe("laws, for histories of three shoppers who also read older versions", (
       ),
       { maxLength: 25 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(edits, (history) => {
         const shoppers = writers(3);
         const carts = [EMPTY_OBSERVED, EMPTY_OBSERVED, EMPTY_OBSERVED];

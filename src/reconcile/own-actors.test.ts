@@ -3,7 +3,7 @@
  * covers stale reads, failed writes, deletes and several stores in one page.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import * as sets from "./observed-remove-set.ts";
 import { OwnActors } from "./own-actors.ts";
@@ -32,12 +32,12 @@ const STEPS = fc.array(
   { minLength: 10, maxLength: 40 },
 );
 
-function check<Value>(
+async function check<Value>(
   empty: Value,
   merge: (a: Value, b: Value) => Value,
   apply: (value: Value, change: Change, page: OwnActors) => Value,
   verify: (value: Value, changes: readonly Change[]) => void,
-): void {
+): Promise<void> {
   const property = fc.property(STEPS, (steps) => {
     const pages = [newPage(), newPage(), newPage()];
     const versions: { value: Value; changes: readonly Change[] }[] = [];
@@ -52,7 +52,7 @@ function check<Value>(
     const all = [...new Set(versions.flatMap(({ changes }) => changes))];
     for (const order of [versions, versions.toReversed()]) verify(order.map(({ value }) => value).reduce(merge), all);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 }
 
 const stored = (json: unknown): unknown => JSON.parse(JSON.stringify(json));

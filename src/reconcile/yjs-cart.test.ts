@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import * as Y from "yjs";
 import { sample } from "../base/testing/sample.ts";
 import { EMPTY_YJS, mergeYjsCarts, setYjsQuantities, yjsQuantities } from "./yjs-cart.ts";
@@ -15,13 +15,13 @@ function writers(count: number): Writer[] {
 const quantities = (bytes: Uint8Array) => [...(yjsQuantities(bytes) ?? [["not", "readable"]])];
 
 // Paper: D28.
-test("merging is commutative, associative and idempotent in its quantities, for histories of three shoppers", () => {
+test("merging is commutative, associative and idempotent in its quantities, for histories of three shoppers", async () => {
   const target = fc.dictionary(fc.constantFrom("emma", "faust", "walden"), fc.integer({ min: 1, max: 4 }));
   const steps = fc.array(
     fc.oneof(fc.record({ who: fc.nat(2), target }), fc.record({ who: fc.nat(2), from: fc.nat(2) })),
     { maxLength: 15 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (history) => {
       const shoppers = writers(3);
       const docs = [EMPTY_YJS, EMPTY_YJS, EMPTY_YJS];
@@ -85,8 +85,8 @@ describe("the example conflict", () => {
 });
 
 describe("bytes that are not a cart document", () => {
-  test("any bytes are either read or refused, and never cause a crash", () => {
-    fc.assert(
+  test("any bytes are either read or refused, and never cause a crash", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         yjsQuantities(bytes);
       }),

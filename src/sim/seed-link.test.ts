@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { linkOfSeed, seedOfLink } from "./seed-link.ts";
 
-test("a link contains the seed and all options that change its run", () => {
-  fc.assert(
+test("a link contains the seed and all options that change its run", async () => {
+  await fc.assert(
     fc.property(
       fc.record({
         seed: fc.integer({ min: 1, max: 999_999_999 }),

@@ -1,6 +1,6 @@
 /** Seeds all property tests, so that a failure can be reproduced on any machine. `vitest.config.ts` picks the seed. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { inject } from "vitest";
 
 declare module "vitest" {

@@ -2,7 +2,7 @@
 
 import { deepStrictEqual, ok } from "node:assert";
 import { concatBytes } from "@noble/hashes/utils.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesEqual } from "../../src/base/bytes.ts";
 import type { Prng } from "../../src/base/prng.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
@@ -31,6 +31,8 @@ import { type Target, unlessRejected } from "./fuzzer.ts";
 import { mutateBytes, mutateFields, mutateJson, mutateText, randomBytes } from "./mutations.ts";
 
 const DTLS = { local: filled(7), remote: filled(7) };
+/** Drawn ahead of time, because sampling is asynchronous and a target is not. */
+const MESSAGES = await fc.sample(message, { seed: 1, numRuns: 2_000 });
 
 export function someGrant(prng: Prng): string {
   const scopes = Array.from({ length: prng.pick([0, 1, 2, 16])! }, () => prng.hex(prng.between(1, 32)));
@@ -115,7 +117,7 @@ export const LINK_TARGETS: Readonly<Record<string, Target>> = {
   },
 
   message(prng) {
-    const [valid] = fc.sample(message, { seed: prng.uint32(), numRuns: 1 });
+    const valid = MESSAGES[prng.below(MESSAGES.length)];
     const bytes = mutateFields(prng, encodeMessage(valid!, 1), decodeMessage);
     const decoded = unlessRejected(() => decodeMessage(bytes));
     // Members forward what they have decoded, so encoding it again must not fail an assertion.

@@ -19,7 +19,7 @@ export function manualPage(text: string): string {
   for (const [i, token] of tokens.entries()) {
     if (token.type === "heading_open") token.attrSet("id", slugify(tokens[i + 1]!.content));
     for (const link of (token.children ?? []).filter(({ type }) => type === "link_open")) {
-      const href = link.attrGet("href")!;
+      const href = String(link.attrGet("href"));
       // The build has no source files, so a link to one becomes plain text.
       if (href.startsWith("../")) link.attrs = null;
       else link.attrSet("href", href.replace(DEMO_URL, "../index.html").replace(/^([\w-]+)\.md/, "$1.html"));

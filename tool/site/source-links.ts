@@ -60,7 +60,7 @@ export function sourceLinks(markdown: MarkdownRenderer): void {
     const { relativePath: page } = env as { relativePath: string };
     if (!PAGES.includes(page)) return;
     for (const link of tokens.flatMap(({ children }) => children ?? []).filter(({ type }) => type === "link_open")) {
-      const url = sourceUrl(page, link.attrGet("href") ?? "#", process.env);
+      const url = sourceUrl(page, String(link.attrGet("href") ?? "#"), process.env);
       if (url === undefined) continue;
       link.attrSet("href", url);
       // With a target, VitePress leaves the link to the browser instead of treating it as a page.

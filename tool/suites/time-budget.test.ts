@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Claim, secondsForNext } from "./time-budget.ts";
 
@@ -37,9 +37,9 @@ test("a budget that is too small for all steps goes to the first ones", () => {
   expect(allotments([claim(1, 10), claim(1, 10), claim(1, 10)], 24)).toEqual([12, 12, 0]);
 });
 
-test("no step gets less than its minimum, and the steps never get more than the budget", () => {
+test("no step gets less than its minimum, and the steps never get more than the budget", async () => {
   const anyClaim = fc.record({ share: fc.integer({ min: 1, max: 9 }), secondsMin: fc.integer({ min: 1, max: 200 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyClaim, { maxLength: 12 }), fc.nat(3_000), (claims, budget) => {
       const given = allotments(claims, budget);
       expect(given.filter((seconds, at) => seconds !== 0 && seconds < claims[at]!.secondsMin)).toEqual([]);

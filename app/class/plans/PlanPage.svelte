@@ -17,7 +17,9 @@
   }
 </script>
 
-<svelte:head><title>A plan for a class · Tabring</title></svelte:head>
+<svelte:head>
+  <title>A plan for a class · Tabring</title>
+</svelte:head>
 
 <main class="article stack">
   <p class="brand"><a href="#/">Tabring</a></p>
@@ -26,14 +28,19 @@
   </h1>
   {#if "plan" in read}
     <ol class="card snug">
-      {#each read.plan.steps as each, i (i)}<li class="breaks"><bdi>{stepTitle(each)}</bdi></li>{/each}
+      {#each read.plan.steps as each, i (i)}
+        <li class="breaks"><bdi>{stepTitle(each)}</bdi></li>
+      {/each}
     </ol>
     <div>
       <button class="primary" disabled={step !== "shown"} onclick={() => save(read.plan)}>Save in this browser</button>
     </div>
     <p role="status">
-      {#if step === "done" && saved.isUnsaved}<span class="bad">This browser has refused to store the plan.</span>
-      {:else if step === "done"}✓ Saved. Open your class, and choose it under “Your plan”.{/if}
+      {#if step === "done" && saved.isUnsaved}
+        <span class="bad">This browser has refused to store the plan.</span>
+      {:else if step === "done"}
+        ✓ Saved. Open your class, and choose it under “Your plan”.
+      {/if}
       If you teach from another address than this page’s, paste the link there, under “Open a colleague’s plan”.
     </p>
   {:else}

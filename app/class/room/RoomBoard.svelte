@@ -120,7 +120,9 @@
           </p>
         {/if}
         <ol class="news" aria-label="The latest requests" data-testid="room-news">
-          {#each board.news as { id, name, words } (id)}<li><bdi>{name}</bdi> <span>{words}</span></li>{/each}
+          {#each board.news as { id, name, words } (id)}
+            <li><bdi>{name}</bdi> <span>{words}</span></li>
+          {/each}
         </ol>
         <div class="row controls">
           <select

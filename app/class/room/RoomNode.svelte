@@ -52,10 +52,15 @@
           <strong>Cut off from the {node.side === "left" ? "right" : "left"} side.</strong>
           Your side has {node.sideSize === 1 ? "only your node" : `${node.sideSize} nodes`}.
         </p>
-      {:else if node.phase === "healed"}<p>The network has healed. Read the cart: is there a conflict?</p>
-      {:else if node.phase === "found"}<p>The conflict has been found. Read the cart and merge it.</p>
-      {:else if node.phase === "merged"}<p>The siblings are merged. Read the cart to see the result.</p>
-      {:else}<p>As you face the projector, where do you sit?</p>{/if}
+      {:else if node.phase === "healed"}
+        <p>The network has healed. Read the cart: is there a conflict?</p>
+      {:else if node.phase === "found"}
+        <p>The conflict has been found. Read the cart and merge it.</p>
+      {:else if node.phase === "merged"}
+        <p>The siblings are merged. Read the cart to see the result.</p>
+      {:else}
+        <p>As you face the projector, where do you sit?</p>
+      {/if}
     </div>
     {#if !isCut}
       <div class="pair">
@@ -69,9 +74,13 @@
   </section>
 
   <p class="card result" class:fault={!remote.isBusy && node.result?.isFailure} role="status" data-testid="room-result">
-    {#if remote.isBusy}Waiting for your node…
-    {:else if remote.hasRestarted}Your teacher has restarted the cluster with an empty cart.
-    {:else}{node.result?.words ?? "Tap a book to add it to the class’s cart, or to remove it."}{/if}
+    {#if remote.isBusy}
+      Waiting for your node…
+    {:else if remote.hasRestarted}
+      Your teacher has restarted the cluster with an empty cart.
+    {:else}
+      {node.result?.words ?? "Tap a book to add it to the class’s cart, or to remove it."}
+    {/if}
   </p>
 
   <section class="snug" aria-labelledby="room-cart" aria-busy={remote.isBusy}>
@@ -100,9 +109,13 @@
       </button>
     {:else}
       <p class="small soft breaks">
-        {#if cart[0] !== undefined}As you last saw it: V{cart[0].number} by <bdi>{cart[0].by}</bdi>.
-        {:else if node.cart === undefined}You have not read it yet.
-        {:else}It was empty when you last read it.{/if}
+        {#if cart[0] !== undefined}
+          As you last saw it: V{cart[0].number} by <bdi>{cart[0].by}</bdi>.
+        {:else if node.cart === undefined}
+          You have not read it yet.
+        {:else}
+          It was empty when you last read it.
+        {/if}
       </p>
       <div class="books">
         {#each BOOKS as book (book)}
@@ -115,9 +128,9 @@
 
   <p class="small soft breaks" data-testid="room-holds">
     Your node is {node.isOwner ? "an" : "not an"} owner of the cart. It stores
-    {node.holds.map((number) => `V${number}`).join(" and ") || "no copy"}{#if node.hintsFor.length > 0}, with a hint for
-      <bdi>{node.hintsFor.join(", ")}</bdi>{/if}. Reads and writes wait for {node.quorum}
-    {node.quorum === 1 ? "node" : "nodes"}.
+    {node.holds.map((number) => `V${number}`).join(" and ") || "no copy"}{#if node.hintsFor.length > 0}
+      , with a hint for <bdi>{node.hintsFor.join(", ")}</bdi>
+    {/if}. Reads and writes wait for {node.quorum} {node.quorum === 1 ? "node" : "nodes"}.
   </p>
 {/if}
 

@@ -8,12 +8,16 @@
   const id = $derived(desk.student?.id);
 </script>
 
-<svelte:head><title>The room is the ring · Tabring</title></svelte:head>
+<svelte:head>
+  <title>The room is the ring · Tabring</title>
+</svelte:head>
 
 <main class="stack">
   {#if store !== undefined && id !== undefined}
     <h1 class="unseen">The room is the ring</h1>
-    {#key store}{#key id}<RoomNode {store} {id} />{/key}{/key}
+    {#key store}
+      {#key id}<RoomNode {store} {id} />{/key}
+    {/key}
   {:else if desk.pupil !== undefined}
     <h1>The room is the ring</h1>
     <p class="card" role="status">Connecting to your class…</p>

@@ -33,7 +33,9 @@
       The answers for practice and class, each computed by simulating its cluster. Homework uses other numbers, which
       this table never shows.
     </p>
-    {#if assignment.discuss !== undefined}<p><strong>For discussion:</strong> {assignment.discuss}</p>{/if}
+    {#if assignment.discuss !== undefined}
+      <p><strong>For discussion:</strong> {assignment.discuss}</p>
+    {/if}
   </header>
   <Table
     label="Answers"

@@ -94,9 +94,13 @@
         </p>
       {:else if given !== undefined}
         <p class="outcome" data-testid="assignment-outcome" data-right={verdict}>
-          {#if verdict}<strong>✓ {task.by === "doing" ? "Done." : "Right."}</strong> {posed.why}
-          {:else if task.by === "doing"}<strong>✗ Not yet.</strong> {given.hint}
-          {:else}<strong>✗ Not right.</strong> {task.hint(given.answer, right)}{/if}
+          {#if verdict}
+            <strong>✓ {task.by === "doing" ? "Done." : "Right."}</strong> {posed.why}
+          {:else if task.by === "doing"}
+            <strong>✗ Not yet.</strong> {given.hint}
+          {:else}
+            <strong>✗ Not right.</strong> {task.hint(given.answer, right)}
+          {/if}
         </p>
       {/if}
     </div>

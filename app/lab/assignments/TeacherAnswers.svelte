@@ -11,7 +11,9 @@
   let { assignment, seed }: { assignment: Assignment; seed: number } = $props();
 </script>
 
-<svelte:head><title>Answers: {assignment.title} · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>Answers: {assignment.title} · Tabring Lab</title>
+</svelte:head>
 
 {#await taughtClasses() then classes}
   {#if classes.length > 0}

@@ -250,7 +250,9 @@
 {#snippet diagram()}
   <div class="diagram"><Loaded code={spaceTime()} props={{ session }} failed="The diagram could not be loaded." /></div>
 {/snippet}
-{#snippet time()}<div class="time" class:second={card}><TimeBar {session} /></div>{/snippet}
+{#snippet time()}
+  <div class="time" class:second={card}><TimeBar {session} /></div>
+{/snippet}
 {#snippet eyes()}
   <div class="row small aside views" role="group" aria-label="View of the cluster">
     {#each VIEWS as [name, word] (name)}
@@ -320,10 +322,12 @@
     {#if showsKeys}
       <section class="card" data-testid="lab-keys" aria-label="Keys">
         <dl class="keylist">
-          {#each KEYS as [key, does] (key)}<div>
+          {#each KEYS as [key, does] (key)}
+            <div>
               <dt><kbd>{key}</kbd></dt>
               <dd>{does}</dd>
-            </div>{/each}
+            </div>
+          {/each}
         </dl>
       </section>
     {/if}

@@ -83,7 +83,9 @@
   }
 </script>
 
-<svelte:head><title>{title === undefined ? "" : `${title} · `}Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>{title === undefined ? "" : `${title} · `}Tabring Lab</title>
+</svelte:head>
 <svelte:window {onkeydown} />
 
 <div
@@ -130,8 +132,11 @@
         {@render below?.()}
       </section>
       {#key anchor}
-        {#if anchor?.matches("[data-node]")}<Loaded code={menu()} props={{ session, anchor, close, more }} {failed} />
-        {:else if anchor}<Loaded code={legend()} props={{ anchor, close }} {failed} />{/if}
+        {#if anchor?.matches("[data-node]")}
+          <Loaded code={menu()} props={{ session, anchor, close, more }} {failed} />
+        {:else if anchor}
+          <Loaded code={legend()} props={{ anchor, close }} {failed} />
+        {/if}
       {/key}
       <div class="side stack">
         {@render card?.(session, big)}

@@ -35,7 +35,9 @@
       <span class="lead" aria-hidden="true">❶④</span> Place in the preference list: owners filled, fallbacks hollow.
     </li>
     {#each TAGS as [kind, words, meaning] (kind)}
-      <li><span aria-hidden="true"><NodeTag {kind} {words} /></span>{meaning}</li>
+      <li>
+        <span aria-hidden="true"><NodeTag {kind} {words} /></span>{meaning}
+      </li>
     {/each}
     {#each SIGNS as [d, stroke, width, meaning] (d)}
       <li>

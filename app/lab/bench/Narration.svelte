@@ -22,8 +22,11 @@
   <p class="bad breaks" role="alert" data-testid="lab-refusal">{session.refusal}</p>
 {:else}
   <p class="breaks narration" data-testid="lab-narration">
-    {#if latest === undefined}Each circle is a node. Press one to see what it can do.
-    {:else}{words} <span class="soft small numbers">({momentWords(latest.at)})</span>{/if}
+    {#if latest === undefined}
+      Each circle is a node. Press one to see what it can do.
+    {:else}
+      {words} <span class="soft small numbers">({momentWords(latest.at)})</span>
+    {/if}
   </p>
 {/if}
 <p class="unseen" role="status">{said}</p>

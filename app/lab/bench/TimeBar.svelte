@@ -72,16 +72,18 @@
   </label>
   {#if isLive}
     <p class="small soft" data-testid="lab-behind" data-present={isPresent}>
-      {#if isPresent}This is the present. Real tabs cannot be stopped or taken back in time, but you can pause and
-        replay this recording of them.
-      {:else}{spanWords(Math.max(0, scene.endsAt - scene.now))}
-        behind the present. The tabs continue, and what you do happens now.{/if}
+      {#if isPresent}
+        This is the present. Real tabs cannot be stopped or taken back in time, but you can pause and replay this
+        recording of them.
+      {:else}
+        {spanWords(Math.max(0, scene.endsAt - scene.now))} behind the present. The tabs continue, and what you do
+        happens now.
+      {/if}
     </p>
   {:else if scene.upcoming > 0}
     <p class="small" role="status">
-      This is the past: {scene.upcoming}
-      {scene.upcoming === 1 ? "action follows" : "actions follow"}. If you do something here, a new history starts and
-      they are discarded.
+      This is the past: {scene.upcoming} {scene.upcoming === 1 ? "action follows" : "actions follow"}. If you do
+      something here, a new history starts and they are discarded.
     </p>
   {/if}
 </div>

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../src/base/testing/sample.ts";
 import { optionsWith, nodesNamed } from "../lessons/lesson.ts";
@@ -48,9 +48,9 @@ describe("groups", () => {
     expect(world.cuts).toEqual([{ from: world.nodes[0]!.id, to: world.nodes[1]!.id }]);
   });
 
-  test("after any moves, the cuts are exactly those between the groups of a naive model", () => {
+  test("after any moves, the cuts are exactly those between the groups of a naive model", async () => {
     const step = fc.record({ node: fc.nat(4), to: fc.oneof(fc.constant("alone" as const), fc.nat(2)) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
         const world = worldOf(5);
         for (const { node, to } of steps) {

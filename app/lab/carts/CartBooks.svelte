@@ -18,7 +18,9 @@
       {@const words = quantitiesWords(new Map([[id, copies]]))}
       {#if others.some((other) => other.get(id) !== copies)}<mark>{words}</mark>{:else}<span>{words}</span>{/if}
     {/if}
-  {:else}nothing{/each}
+  {:else}
+    nothing
+  {/each}
 </p>
 
 <style>

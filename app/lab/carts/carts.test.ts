@@ -1,6 +1,6 @@
 /** Plays the story of the conflict with real nodes, and compares the merges with a naive model. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { OperationId } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { VALUE_LENGTH_MAX } from "../model/worlds/actions.ts";
@@ -108,10 +108,10 @@ describe("the cart in hand", () => {
   });
 });
 
-test("the union and the observed-remove set hold what a naive model of every copy predicts", () => {
+test("the union and the observed-remove set hold what a naive model of every copy predicts", async () => {
   const books = BOOKS.map(({ id }) => id);
   const edit = fc.record({ book: fc.constantFrom(...books), adds: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(edit, { maxLength: 4 }),
       fc.array(fc.array(edit, { maxLength: 4 }), { minLength: 1, maxLength: 3 }),

@@ -18,7 +18,9 @@
   const appendix = $derived(linksIn(lessons.map(({ id }) => id).filter((id) => unitOf("lesson", id) === undefined)));
 </script>
 
-<svelte:head><title>A course in distributed systems · Tabring</title></svelte:head>
+<svelte:head>
+  <title>A course in distributed systems · Tabring</title>
+</svelte:head>
 
 <main class="stack article" {@attach () => scrollTo(0, 0)}>
   <header class="stack">

@@ -40,7 +40,9 @@
   const linkTo = ({ id }: Unit): string => fragmentOfPlace({ page: "unit", id });
 </script>
 
-<svelte:head><title>{unit.title} · Tabring</title></svelte:head>
+<svelte:head>
+  <title>{unit.title} · Tabring</title>
+</svelte:head>
 
 <main class="stack article" data-testid="unit" {@attach () => scrollTo(0, 0)}>
   <header class="stack">

@@ -102,9 +102,11 @@
             <li class="breaks">
               <span class="soft numbers">{momentWords(step.at)}</span>
               {words}
-              {#if step.is === "asked" && step.request.written}<code>
+              {#if step.is === "asked" && step.request.written}
+                <code>
                   {step.request.written.value ?? "(a delete)"}
-                </code>{/if}
+                </code>
+              {/if}
             </li>
           {/if}
         {/each}

@@ -30,7 +30,9 @@
   }
 </script>
 
-<svelte:head><title>{title} · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>{title} · Tabring Lab</title>
+</svelte:head>
 
 <main class="stack" {@attach () => scrollTo(0, 0)}>
   <header class="tight">
@@ -67,7 +69,8 @@
             fragmentOfPlace(place),
             outcome === "undecided" ? "error" : outcome,
             outcome === "failed" ? replay : undefined,
-          )}
+          )
+        }
       />
     {/await}
     {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}
@@ -81,9 +84,7 @@
       <a class="alone" href={fragmentOfPlace({ ...place, seed: (seed % SEED_MAX) + 1 })}>Try another number</a>
     </p>
   {:else}
-    <p class="card heed" role="alert">
-      There is no exercise “{id}”. Choose one from a unit of the course.
-    </p>
+    <p class="card heed" role="alert">There is no exercise “{id}”. Choose one from a unit of the course.</p>
   {/if}
 </main>
 

@@ -4,5 +4,7 @@
 </script>
 
 <p>
-  {#each text.split("`") as part, i (i)}{#if i % 2 === 0}{part}{:else}<code>{part}</code>{/if}{/each}
+  {#each text.split("`") as part, i (i)}
+    {#if i % 2 === 0}{part}{:else}<code>{part}</code>{/if}
+  {/each}
 </p>

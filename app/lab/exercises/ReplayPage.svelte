@@ -32,7 +32,9 @@
   }
 </script>
 
-<svelte:head><title>{title} · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>{title} · Tabring Lab</title>
+</svelte:head>
 <svelte:window onhashchange={() => (big = isBig(location.hash))} />
 
 <main class:big>

@@ -21,7 +21,10 @@
     {#each [yours, reference] as value, i (i)}
       <td class="numbers">
         {Number(value.toFixed(unit === "" ? 1 : 0))}{unit}
-        <span class="bar" class:reference={i === 1} style:width="{(100 * value) / (Math.max(yours, reference) || 1)}%"
+        <span
+          class="bar"
+          class:reference={i === 1}
+          style:width="{(100 * value) / (Math.max(yours, reference) || 1)}%"
         ></span>
       </td>
     {/each}
@@ -43,7 +46,11 @@
       {@const { yours, reference } = costs}
       <table data-testid="exercise-costs">
         <thead>
-          <tr><th scope="col">Without faults</th><th scope="col">Yours</th><th scope="col">Reference</th></tr>
+          <tr>
+            <th scope="col">Without faults</th>
+            <th scope="col">Yours</th>
+            <th scope="col">Reference</th>
+          </tr>
         </thead>
         <tbody>
           {@render compared("Messages per request", yours.messagesPerRequest, reference.messagesPerRequest, "")}

@@ -42,8 +42,11 @@
           <h3>{i + 1}. {taskTitle(task)}</h3>
           {#if mark?.question}<p class="small soft">{mark.question}</p>{/if}
           <p>
-            {#if mark?.points === 1}<strong>✓ 1 point.</strong>
-            {:else if mark?.points === 0}<strong class="bad">✗ 0 points.</strong>{/if}
+            {#if mark?.points === 1}
+              <strong>✓ 1 point.</strong>
+            {:else if mark?.points === 0}
+              <strong class="bad">✗ 0 points.</strong>
+            {/if}
             {answer === undefined ? "No answer." : (mark?.summary ?? "Waiting to be marked…")}
           </p>
           {#if answer !== undefined && "source" in answer}

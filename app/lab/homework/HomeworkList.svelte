@@ -75,8 +75,11 @@
     </div>
     <div class="row">
       <button class="primary">Create the link</button>
-      {#if isRefused && tasks.length === 0}<span class="bad" role="alert">Choose at least one task.</span>
-      {:else}<span class="soft">{count(tasks.length, "task")} chosen. Each is worth one point.</span>{/if}
+      {#if isRefused && tasks.length === 0}
+        <span class="bad" role="alert">Choose at least one task.</span>
+      {:else}
+        <span class="soft">{count(tasks.length, "task")} chosen. Each is worth one point.</span>
+      {/if}
     </div>
   </form>
   <p class="small soft">To mark homework that was created in another browser, open its marking link in this one.</p>

@@ -95,10 +95,14 @@
       <div>
         <h2 id="results">Results</h2>
         <p class="soft" role="status" data-testid="homework-progress">
-          {#if !book.isLoaded}Opening the hand-ins…
-          {:else if rows.length === 0}No hand-ins yet.
-          {:else if waiting.length > 0}Marking {markable - waiting.length + 1} of {markable}…
-          {:else}{marked} of {count(students.length, "student")} marked, {noted} with notes.
+          {#if !book.isLoaded}
+            Opening the hand-ins…
+          {:else if rows.length === 0}
+            No hand-ins yet.
+          {:else if waiting.length > 0}
+            Marking {markable - waiting.length + 1} of {markable}…
+          {:else}
+            {marked} of {count(students.length, "student")} marked, {noted} with notes.
             {#if apart.length > 0}{count(apart.length, "other row is", "other rows are")} listed below.{/if}
           {/if}
         </p>
@@ -115,10 +119,13 @@
         </div>
       {/if}
     </div>
-    {#if waiting.length > 0}<progress aria-label="Marking" max={markable} value={markable - waiting.length}
-      ></progress>{/if}
+    {#if waiting.length > 0}
+      <progress aria-label="Marking" max={markable} value={markable - waiting.length}></progress>
+    {/if}
     <ol class="row small" aria-label="Tasks">
-      {#each homework.tasks as task, i (task)}<li><strong>{i + 1}</strong> {taskTitle(task)}</li>{/each}
+      {#each homework.tasks as task, i (task)}
+        <li><strong>{i + 1}</strong> {taskTitle(task)}</li>
+      {/each}
     </ol>
     {#if students.length > 0}<ResultsTable {book} rows={students} label="Students" id="homework-results" />{/if}
   </section>

@@ -19,7 +19,9 @@
   }: Props = $props();
 </script>
 
-<svelte:head><title>{title} · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>{title} · Tabring Lab</title>
+</svelte:head>
 
 <main class="stack {width}" {@attach () => scrollTo(0, 0)}>
   <header class="tight breaks">

@@ -33,18 +33,25 @@
       {#each rows as { entry, name, number, handIn, points, total, notes, atMs, isMissing } (entry.id)}
         <tr class:heed={notes.length > 0}>
           <th scope="row">
-            {#if isMissing}<bdi class="missing breaks">{name || number}</bdi>{:else}
+            {#if isMissing}
+              <bdi class="missing breaks">{name || number}</bdi>
+            {:else}
               <button class="plain breaks" aria-haspopup="dialog" onclick={() => (openId = entry.id)}>
                 <bdi>{name.trim() || entry.from}</bdi>
-              </button>{/if}
+              </button>
+            {/if}
           </th>
           <td class="number breaks">{number}</td>
           <td class="points"><strong>{total === undefined ? "" : `${total}/${tasks.length}`}</strong></td>
           {#each tasks as task, i (task)}
             <td class="points">
-              {#if isMissing || handIn?.answers.has(task) === false}<span role="img" aria-label="no answer">–</span>
-              {:else if points[i] === 1}<span class="right" role="img" aria-label="right">✓</span>
-              {:else if points[i] === 0}<span class="bad" role="img" aria-label="wrong">✗</span>{/if}
+              {#if isMissing || handIn?.answers.has(task) === false}
+                <span role="img" aria-label="no answer">–</span>
+              {:else if points[i] === 1}
+                <span class="right" role="img" aria-label="right">✓</span>
+              {:else if points[i] === 0}
+                <span class="bad" role="img" aria-label="wrong">✗</span>
+              {/if}
             </td>
           {/each}
           <td class="time small">{timeWords(atMs)}</td>

@@ -60,10 +60,15 @@
   <TaskInput {session} {posed} bind:chosen={() => chosen, choose} />
   {#if isUnsaved()}<UnsavedWarning />{/if}
   <p class="small" class:soft={!isComplete} role="status" data-testid="homework-saved">
-    {#if draft?.isSolved}<strong>✓ Solved.</strong> The run that reached the goal is in your hand-in.
-    {:else if posed.task.by === "doing"}Your run goes into your hand-in as you work.
-    {:else if isComplete}Your answer is in your hand-in. You can still change it.
-    {:else}Your lecturer marks this answer after you hand in.{/if}
+    {#if draft?.isSolved}
+      <strong>✓ Solved.</strong> The run that reached the goal is in your hand-in.
+    {:else if posed.task.by === "doing"}
+      Your run goes into your hand-in as you work.
+    {:else if isComplete}
+      Your answer is in your hand-in. You can still change it.
+    {:else}
+      Your lecturer marks this answer after you hand in.
+    {/if}
   </p>
   <div class="row next"><TaskSteps {homework} {task} quiet={!isComplete} /></div>
 </section>

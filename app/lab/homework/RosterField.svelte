@@ -33,8 +33,11 @@
     <input hidden type="file" data-testid="homework-roster" bind:this={input} onchange={choose} />
     <button onclick={() => input.click()}>Choose a roster</button>
     <span class="soft" role="status">
-      {#if roster === undefined}With a CSV file of your students, those who send nothing get a row too.
-      {:else}The roster has {count(roster.students.length, "student")}.{/if}
+      {#if roster === undefined}
+        With a CSV file of your students, those who send nothing get a row too.
+      {:else}
+        The roster has {count(roster.students.length, "student")}.
+      {/if}
     </span>
     {#if roster !== undefined}
       <button class="plain" onclick={() => saveRoster(homework, undefined)}>Forget the roster</button>

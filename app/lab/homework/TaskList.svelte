@@ -40,7 +40,9 @@
 
 <Page title={labelOf(homework)} kicker="Homework" width="narrow">
   <div class="row breaks">
-    <p><strong><bdi>{student.name}</bdi></strong>, student number {student.number}</p>
+    <p>
+      <strong><bdi>{student.name}</bdi></strong>, student number {student.number}
+    </p>
     <button class="plain" onclick={leave}>Change</button>
   </div>
   {#if isUnsaved()}<UnsavedWarning />{/if}
@@ -59,8 +61,8 @@
   <section class="card stack" aria-labelledby="hand-in">
     <h2 id="hand-in">Hand in</h2>
     <p>
-      Your hand-in has answers to <strong>{drafts.length} of {homework.tasks.length}</strong> tasks. This page sends nothing:
-      download the file or copy its text, and send it the way your lecturer has asked.
+      Your hand-in has answers to <strong>{drafts.length} of {homework.tasks.length}</strong> tasks. This page sends
+      nothing: download the file or copy its text, and send it the way your lecturer has asked.
     </p>
     <div class="row">
       <button class:primary={drafts.length > 0} onclick={download}>Download the hand-in</button>

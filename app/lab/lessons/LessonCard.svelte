@@ -164,7 +164,8 @@
 >
   <div class="tight" class:known={step !== "intro" && round !== undefined}>
     <h2 id="lesson-title" tabindex="-1">{lesson.title}</h2>
-    {#if step === "intro"}<p>{unbroken(lesson.idea)}</p>
+    {#if step === "intro"}
+      <p>{unbroken(lesson.idea)}</p>
     {:else if round !== undefined && lesson.rounds.length > 1}
       <p class="small soft">Question {index + 1} of {lesson.rounds.length}</p>
     {/if}
@@ -173,7 +174,9 @@
   <div class="snug" class:unseen={asks || step === "intro"} aria-live="polite">
     {#if round === undefined}
       <p class="takeaway" data-testid="lesson-takeaway">{unbroken(lesson.takeaway)}</p>
-      {#if lesson.discuss !== undefined}<p><strong>Think about it:</strong> {lesson.discuss}</p>{/if}
+      {#if lesson.discuss !== undefined}
+        <p><strong>Think about it:</strong> {lesson.discuss}</p>
+      {/if}
       <details class="small">
         <summary>Simplifications and sources</summary>
         <p class="soft">{lesson.simplified}</p>
@@ -182,7 +185,9 @@
       <p><button class="plain" onclick={again}>Repeat this lesson</button></p>
     {:else if step === "do"}
       <p class:soft={session.stoppedAt !== undefined}>{round.action}</p>
-      {#if session.stoppedAt !== undefined}<p data-testid="lesson-stop"><strong>{session.stoppedAt}</strong></p>{/if}
+      {#if session.stoppedAt !== undefined}
+        <p data-testid="lesson-stop"><strong>{session.stoppedAt}</strong></p>
+      {/if}
     {:else if step === "compare" && observed !== undefined}
       <Verdict {round} {observed} first={predictions.first[index] ?? ""} last={predictions.last[index] ?? ""} />
     {/if}

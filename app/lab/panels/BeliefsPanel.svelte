@@ -25,15 +25,18 @@
 </script>
 
 <p data-testid="lab-views" data-views={digests.length}>
-  {#if digests.length === 1}All {count(believers.length, "node")} that are running see the same ring.
-  {:else}They see {count(digests.length, "different ring")}: the news is still spreading.{/if}
+  {#if digests.length === 1}
+    All {count(believers.length, "node")} that are running see the same ring.
+  {:else}
+    They see {count(digests.length, "different ring")}: the news is still spreading.
+  {/if}
 </p>
 {#if spread !== undefined}
   <p class="small" data-testid="lab-spread" data-rounds={spread.rounds} data-nodes={spread.heard.length}>
     The latest news began at {session.labelOf(spread.from)}, {momentWords(spread.beganAt)} into the run. It
     {digests.length === 1 ? "went" : "has gone so far"} to {count(spread.heard.length, "node")} in
-    {spanWords(spread.endedAt - spread.beganAt)}:
-    {count(spread.rounds, "round")} of gossip, {count(spread.messages, "message")}.
+    {spanWords(spread.endedAt - spread.beganAt)}: {count(spread.rounds, "round")} of gossip,
+    {count(spread.messages, "message")}.
   </p>
 {/if}
 <p class="small soft">
@@ -53,15 +56,19 @@
       {#each scene.nodes as other (other.id)}
         {@const peer = view.peers.find((each) => each.node === other.id)}
         <td class={peer?.reachability ?? "none"}>
-          {#if other.id === node.id}<span class="soft" title="itself">·</span>
-          {:else if peer === undefined}<span class="unseen">has never heard of it</span>
-          {:else}<span
+          {#if other.id === node.id}
+            <span class="soft" title="itself">·</span>
+          {:else if peer === undefined}
+            <span class="unseen">has never heard of it</span>
+          {:else}
+            <span
               title="{nodeLabel(node.name)} {WORDS[peer.reachability]}"
               aria-label={WORDS[peer.reachability]}
               role="img"
             >
               {MARKS[peer.reachability]}
-            </span>{/if}
+            </span>
+          {/if}
         </td>
       {/each}
     </tr>

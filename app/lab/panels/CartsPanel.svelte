@@ -141,8 +141,9 @@
     {:else}
       {nodeLabel(readerAt)} found {foundWords} of <code>{session.key}</code>{ending}
     {/if}
-    {#if strangers > 0}{count(strangers, "of them is", "of them are")} no cart, and
-      {strangers === 1 ? "is" : "are"} left out.{/if}
+    {#if strangers > 0}
+      {count(strangers, "of them is", "of them are")} no cart, and {strangers === 1 ? "is" : "are"} left out.
+    {/if}
   </p>
 
   {#if read.length > 0}

@@ -22,13 +22,16 @@
 </script>
 
 <p data-testid="lab-hints" data-count={total}>
-  {#if total === 0}No node keeps a hint, a write for a node that was away.{:else}{count(total, "hint")}
-    {total === 1 ? "is" : "are"} kept: writes for nodes that were away.{/if}
+  {#if total === 0}
+    No node keeps a hint, a write for a node that was away.
+  {:else}
+    {count(total, "hint")} {total === 1 ? "is" : "are"} kept: writes for nodes that were away.
+  {/if}
 </p>
 {#if total !== owed.length}
   <p class="small soft">
-    According to the trace, {count(owed.length, "hint")}
-    {owed.length === 1 ? "is" : "are"} on the disks; the number above leaves out nodes that are not running.
+    According to the trace, {count(owed.length, "hint")} {owed.length === 1 ? "is" : "are"} on the disks; the number
+    above leaves out nodes that are not running.
   </p>
 {/if}
 {#each new Set(shown.map(({ keeper }) => keeper)) as keeper (keeper)}

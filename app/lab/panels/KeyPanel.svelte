@@ -52,7 +52,8 @@
 <form class="stack" onsubmit={put}>
   <div class="fields">
     <label>
-      Key <input
+      Key
+      <input
         type="text"
         bind:value={session.key}
         maxlength={session.traced ? undefined : 100}
@@ -60,9 +61,8 @@
         data-testid="lab-key"
       />
     </label>
-    {#if session.traced === undefined && !isShops}<label>
-        Value <input type="text" bind:value maxlength="200" data-testid="lab-value" />
-      </label>
+    {#if session.traced === undefined && !isShops}
+      <label>Value <input type="text" bind:value maxlength="200" data-testid="lab-value" /></label>
       <label>
         The writer has seen (context)
         <select bind:value={context} data-testid="lab-context">
@@ -70,14 +70,17 @@
           <option value="own">what it last wrote here</option>
           <option value="none">nothing: a blind write</option>
         </select>
-      </label>{/if}
-    {#if session.traced === undefined}<label>
+      </label>
+    {/if}
+    {#if session.traced === undefined}
+      <label>
         Answers to wait for
         <select bind:value={quorum} data-testid="lab-quorum">
           <option value={0}>as usual: R {parameters.r}, W {parameters.w}</option>
           {#each Array.from({ length: parameters.n }, (_, i) => i + 1) as n (n)}<option value={n}>{n}</option>{/each}
         </select>
-      </label>{/if}
+      </label>
+    {/if}
   </div>
   {#if scene.world.abilities.has("put")}
     <div class="row">
@@ -90,9 +93,9 @@
       {#if !isShops}<button type="button" class="danger" data-testid="lab-delete" onclick={remove}>Delete</button>{/if}
     </div>
     {#if isShops}<p class="small soft">This key is the shop’s. To write text, use a key such as notes/1.</p>{/if}
-  {:else if session.traced === undefined}<p class="small soft">
-      Only the callers of this simulator run read and write here.
-    </p>{/if}
+  {:else if session.traced === undefined}
+    <p class="small soft">Only the callers of this simulator run read and write here.</p>
+  {/if}
 </form>
 
 {#if list === undefined}
@@ -112,9 +115,13 @@
         <td>{row.place || "–"} <span class="small soft">{row.role}</span></td>
         <td><NodeName name={session.nameOf(row.node)} mark={session.markOf(row.node)} /></td>
         <td>
-          {#if row.damaged}<span class="bad">damaged</span>
-          {:else if row.record === undefined}<span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
-          {:else}{count(row.record.siblings.length, "version")}{/if}
+          {#if row.damaged}
+            <span class="bad">damaged</span>
+          {:else if row.record === undefined}
+            <span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
+          {:else}
+            {count(row.record.siblings.length, "version")}
+          {/if}
           {#each row.record?.siblings ?? [] as sibling (sibling.operation)}
             {@const titles = session.live?.titlesIn(textOf(sibling.value) ?? "")}
             {#if titles}<br /><cite class="small">{titles.join(", ") || "An empty cart"}</cite>{/if}

@@ -34,10 +34,12 @@
   const to = $derived(receivers.find((name) => name === chosenTo) ?? receivers[0]);
   /** The messages that have not arrived yet. */
   const waiting = $derived(
-    (void scene.number,
-    (session.live?.recording.tabs ?? []).flatMap(({ name, faults }) =>
-      (faults.at(-1)?.what.toCatch ?? []).map((each) => `${nodeLabel(name)} ${catchWords(each, session.labelOf)}`),
-    )),
+    (
+      void scene.number,
+      (session.live?.recording.tabs ?? []).flatMap(({ name, faults }) =>
+        (faults.at(-1)?.what.toCatch ?? []).map((each) => `${nodeLabel(name)} ${catchWords(each, session.labelOf)}`),
+      )
+    ),
   );
   function catchNext(how: Catch): void {
     if (from !== undefined && to !== undefined)
@@ -105,9 +107,9 @@
           : `, arrives at ${momentWords(picked.arrivesAt)}`
         : `, ended at ${momentWords(picked.endedAt)}`}{picked.role === undefined
         ? ""
-        : `; ${ROLE_WORDS[picked.role]}`}{#if bytesOf(picked.id) !== undefined}<span class="numbers">
-          , {count(bytesOf(picked.id) ?? 0, "byte")}
-        </span>{/if}
+        : `; ${ROLE_WORDS[picked.role]}`}{#if bytesOf(picked.id) !== undefined}
+        <span class="numbers">, {count(bytesOf(picked.id) ?? 0, "byte")}</span>
+      {/if}
     </p>
     <div class="row">
       {#if can.has("drop")}

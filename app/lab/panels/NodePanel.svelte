@@ -59,7 +59,8 @@
 {:else}
   {@const { name } = node}
   <p data-testid="lab-node-state" data-state={node.state}>
-    <strong>{nodeLabel(name)}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity {node.capacity}{node.isLight
+    <strong>{nodeLabel(name)}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity
+    {node.capacity}{node.isLight
       ? ", a light client"
       : node.isServer
         ? `, the server: it introduces nodes and keeps ${node.capacity > 0 ? "a copy of all" : "no"} data`
@@ -85,16 +86,23 @@
       get no answers. You can open more tabs at the top of this page.
     </p>
   {/if}
-  {#if session.traced === undefined}<div class="stack" data-testid="lab-faults">
+  {#if session.traced === undefined}
+    <div class="stack" data-testid="lab-faults">
       <fieldset class="row">
         <legend>Process</legend>
         {#if isUp(node)}
           {@render action("Crash", { do: "crash", node: name })}
           {@render action("Close the tab", { do: "close", node: name }, { enabled: true })}
-          {#if node.state === "frozen"}{@render action("Unfreeze", { do: "thaw", node: name })}
-          {:else}{@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}{/if}
-          {#if node.hidden}{@render action("To the foreground", { do: "unhide", node: name })}
-          {:else}{@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}{/if}
+          {#if node.state === "frozen"}
+            {@render action("Unfreeze", { do: "thaw", node: name })}
+          {:else}
+            {@render action("Freeze", { do: "freeze", node: name, forMs: HOUR })}
+          {/if}
+          {#if node.hidden}
+            {@render action("To the foreground", { do: "unhide", node: name })}
+          {:else}
+            {@render action("To the background", { do: "hide", node: name, throttleMs: 1_000 })}
+          {/if}
         {:else if node.state === "down"}
           {@render action("Start again", { do: "restart", node: name }, { look: "primary", enabled: true })}
         {/if}
@@ -150,7 +158,8 @@
         {/if}
         <button data-act="join-light" disabled={!can.has("join")} onclick={() => join(true)}>Add a light client</button>
       </fieldset>
-    </div>{/if}
+    </div>
+  {/if}
 {/if}
 
 <style>

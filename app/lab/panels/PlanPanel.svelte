@@ -100,9 +100,12 @@
           {Math.round(moves.spanMs / 1_000)} seconds.
         {/if}
       {/if}
-      {#if plan.moves.length === 0}Nothing has to be copied.
-      {:else}{count(plan.moves.length, "copy", "copies")} of partitions would have to be made, of {session.options
-          .parameters.partitions * session.options.parameters.n} in total.{/if}
+      {#if plan.moves.length === 0}
+        Nothing has to be copied.
+      {:else}
+        {count(plan.moves.length, "copy", "copies")} of partitions would have to be made, of
+        {session.options.parameters.partitions * session.options.parameters.n} in total.
+      {/if}
     </p>
     <Table
       label="Partitions before and after"

@@ -70,7 +70,8 @@
   </label>
   <p data-testid="lab-outcome" data-outcome={story.outcome ?? "pending"}>
     <strong>{story.operation} {story.key}</strong>
-    {#if story.answeredAt === undefined}is under way.
+    {#if story.answeredAt === undefined}
+      is under way.
     {:else if story.outcome === "ok"}
       {@const { report } = story}
       {@const why =
@@ -78,11 +79,18 @@
       was answered after {spanWords(story.answeredAt - story.askedAt)}{why}.
       {#if story.operation === "get"}
         It found
-        {#if story.values.length === 0}nothing.{:else}{#each story.values as value, i (i)}<span class="value">
+        {#if story.values.length === 0}
+          nothing.
+        {:else}
+          {#each story.values as value, i (i)}
+            <span class="value">
               {value ?? "a delete"}
-            </span>{/each}{/if}
+            </span>
+          {/each}
+        {/if}
       {/if}
-    {:else}failed ({story.outcome}) after {spanWords(story.answeredAt - story.askedAt)}.
+    {:else}
+      failed ({story.outcome}) after {spanWords(story.answeredAt - story.askedAt)}.
       {#if story.operation === "put"}It may have taken effect at some nodes.{/if}
     {/if}
   </p>
@@ -111,8 +119,10 @@
     {/each}
   </ol>
   <p class="small soft">
-    Thin: the message is on its way. Thick: the node is working. {#if story.quorumAt !== undefined}The vertical line:
-      enough nodes had answered, {spanWords(story.quorumAt - story.askedAt)} after the request.{/if}
+    Thin: the message is on its way. Thick: the node is working.
+    {#if story.quorumAt !== undefined}
+      The vertical line: enough nodes had answered, {spanWords(story.quorumAt - story.askedAt)} after the request.
+    {/if}
   </p>
   {#if story.hints.length > 0}
     <ul class="small" data-testid="lab-story-hints">

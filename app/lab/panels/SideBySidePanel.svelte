@@ -102,7 +102,11 @@
         {halves.length === 1 ? "The whole network" : `The side of ${listed(half.map(({ name }) => nodeLabel(name)))}`}
       </caption>
       <thead>
-        <tr><th scope="col">At {nodeLabel(node)}</th><th scope="col">Bucket</th><th scope="col">Table</th></tr>
+        <tr>
+          <th scope="col">At {nodeLabel(node)}</th>
+          <th scope="col">Bucket</th>
+          <th scope="col">Table</th>
+        </tr>
       </thead>
       <tbody>
         {#each ["Read", "Write"] as word (word)}

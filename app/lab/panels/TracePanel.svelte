@@ -59,8 +59,11 @@
   {#each lines as record (record.number)}
     <li>
       <span class="numbers soft">{momentWords(record.at)}</span>
-      {#if record.node === undefined}<strong>world</strong>
-      {:else}<NodeName name={session.nameOf(record.node)} mark={session.markOf(record.node)} />{/if}
+      {#if record.node === undefined}
+        <strong>world</strong>
+      {:else}
+        <NodeName name={session.nameOf(record.node)} mark={session.markOf(record.node)} />
+      {/if}
       <span class="breaks">{wordsOf(record)}</span>
     </li>
   {:else}

@@ -91,9 +91,9 @@
           <rect width={WIDTH - 16} height={HEIGHT - 24} rx="8" class="box" />
           <text x="12" y="24" class="value">{@render marked(version, valueOf, 18)}</text>
           <text x="12" y="44">{clockWords(version.dots)}</text>
-          {#if version.clock !== undefined}<text x="12" y="59" class="clock">
-              [{@render marked(version, clockOf, 26)}]
-            </text>{/if}
+          {#if version.clock !== undefined}
+            <text x="12" y="59" class="clock">[{@render marked(version, clockOf, 26)}]</text>
+          {/if}
         </g>
       {/each}
     </svg>

@@ -99,7 +99,8 @@
           checked={filter.eitherWay}
           onchange={(event) => change({ eitherWay: event.currentTarget.checked })}
           data-testid="lab-wire-either"
-        /> or the other way round
+        />
+        or the other way round
       </label>
     </div>
   </details>
@@ -152,11 +153,11 @@
             <span class="soft small">
               {FAMILIES[family].word}{topic}, {momentWords(flight.sentAt)}{flight.key === undefined
                 ? ""
-                : `, ${flight.key}`}{flight.fate === "under-way"
-                ? ""
-                : `, ${FATE_WORDS[flight.fate]}`}{#if size !== undefined}<span class="numbers" data-size={size}>
-                  , {count(size, "byte")}
-                </span>{/if}
+                : `, ${flight.key}`}{flight.fate === "under-way" ? "" : `, ${FATE_WORDS[flight.fate]}`}{#if
+                size !== undefined
+              }
+                <span class="numbers" data-size={size}>, {count(size, "byte")}</span>
+              {/if}
             </span>
           </button>
         </li>

@@ -69,15 +69,18 @@
   }
 </script>
 
-{#if scene.world.kind !== "tabs"}<section class="stack">
+{#if scene.world.kind !== "tabs"}
+  <section class="stack">
     <h2 class="minor">This run</h2>
     <div class="row">
       <button data-testid="lab-share" onclick={share}>Copy a link to this moment</button>
       <span role="status" class="small soft">{copied}</span>
     </div>
-  </section>{/if}
+  </section>
+{/if}
 
-{#if scene.world.abilities.has("cut")}<section class="stack">
+{#if scene.world.abilities.has("cut")}
+  <section class="stack">
     <h2 class="minor">Cut the network in two</h2>
     <p class="small soft">Choose one side. All other nodes are on the other.</p>
     <div class="row" role="group" aria-label="One side">
@@ -131,7 +134,8 @@
         />
       </label>
     {/if}
-  </section>{/if}
+  </section>
+{/if}
 
 {#if scene.world.abilities.has("server")}
   {@const isDown = scene.world.serverDown === true}
@@ -180,8 +184,11 @@
       </button>
       <button data-testid="lab-load-stop" disabled={load === undefined} onclick={() => ask(0)}>Stop</button>
       <span class="small soft numbers" data-testid="lab-load" data-asked={load?.asked ?? 0}>
-        {#if load === undefined}No load is running.
-        {:else}{load.act.perSecond} a second: {load.asked} asked, {load.answered} answered, {load.failed} failed.{/if}
+        {#if load === undefined}
+          No load is running.
+        {:else}
+          {load.act.perSecond} a second: {load.asked} asked, {load.answered} answered, {load.failed} failed.
+        {/if}
       </span>
     </div>
   </section>
@@ -202,7 +209,8 @@
     Real tabs have no seed. They cannot be started again from the beginning, taken back in time or copied as a link. A
     simulated cluster can.
   </p>
-{:else}<form class="stack" onsubmit={begin}>
+{:else}
+  <form class="stack" onsubmit={begin}>
     <h2 class="minor">A new cluster</h2>
     <div class="fields">
       <label>Nodes <input type="number" min="1" max="128" bind:value={size} data-testid="lab-size" /></label>
@@ -233,7 +241,8 @@
       The same seed and the same actions give the same run, message for message. The new cluster replaces the present
       one. Copy its link first if you want to keep it.
     </p>
-  </form>{/if}
+  </form>
+{/if}
 
 <style>
   .chip {

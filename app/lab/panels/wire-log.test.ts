@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Key, NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import type { Fate, Flight } from "../model/worlds/world.ts";
@@ -60,8 +60,8 @@ const EVERYTHING: WireFilter = { ...OPEN_FILTER, families: new Set(Object.keys(F
 const idsOf = (flights: readonly Flight[], filter: WireFilter, quietToo = true): number[] =>
   wireLog(flights, filter, quietToo, Infinity).listed.map(({ flight }) => flight.id);
 
-test("combined filters show exactly the messages that each of them shows alone, and count them all", () => {
-  fc.assert(
+test("combined filters show exactly the messages that each of them shows alone, and count them all", async () => {
+  await fc.assert(
     fc.property(arbFlights, arbFilter, fc.boolean(), fc.nat(50), (flights, filter, quietToo, most) => {
       const { families, from, to, eitherWay, key, fate } = filter;
       const alone = [
@@ -80,8 +80,8 @@ test("combined filters show exactly the messages that each of them shows alone, 
   );
 });
 
-test("the latest message comes first, also among those of the same moment", () => {
-  fc.assert(
+test("the latest message comes first, also among those of the same moment", async () => {
+  await fc.assert(
     fc.property(arbFlights, (flights) => {
       const { listed } = wireLog(flights, EVERYTHING, true, Infinity);
       expect(listed).toHaveLength(flights.length);
@@ -93,8 +93,8 @@ test("the latest message comes first, also among those of the same moment", () =
   );
 });
 
-test("each filter alone shows exactly what it asks for", () => {
-  fc.assert(
+test("each filter alone shows exactly what it asks for", async () => {
+  await fc.assert(
     fc.property(arbFlights, fc.constantFrom(...NODES), fc.constantFrom(...NODES), (flights, a, b) => {
       const those = (fits: (flight: Flight) => boolean): Set<number> =>
         new Set(flights.filter(fits).map(({ id }) => id));
@@ -118,8 +118,8 @@ test("each filter alone shows exactly what it asks for", () => {
   );
 });
 
-test("if no kind is chosen, pings and gossip are left out unless requested", () => {
-  fc.assert(
+test("if no kind is chosen, pings and gossip are left out unless requested", async () => {
+  await fc.assert(
     fc.property(arbFlights, (flights) => {
       const none = { ...EVERYTHING, families: new Set<Family>() };
       const loud = flights.filter(({ kind }) => kind !== "ping" && kind !== "gossip-digest");

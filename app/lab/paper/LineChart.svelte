@@ -31,10 +31,15 @@
 </script>
 
 {#snippet dot(at: number)}
-  {#if at % 4 === 0}<circle r="4.5" />
-  {:else if at % 4 === 1}<rect x="-4" y="-4" width="8" height="8" />
-  {:else if at % 4 === 2}<path d="M0 -5.5L5 4H-5Z" />
-  {:else}<path d="M0 -6L6 0L0 6L-6 0Z" />{/if}
+  {#if at % 4 === 0}
+    <circle r="4.5" />
+  {:else if at % 4 === 1}
+    <rect x="-4" y="-4" width="8" height="8" />
+  {:else if at % 4 === 2}
+    <path d="M0 -5.5L5 4H-5Z" />
+  {:else}
+    <path d="M0 -6L6 0L0 6L-6 0Z" />
+  {/if}
 {/snippet}
 
 <figure class="stack">

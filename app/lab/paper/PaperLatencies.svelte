@@ -44,14 +44,14 @@
 
 <h2>Figure 4: days and nights</h2>
 <p>
-  <strong>The paper:</strong> over 30 days of its peak season, latencies (the time that callers wait) rise by day and fall
-  by night, like the rate of requests. Writes take longer than reads. The 99.9th percentile, which only one request in a thousand
-  exceeds, is about 200 ms, an order of magnitude above the mean.
+  <strong>The paper:</strong> over 30 days of its peak season, latencies (the time that callers wait) rise by day and
+  fall by night, like the rate of requests. Writes take longer than reads. The 99.9th percentile, which only one request
+  in a thousand exceeds, is about 200 ms, an order of magnitude above the mean.
 </p>
 <p>
   <strong>Here:</strong>
-  {served.days} days, a point for every {partHours} hours, in milliseconds on a logarithmic axis; below it the requests a
-  second.
+  {served.days} days, a point for every {partHours} hours, in milliseconds on a logarithmic axis; below it the requests
+  a second.
 </p>
 <LineChart
   label="Latencies of reads and writes through {served.days} days"
@@ -105,12 +105,11 @@
   {/each}
 </Table>
 <p class="small soft">
-  What differs: we simulate {served.days} days instead of 30, and a day takes {dayMs / 60_000} minutes. Each hour has its
-  full rate of requests, but takes only {dayMs / 24_000} seconds, while the nodes’ own work runs at its usual pace. We chose
-  by hand how busy each hour is. The disks are simulated, too: each has one arm, which needs 5 to 15 ms for a request and
-  stalls at one in 200. So compare the wave, not the milliseconds. About noon the 99.9th percentile is
-  {times(noon.reads)} times the mean for reads and
-  {times(noon.writes)} times for writes, early in the morning {times(early.reads)} and {times(early.writes)}: less than
-  the paper’s order of magnitude. The paper’s objects had many sizes, ours have one. And because a caller waits for only
-  2 of 3 answers, one stalled disk is hardly ever noticed.
+  What differs: we simulate {served.days} days instead of 30, and a day takes {dayMs / 60_000} minutes. Each hour has
+  its full rate of requests, but takes only {dayMs / 24_000} seconds, while the nodes’ own work runs at its usual pace.
+  We chose by hand how busy each hour is. The disks are simulated, too: each has one arm, which needs 5 to 15 ms for a
+  request and stalls at one in 200. So compare the wave, not the milliseconds. About noon the 99.9th percentile is
+  {times(noon.reads)} times the mean for reads and {times(noon.writes)} times for writes, early in the morning
+  {times(early.reads)} and {times(early.writes)}: less than the paper’s order of magnitude. The paper’s objects had many
+  sizes, ours have one. And because a caller waits for only 2 of 3 answers, one stalled disk is hardly ever noticed.
 </p>

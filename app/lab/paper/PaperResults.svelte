@@ -32,7 +32,9 @@
   }
 </script>
 
-<svelte:head><title>The paper's results · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>The paper's results · Tabring Lab</title>
+</svelte:head>
 
 <main class="stack article" data-testid="paper">
   <header class="stack">
@@ -44,11 +46,11 @@
       those of simulated disks. Back to <a href="#/lab/free">the lab</a>.
     </p>
     <p class="small soft">
-      All figures are computed by <code>{results.command}</code>: seed {parameters.seed}, {parameters.clusters} clusters of
-      each placement,
-      {parameters.seconds} seconds of load for figure 5, {parameters.requests} requests for table 2. Each also has its own
-      command: <code>npm run paper:latencies</code>, <code>paper:durability</code>, <code>paper:balance</code>,
-      <code>paper:versions</code>, <code>paper:coordination</code>. The same command gives the same figures everywhere.
+      All figures are computed by <code>{results.command}</code>: seed {parameters.seed}, {parameters.clusters} clusters
+      of each placement, {parameters.seconds} seconds of load for figure 5, {parameters.requests} requests for table 2.
+      Each also has its own command: <code>npm run paper:latencies</code>, <code>paper:durability</code>,
+      <code>paper:balance</code>, <code>paper:versions</code>, <code>paper:coordination</code>. The same command gives
+      the same figures everywhere.
     </p>
   </header>
 
@@ -59,8 +61,8 @@
   <section class="card stack" data-testid="paper-figure-5">
     <h2>Figure 5: a buffer for writes</h2>
     <p>
-      <strong>The paper:</strong> writing to memory first lowers the 99.9th percentile of latencies by a factor of five at
-      peak traffic, even with a small buffer; a crash may lose what waited there.
+      <strong>The paper:</strong> writing to memory first lowers the 99.9th percentile of latencies by a factor of five
+      at peak traffic, even with a small buffer; a crash may lose what waited there.
     </p>
     <p>
       <strong>Here:</strong> 99.9th percentile of puts in each tenth of the run, in milliseconds, on a logarithmic axis.
@@ -81,7 +83,10 @@
       {#each figure5 as each (each.mode)}
         {@const loss = losses.find(({ mode, fault }) => mode === each.mode && fault === "power fails")}
         <tr data-mode={each.mode} data-tail={each.p999Ms}>
-          <th scope="row">{each.mode}</th><td>{ms(each.p50Ms)}</td><td>{ms(each.p99Ms)}</td><td>{ms(each.p999Ms)}</td>
+          <th scope="row">{each.mode}</th>
+          <td>{ms(each.p50Ms)}</td>
+          <td>{ms(each.p99Ms)}</td>
+          <td>{ms(each.p999Ms)}</td>
           <td>{loss === undefined ? "" : `${loss.lost} of ${loss.acknowledged} puts`}</td>
         </tr>
       {/each}
@@ -95,12 +100,12 @@
   <section class="card stack" data-testid="paper-figure-6">
     <h2>Figure 6: nodes out of balance</h2>
     <p>
-      <strong>The paper:</strong> a node is out of balance if its load is 15% away from the mean. At low load about 20% of
-      the nodes are, at high load about 10%, because then many popular keys spread the work.
+      <strong>The paper:</strong> a node is out of balance if its load is 15% away from the mean. At low load about 20%
+      of the nodes are, at high load about 10%, because then many popular keys spread the work.
     </p>
     <p>
-      <strong>Here:</strong> 30 nodes, N = 3, each placement with as many tokens as fit into the same metadata (what every
-      node must know about the ring).
+      <strong>Here:</strong> 30 nodes, N = 3, each placement with as many tokens as fit into the same metadata (what
+      every node must know about the ring).
     </p>
     <Table
       label="Figure 6 in numbers"
@@ -121,19 +126,16 @@
     <p class="small soft">
       What differs: the paper measures half-hours of a day in production; we measure windows with a fixed number of
       requests. If few keys are hot, that is very popular, their owners are busy with every placement, and more requests
-      only make that clearer. The paper saw the opposite, because at high load many of its keys were popular. In <a
-        href="#/lab/free"
-      >
-        the lab
-      </a> the Plan panel moves tokens off the busiest node.
+      only make that clearer. The paper saw the opposite, because at high load many of its keys were popular. In
+      <a href="#/lab/free">the lab</a> the Plan panel moves tokens off the busiest node.
     </p>
   </section>
 
   <section class="card stack" data-testid="paper-figure-8">
     <h2>Figure 8: three placements</h2>
     <p>
-      <strong>The paper:</strong> placement 3 balances best, placement 2 worst, at every size of the membership metadata that
-      nodes keep.
+      <strong>The paper:</strong> placement 3 balances best, placement 2 worst, at every size of the membership metadata
+      that nodes keep.
     </p>
     <p><strong>Here:</strong> efficiency, which is the mean load divided by the highest, against bytes of metadata.</p>
     <LineChart
@@ -175,8 +177,8 @@
   <section class="card stack" data-testid="paper-table-2">
     <h2>Table 2: who coordinates</h2>
     <p>
-      <strong>The paper:</strong> a client that knows the members can ask an owner directly. This saves a network hop and
-      the load balancer.
+      <strong>The paper:</strong> a client that knows the members can ask an owner directly. This saves a network hop
+      and the load balancer.
     </p>
     <Table
       label="Table 2"
@@ -188,8 +190,10 @@
         {@const paper = paperTable2[coordination]}
         <tr data-coordination={coordination}>
           <th scope="row">{coordination}</th>
-          <td>{ms(reads.p999)} ({paper.reads.p999})</td><td>{ms(writes.p999)} ({paper.writes.p999})</td>
-          <td>{ms(reads.mean)} ({paper.reads.mean})</td><td>{ms(writes.mean)} ({paper.writes.mean})</td>
+          <td>{ms(reads.p999)} ({paper.reads.p999})</td>
+          <td>{ms(writes.p999)} ({paper.writes.p999})</td>
+          <td>{ms(reads.mean)} ({paper.reads.mean})</td>
+          <td>{ms(writes.mean)} ({paper.writes.mean})</td>
         </tr>
       {/each}
     </Table>

@@ -25,14 +25,14 @@
 
 <h2>Section 6.3: versions of a cart</h2>
 <p>
-  <strong>The paper:</strong> in 24 hours of the shopping cart 99.94% of the requests saw exactly one version. When there
-  are more, that is “contributed not by failures but due to the increase in number of concurrent writers”: “busy robots”,
-  rarely humans.
+  <strong>The paper:</strong> in 24 hours of the shopping cart 99.94% of the requests saw exactly one version. When
+  there are more, that is “contributed not by failures but due to the increase in number of concurrent writers”: “busy
+  robots”, rarely humans.
 </p>
 <p>
-  <strong>Here:</strong> each cause alone, then all in one day. A person reads the cart, looks at it for a second or two,
-  writes, and is away for a quarter of a minute. A robot does the same without any pause. Nodes that fail: every 20 seconds
-  one crashes, for 8 seconds. A cut: every 30 seconds two of six nodes are cut off, for 5 seconds.
+  <strong>Here:</strong> each cause alone, then all in one day. A person reads the cart, looks at it for a second or
+  two, writes, and is away for a quarter of a minute. A robot does the same without any pause. Nodes that fail: every 20
+  seconds one crashes, for 8 seconds. A cut: every 30 seconds two of six nodes are cut off, for 5 seconds.
 </p>
 <Table
   label="Versions in numbers"

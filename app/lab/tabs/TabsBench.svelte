@@ -21,6 +21,8 @@
 </script>
 
 <!-- Wait for the shop's names, so that the recording starts with them. -->
-{#await syncTabMarks() then}<Bench {tabs} firstKey={key}>
+{#await syncTabMarks() then}
+  <Bench {tabs} firstKey={key}>
     {#snippet status(session)}<TabsStatus {session} {tabs} />{/snippet}
-  </Bench>{/await}
+  </Bench>
+{/await}

@@ -7,7 +7,9 @@
   const known = rememberedInvites();
 </script>
 
-<svelte:head><title>Real tabs · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>Real tabs · Tabring Lab</title>
+</svelte:head>
 
 <main class="stack" data-testid="lab-tabs-chooser">
   <header class="row">

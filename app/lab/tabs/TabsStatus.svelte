@@ -28,13 +28,15 @@
 
   /** The current faults, regardless of the time being shown. */
   const faulty = $derived(
-    (void scene.number,
-    tabs.recording.tabs.flatMap(({ id, name, faults }) => {
-      const last = faults.at(-1)?.what;
-      if (last === undefined || !tabs.recording.reports(id)) return [];
-      const words = faultWords(last, session.labelOf);
-      return words.length === 0 ? [] : [{ name, faults: last, words: `${nodeLabel(name)} ${listed(words)}` }];
-    })),
+    (
+      void scene.number,
+      tabs.recording.tabs.flatMap(({ id, name, faults }) => {
+        const last = faults.at(-1)?.what;
+        if (last === undefined || !tabs.recording.reports(id)) return [];
+        const words = faultWords(last, session.labelOf);
+        return words.length === 0 ? [] : [{ name, faults: last, words: `${nodeLabel(name)} ${listed(words)}` }];
+      })
+    ),
   );
 
   $effect.pre(() => {
@@ -75,17 +77,21 @@
       {count(reporting.length, "tab")} of this browser {reporting.length === 1 ? "reports" : "report"}.
       {#if servers.length > 0}{listed(servers)} {servers.length === 1 ? "is the server" : "are servers"}.{/if}
       {#if hearsay.length > 0}
-        {`${listed(hearsay)} ${hearsay.length === 1 ? "is" : "are"}`} known only through other tabs: another browser, or a
-        tab that is silent.
+        {`${listed(hearsay)} ${hearsay.length === 1 ? "is" : "are"}`} known only through other tabs: another browser, or
+        a tab that is silent.
       {/if}
     {/if}
-    {#if missing.untold > 0}<span class="small soft">
+    {#if missing.untold > 0}
+      <span class="small soft">
         {count(missing.untold, "event")}
         {missing.untold === 1 ? "is" : "are"} missing, because there were too many to report.
-      </span>{/if}
-    {#if missing.strange > 0}<span class="small soft" data-testid="lab-tabs-strange">
+      </span>
+    {/if}
+    {#if missing.strange > 0}
+      <span class="small soft" data-testid="lab-tabs-strange">
         A tab runs another version of this page, which the lab cannot read. Reload that tab.
-      </span>{/if}
+      </span>
+    {/if}
   </p>
   {#if faulty.length > 0}
     <p class="bad" role="status" data-testid="lab-faults-on" data-count={faulty.length}>

@@ -52,10 +52,13 @@
     <a class="alone" href="#/lab/free">Free lab</a>
   {/snippet}
   {#snippet caption()}
-    {#if at > 0 || session.touched}<Loaded code={narration()} props={{ session }} failed="This could not be loaded." />
-    {:else}<p class="soft numbers">
+    {#if at > 0 || session.touched}
+      <Loaded code={narration()} props={{ session }} failed="This could not be loaded." />
+    {:else}
+      <p class="soft numbers">
         A real Tabring node in a simulated network, running for {Math.floor(session.scene.now / 1_000)} s
-      </p>{/if}
+      </p>
+    {/if}
   {/snippet}
   {#snippet card(shown: LabSession, big: boolean)}
     <section class="card stack task" aria-label="The tour" data-testid="tour" data-step={at}>

@@ -41,10 +41,13 @@
 
 <section class="card row world-status" aria-label="The test" data-testid="lab-trace-status">
   <div class="about">
-    {#if trace.error === undefined}<strong>{trace.title}</strong>
+    {#if trace.error === undefined}
+      <strong>{trace.title}</strong>
     {:else}
       <details>
-        <summary><span>“{trace.title}” <span class="bad">failed.</span> <u>The error</u></span></summary>
+        <summary>
+          <span>“{trace.title}” <span class="bad">failed.</span> <u>The error</u></span>
+        </summary>
         <pre class="small" data-testid="lab-trace-error">{trace.error}</pre>
       </details>
     {/if}

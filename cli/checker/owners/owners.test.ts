@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { readRoster } from "../../../app/lab/homework/roster.ts";
 import { assignFiles } from "../hand-ins.ts";
@@ -158,7 +158,7 @@ test("in a roster of names alone, a short name is the id, and a Chinese name is 
   expectOwners("ID,Name\n1,李明\n2,王芳", { 1: "李明.js", 2: "作业_王芳_2.js" });
 });
 
-test("no file is given to a wrong student, or dropped unreported, in a class with confusable names", () => {
+test("no file is given to a wrong student, or dropped unreported, in a class with confusable names", async () => {
   const words = (max: number) =>
     fc.uniqueArray(fc.constantFrom("ann", "lee", "sam", "jo", "wu"), { minLength: 1, maxLength: max });
   const person = fc.record({
@@ -201,6 +201,6 @@ test("no file is given to a wrong student, or dropped unreported, in a class wit
       if (students[number] === file) marked++;
       else expect(unmatched.includes(file) || students[number] === "doubt", file).toBe(true);
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
   expect(marked).toBeGreaterThan(1_400);
 });

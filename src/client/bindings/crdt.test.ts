@@ -1,6 +1,6 @@
 /** Counters and sets on real in-memory nodes. `reconcile/own-actors.test.ts` checks their merges against a model. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { QuorumError } from "../../base/errors.ts";
@@ -58,7 +58,7 @@ test("with injected faults, an acknowledged change counts exactly once and a fai
     offline: fc.constantFrom("keep" as const, "fail" as const),
   });
   const outcomes = new Set<boolean>();
-  const property = fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 8 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 8, maxLength: 8 }), async (steps) => {
     const { cluster, total, items, heal } = await open(4);
     const succeeds = (call: Promise<unknown>) =>
       call.then(

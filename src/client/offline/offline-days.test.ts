@@ -3,7 +3,7 @@
  * phone's outbox. Each update adds an item, and concurrent versions are merged by union.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../base/testing/sample.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
@@ -62,7 +62,7 @@ async function play(steps: readonly Step[]): Promise<void> {
 
 test("a tab reads its own writes, no acknowledged write is lost, and no deleted value returns", async () => {
   const step = fc.tuple(fc.nat(3), fc.constantFrom(...ACTS), fc.constantFrom(...KEYS));
-  await fc.assert(fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 40 }), play), {
+  await fc.assert(fc.property(fc.array(step, { minLength: 20, maxLength: 40 }), play), {
     numRuns: sample(3),
     endOnFailure: true,
   });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StorageError } from "../../base/errors.ts";
 import { FaultyStorage } from "./faulty-storage.ts";
 import { MemoryDisk, MemoryStorage, STORE_NAMES } from "./memory-storage.ts";
@@ -22,7 +22,7 @@ const write: fc.Arbitrary<StorageWrite> = fc.record({
 
 test("a full disk rejects entire commits that need space, but still allows deletes and reads", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ full: fc.boolean(), writes: fc.array(write, { minLength: 1, maxLength: 3 }) })),
       async (commits) => {
         const storage = new FaultyStorage(new MemoryStorage());

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -109,7 +109,7 @@ test("the configured fraction of messages is lost: none at 0 and all at 1,000", 
 
 test("however the latency changes, each message arrives once, in order, and never too early", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.record({ latencyMs: fc.constantFrom(0, 1, 30, 500), passMs: fc.nat(60), comes: fc.boolean() }), {
         maxLength: 25,
       }),

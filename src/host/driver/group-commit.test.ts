@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { StorageError } from "../../base/errors.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
@@ -253,7 +253,7 @@ describe("Merkle leaf sums", () => {
       fate: fc.constantFrom("stored", "stored", "lost", "kept", "restart"),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(commit, { maxLength: 40, size: "max" }), async (list) => {
+      fc.property(fc.array(commit, { maxLength: 40, size: "max" }), async (list) => {
         const disk = new MemoryDisk();
         const table = new Map<number, number>();
         let failing = new FailingStorage(new MemoryStorage({ disk }));

@@ -1,6 +1,6 @@
 /** Compares the stored leaf sums with a simple model across commits, failures, checkpoints, corruption and restarts. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { StorageError } from "../../base/errors.ts";
 import { sample } from "../../base/testing/sample.ts";
@@ -128,7 +128,7 @@ describe("LeafJournal", () => {
       { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("restart", "scan fails", "wait") }) },
     );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 50, size: "max" }),
         fc.integer({ min: 1, max: 6 }),
         async (steps, checkpointAfter) => {
@@ -303,7 +303,7 @@ describe("LeafJournal", () => {
 describe("corruption", () => {
   test("a corrupt byte loses only the entry that contains it", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ row: changes, damaged: fc.boolean(), at: fc.nat(), bit: fc.nat(7), cut: fc.boolean() }), {
           maxLength: 20,
           size: "max",

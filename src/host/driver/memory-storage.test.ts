@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { MemoryDisk, MemoryStorage, SortedBytes } from "./memory-storage.ts";
 import { describeStorageContract } from "./testing/storage-contract.ts";
 
@@ -23,9 +23,9 @@ test("a full disk rejects commits that add data, and accepts them once there is 
   expect(storage.disk.bytes).toBe(52);
 });
 
-test("SortedBytes keeps its order through any sets, deletes and scans", () => {
+test("SortedBytes keeps its order through any sets, deletes and scans", async () => {
   const step = fc.record({ key: fc.string({ maxLength: 3 }), kind: fc.constantFrom("set", "set", "delete", "keys") });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const map = new SortedBytes();
       const model = new Set<string>();

@@ -1,6 +1,6 @@
 /** Archives read back as they were written, and every modification of their bytes is detected. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../base/testing/sample.ts";
 import { defaultParameters } from "../../core/dynamo/protocol/config.ts";
@@ -65,8 +65,8 @@ function read(bytes: Uint8Array, cuts: readonly number[] = []): ArchivePiece[] {
   return pieces;
 }
 
-test("an archive is read as it was written, in pieces of any size, and its manifest has the totals", () => {
-  fc.assert(
+test("an archive is read as it was written, in pieces of any size, and its manifest has the totals", async () => {
+  await fc.assert(
     fc.property(parts, fc.array(fc.integer({ min: 1, max: 500 }), { maxLength: 5 }), (content, cuts) => {
       const pieces = read(joined(written(content)), cuts);
       const found = pieces.flatMap((piece) =>
@@ -94,8 +94,8 @@ test("an archive is read as it was written, in pieces of any size, and its manif
 });
 
 // Paper: E11.
-test("a flipped bit anywhere is detected", () => {
-  fc.assert(
+test("a flipped bit anywhere is detected", async () => {
+  await fc.assert(
     fc.property(parts, fc.nat(), fc.nat(7), (content, place, bit) => {
       const bytes = joined(written(content));
       bytes[place % bytes.length]! ^= 1 << bit;
@@ -105,8 +105,8 @@ test("a flipped bit anywhere is detected", () => {
   );
 });
 
-test("an archive that is truncated or followed by other bytes is refused", () => {
-  fc.assert(
+test("an archive that is truncated or followed by other bytes is refused", async () => {
+  await fc.assert(
     fc.property(parts, fc.nat(), (content, place) => {
       const bytes = joined(written(content));
       const length = place % bytes.length;

@@ -1,5 +1,5 @@
 import { equalBytes } from "@noble/ciphers/utils.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../base/testing/sample.ts";
 import { stamped } from "../../core/extensions/forgetting/stamp.ts";
@@ -113,8 +113,8 @@ function expectTotal(bytes: Uint8Array): void {
 
 describe("round trip", () => {
   for (const [kind, arbitrary] of Object.entries<fc.Arbitrary<Message>>(messageOfKind)) {
-    test(kind, () => {
-      fc.assert(
+    test(kind, async () => {
+      await fc.assert(
         fc.property(arbitrary, fc.maxSafeNat(), (original, epoch) => {
           const bytes = encodeMessage(original, epoch);
           const decoded = decodeMessage(bytes);
@@ -126,8 +126,9 @@ describe("round trip", () => {
     });
   }
 
-  test("each kind has its own byte", () => {
-    const samples = Object.values<fc.Arbitrary<Message>>(messageOfKind).map((arbitrary) => fc.sample(arbitrary, 1)[0]!);
+  test("each kind has its own byte", async () => {
+    const arbitraries = Object.values<fc.Arbitrary<Message>>(messageOfKind);
+    const samples = (await Promise.all(arbitraries.map((arbitrary) => fc.sample(arbitrary, { numRuns: 1 })))).flat();
     const kinds = samples.map((message) => encodeMessage(message, 1)[1]);
     expect(new Set(kinds).size).toBe(samples.length);
   });
@@ -211,14 +212,14 @@ describe("round trip", () => {
 });
 
 describe("fuzz", () => {
-  test("a changed message is refused with a typed error, or is exactly the bytes of another message", () => {
+  test("a changed message is refused with a typed error, or is exactly the bytes of another message", async () => {
     const changed = message.chain((original) => mutated(encodeMessage(original, 3)));
-    fc.assert(fc.property(changed, expectTotal), { numRuns: sample(3_000) });
+    await fc.assert(fc.property(changed, expectTotal), { numRuns: sample(3_000) });
   });
 
-  test("random bytes after a known kind decode canonically or are refused", () => {
+  test("random bytes after a known kind decode canonically or are refused", async () => {
     const random = fc.tuple(fc.integer({ min: 0, max: 18 }), fc.uint8Array({ maxLength: 80 }));
-    fc.assert(
+    await fc.assert(
       fc.property(random, ([kind, rest]) =>
         expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
       ),
@@ -226,9 +227,9 @@ describe("fuzz", () => {
     );
   });
 
-  test("random small numbers, which get further into the decoder, decode canonically or are refused", () => {
+  test("random small numbers, which get further into the decoder, decode canonically or are refused", async () => {
     const random = fc.tuple(fc.integer({ min: 1, max: 16 }), fc.array(fc.nat(4), { maxLength: 120 }));
-    fc.assert(
+    await fc.assert(
       fc.property(random, ([kind, rest]) =>
         expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
       ),
@@ -236,8 +237,8 @@ describe("fuzz", () => {
     );
   });
 
-  test("a message that is truncated or extended is malformed", () => {
-    fc.assert(
+  test("a message that is truncated or extended is malformed", async () => {
+    await fc.assert(
       fc.property(message, (original) => {
         const bytes = encodeMessage(original, 300);
         for (let end = 0; end < bytes.length; end++) {
@@ -444,9 +445,9 @@ describe("forms", () => {
     expect(refusal(encodeMessage(same, 7).fill(1, 0, 1))).toBeInstanceOf(MalformedMessageError);
   });
 
-  test("a message is written in the newest form that its receiver reads", () => {
+  test("a message is written in the newest form that its receiver reads", async () => {
     for (const [, arbitrary] of kinds)
-      fc.assert(
+      await fc.assert(
         fc.property(arbitrary, (original) => {
           for (let version = 1; version <= PROTOCOL_VERSION; version++) {
             if (!isSent(original, version)) continue;
@@ -459,9 +460,9 @@ describe("forms", () => {
       );
   });
 
-  test("bytes of an older form decode, and encode to the same bytes in that form", () => {
+  test("bytes of an older form decode, and encode to the same bytes in that form", async () => {
     for (const [, arbitrary] of kinds)
-      fc.assert(
+      await fc.assert(
         fc.property(arbitrary, (original) => {
           for (const form of FORMS[original.kind]) {
             if (!isSent(original, form)) continue;
@@ -481,8 +482,8 @@ describe("forms", () => {
     expect(() => encodeMessage(large, 7, 4)).toThrow();
   });
 
-  test("a request read in form 1 is not forwarded again", () => {
-    fc.assert(
+  test("a request read in form 1 is not forwarded again", async () => {
+    await fc.assert(
       fc.property(messageOfKind["coordinate-get"], (original) => {
         const { message: decoded } = decodeMessage(encodeMessage(original, 7, 1));
         expect(decoded.kind === "coordinate-get" && decoded.hops).toBeGreaterThanOrEqual(HOPS_MAX);
@@ -490,8 +491,8 @@ describe("forms", () => {
     );
   });
 
-  test("counts that came with version 2 are 0 when read from form 1", () => {
-    fc.assert(
+  test("counts that came with version 2 are 0 when read from form 1", async () => {
+    await fc.assert(
       fc.property(messageOfKind["statistics-reply"], ({ kind, request, statistics }) => {
         const counts = { ...statistics.counts, "tombstones-reaped": 0 };
         const { message: decoded } = decodeMessage(encodeMessage({ kind, request, statistics }, 7, 1));
@@ -500,9 +501,9 @@ describe("forms", () => {
     );
   });
 
-  test("a kind with a version in which it has no form is malformed", () => {
+  test("a kind with a version in which it has no form is malformed", async () => {
     for (const [, arbitrary] of kinds) {
-      const [original] = fc.sample(arbitrary, 1);
+      const [original] = await fc.sample(arbitrary, { numRuns: 1 });
       const bytes = encodeMessage(original!, 7);
       for (let version = 1; version <= PROTOCOL_VERSION; version++) {
         if (FORMS[original!.kind].includes(version)) continue;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
 import type { Clock } from "../../core/dynamo/replica/dvvset.ts";
@@ -12,8 +12,8 @@ const first = "f".repeat(32) as NodeId;
 const clock: Clock = [{ actor: "1".repeat(48) as Actor, counter: 5 }];
 
 // Paper: D1.
-test("a context decodes to what was encoded", () => {
-  fc.assert(
+test("a context decodes to what was encoded", async () => {
+  await fc.assert(
     fc.property(arbitrary.key, arbitrary.clock, arbitrary.nodeId, (key, clock, first) => {
       expect(decodeContext(key, encodeContext({ key, clock, first }))).toStrictEqual({ clock, first });
     }),
@@ -42,8 +42,8 @@ describe("refused", () => {
     expect(() => decodeContext(ada, Uint8Array.of(...bytes, 0))).toThrow(InvalidContextError);
   });
 
-  test("random bytes", () => {
-    fc.assert(
+  test("random bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (random) => {
         expect(() => decodeContext(ada, random)).toThrow(InvalidContextError);
       }),

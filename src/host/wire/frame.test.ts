@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../base/testing/sample.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
@@ -48,8 +48,8 @@ function uintOf(value: number): number[] {
 }
 
 describe("numbers", () => {
-  test("are read as they were written, and have the predicted length", () => {
-    fc.assert(
+  test("are read as they were written, and have the predicted length", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (value) => {
         const bytes = new Uint8Array(uintBytes(value));
         expect(writeUint(bytes, 0, value)).toBe(bytes.length);
@@ -70,10 +70,10 @@ describe("numbers", () => {
   });
 });
 
-test("notes are read as they were written", () => {
+test("notes are read as they were written", async () => {
   const limit = fc.option(fc.maxSafeNat(), { nil: undefined });
   const queued = fc.option(fc.subarray([...LANES], { minLength: 1 }), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.record({
         ping: fc.boolean(),
@@ -126,13 +126,13 @@ describe("a lane", () => {
     }
   });
 
-  test("messages of any size arrive whole and in order, in frames within the limit", () => {
+  test("messages of any size arrive whole and in order, in frames within the limit", async () => {
     const size = fc.oneof(
       fc.nat(300),
       fc.constantFrom(0, 1, 16_383, 16_384, 16_385, 65_535, 65_536, 65_537),
       fc.nat(200_000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom<Lane>("foreground", "background"),
         fc.array(size, { maxLength: 12 }),

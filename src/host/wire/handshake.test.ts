@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { AssertionError } from "../../base/assert.ts";
 import { toHex } from "../../base/bytes.ts";
@@ -185,10 +185,10 @@ test("a frame at the wrong time is malformed, and one that is too large is overs
   expect(() => twice.receive(responder().hello)).toThrow(MalformedMessageError);
 });
 
-test("random and changed frames end in a typed error and never complete the handshake", () => {
+test("random and changed frames end in a typed error and never complete the handshake", async () => {
   const good = responder();
   const goodProof = proofOf(good, initiator().hello);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(
         fc.oneof(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedMessageError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -31,16 +31,16 @@ const relayPayloads: fc.Arbitrary<RelayPayload> = fc.record({
   frame: fc.uint8Array({ maxLength: 2_000 }),
 });
 
-test("a node's message decodes to what was encoded", () => {
-  fc.assert(
+test("a node's message decodes to what was encoded", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
       expect(decodeLinkPayload(wrapNodeMessage(bytes))).toEqual({ kind: "node", bytes });
     }),
   );
 });
 
-test("routes and relay payloads decode to what was encoded", () => {
-  fc.assert(
+test("routes and relay payloads decode to what was encoded", async () => {
+  await fc.assert(
     fc.property(routes, relayPayloads, (route, payload) => {
       expect(decodeLinkPayload(encodeRoute(route))).toEqual({ kind: "route", route });
       expect(decodeRelayPayload(encodeRelayPayload(payload))).toEqual(payload);
@@ -48,9 +48,9 @@ test("routes and relay payloads decode to what was encoded", () => {
   );
 });
 
-describe("anything else is refused with a typed error", () => {
+describe("anything else is refused with a typed error", async () => {
   const refused = (decode: () => unknown) => expect(decode).toThrow(MalformedMessageError);
-  const [valid] = fc.sample(routes, { numRuns: 1, seed: 1 });
+  const [valid] = await fc.sample(routes, { numRuns: 1, seed: 1 });
 
   test.each([
     ["nothing", new Uint8Array()],
@@ -66,8 +66,8 @@ describe("anything else is refused with a typed error", () => {
     for (let length = 0; length < bytes.length; length++) refused(() => decodeLinkPayload(bytes.subarray(0, length)));
   });
 
-  test("random bytes are decoded or refused with a typed error", () => {
-    fc.assert(
+  test("random bytes are decoded or refused with a typed error", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const decode of [decodeLinkPayload, decodeRelayPayload])
           try {

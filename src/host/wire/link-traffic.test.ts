@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { guestId } from "../../core/dynamo/protocol/person.ts";
 import { type Actor, KEY_BYTES_MAX, type Key, VALUE_BYTES_MAX } from "../../core/dynamo/protocol/identifiers.ts";
@@ -28,8 +28,11 @@ test("a guest's own signal gets a single hop", () => {
   expect(readLinkTraffic(GUEST, encodeRoute(route))).toEqual({ kind: "route", route: { ...route, hops: 1 } });
 });
 
-test("the largest put that a guest may make fits into its link", () => {
-  const put = fc.sample(messageOfKind["coordinate-put"], 1)[0] as Extract<Message, { kind: "coordinate-put" }>;
+test("the largest put that a guest may make fits into its link", async () => {
+  const put = (await fc.sample(messageOfKind["coordinate-put"], { numRuns: 1 }))[0] as Extract<
+    Message,
+    { kind: "coordinate-put" }
+  >;
   const context = Array.from({ length: 4_096 }, (_, i) => ({
     actor: i.toString(16).padStart(4, "0").repeat(12) as Actor,
     counter: Number.MAX_SAFE_INTEGER,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
@@ -226,7 +226,7 @@ describe("establishing a link", () => {
 });
 
 describe("messages", () => {
-  test("arrive whole and in order within their stream or lane, however frames, polls and buffers interleave", () => {
+  test("arrive whole and in order within their stream or lane, however frames, polls and buffers interleave", async () => {
     const action = fc.oneof(
       fc.record({
         kind: fc.constant("send" as const),
@@ -242,7 +242,7 @@ describe("messages", () => {
       }),
       fc.record({ kind: fc.constant("deliver" as const), from: fc.boolean() }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.boolean(),
         fc.integer({ min: 16_384, max: 65_536 }),
@@ -380,9 +380,9 @@ describe("messages", () => {
     expect(b.messages.findIndex(({ length }) => length === 200_000)).toBeLessThan(60);
   });
 
-  test("messages of any sizes keep the order of their stream", () => {
+  test("messages of any sizes keep the order of their stream", async () => {
     const message = fc.tuple(fc.constantFrom(10, 5_000, 100_000, 140_000), fc.nat(2), fc.boolean());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 12 }), (messages) => {
         const { a, b } = upPair();
         for (const [i, [bytes, stream, isPolled]] of messages.entries()) {
@@ -452,8 +452,8 @@ describe("bad frames", () => {
     expect(a.closed?.error).toBeInstanceOf(OversizedError);
   });
 
-  test("a sealed frame with a flipped bit closes the link and is not delivered", () => {
-    fc.assert(
+  test("a sealed frame with a flipped bit closes the link and is not delivered", async () => {
+    await fc.assert(
       fc.property(fc.nat(), (place) => {
         const { a, b } = upPair(true);
         a.link.send(filled(3), "foreground");
@@ -504,8 +504,8 @@ describe("bad frames", () => {
     expect(b.closed).toEqual({ kind: "closed", error: undefined, reason: "goodbye: malformed-message" });
   });
 
-  test("random frames never throw in any state, and close the link at most once", () => {
-    fc.assert(
+  test("random frames never throw in any state, and close the link at most once", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom("greeting", "proving", "up", "sealed"),
         fc.array(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { AssertionError } from "../../base/assert.ts";
 import { MalformedMessageError } from "../../base/errors.ts";
@@ -19,8 +19,8 @@ import {
   writeUint,
 } from "./primitives.ts";
 
-test("numbers up to 2^53 - 1 have exactly one encoding", () => {
-  fc.assert(
+test("numbers up to 2^53 - 1 have exactly one encoding", async () => {
+  await fc.assert(
     fc.property(fc.maxSafeNat(), (value) => {
       const encoder = startEncoding();
       writeUint(encoder, value);
@@ -32,14 +32,14 @@ test("numbers up to 2^53 - 1 have exactly one encoding", () => {
   );
 });
 
-test("strings and bytes of any length are read as written, even if the buffer has to grow", () => {
+test("strings and bytes of any length are read as written, even if the buffer has to grow", async () => {
   const lengths = fc.oneof(
     fc.nat(300),
     fc.integer({ min: 4_000, max: 4_200 }),
     fc.integer({ min: 16_000, max: 40_000 }),
   );
   const parts = fc.array(fc.tuple(lengths, fc.constantFrom("x", "é", "€", "😀")), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (given) => {
       const texts = given.map(([length, character]) => character.repeat(length));
       const encoder = startEncoding();
@@ -61,9 +61,9 @@ test("strings and bytes of any length are read as written, even if the buffer ha
   );
 });
 
-test("ids are distinguished even if they share a slot of the cache", () => {
+test("ids are distinguished even if they share a slot of the cache", async () => {
   const digits = fc.array(fc.constantFrom("0", "a"), { minLength: 48, maxLength: 48 }).map((list) => list.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(digits, fc.constantFrom(16, 24)), { minLength: 1, maxLength: 20 }), (given) => {
       for (const [text, length] of given) {
         const name = text.slice(0, 2 * length);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
 import { EMPTY } from "../../core/dynamo/replica/dvvset.ts";
@@ -25,8 +25,8 @@ function resealed(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-test("records are read as they were written", () => {
-  fc.assert(
+test("records are read as they were written", async () => {
+  await fc.assert(
     fc.property(storedRecord, (record) => {
       const bytes = encodeRecord(record);
       expect(decodeRecord(bytes)).toStrictEqual(record);
@@ -36,8 +36,8 @@ test("records are read as they were written", () => {
 });
 
 // Paper: D30, D33.
-test("the node's own state is read as it was written", () => {
-  fc.assert(fc.property(meta, (state) => void expect(decodeMeta(encodeMeta(state))).toStrictEqual(state)));
+test("the node's own state is read as it was written", async () => {
+  await fc.assert(fc.property(meta, (state) => void expect(decodeMeta(encodeMeta(state))).toStrictEqual(state)));
 });
 
 // Paper: E11.
@@ -52,9 +52,9 @@ test("every flipped bit and every truncation is detected as corruption", () => {
   for (let end = 0; end < bytes.length; end++) expectDamaged(() => decodeRecord(bytes.subarray(0, end)));
 });
 
-test("changed bytes with a matching checksum are reported as corrupt, or encode another record", () => {
+test("changed bytes with a matching checksum are reported as corrupt, or encode another record", async () => {
   const changed = storedRecord.chain((record) => mutated(encodeRecord(record))).filter((bytes) => bytes.length >= 5);
-  fc.assert(
+  await fc.assert(
     fc.property(changed.map(resealed), (bytes) => {
       let record;
       try {
@@ -73,8 +73,8 @@ test("a record is refused as the state of a node", () => {
   expectDamaged(() => decodeRecord(new Uint8Array(0)));
 });
 
-test("a state from before buckets existed is read as one without buckets", () => {
-  fc.assert(
+test("a state from before buckets existed is read as one without buckets", async () => {
+  await fc.assert(
     fc.property(meta, ({ incarnation, view: some, unopened }) => {
       const view = some === undefined ? undefined : { ...some, buckets: [] };
       const state = { incarnation, view, unopened };
@@ -91,8 +91,8 @@ test("a state from before buckets existed is read as one without buckets", () =>
   );
 });
 
-test("the older format is written as long as it can express the state", () => {
-  fc.assert(
+test("the older format is written as long as it can express the state", async () => {
+  await fc.assert(
     fc.property(meta, (state) => {
       const buffered = state.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
       const isNew = state.caughtUp !== undefined || state.buffering === true || buffered;

@@ -1,12 +1,12 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FrameOpener, FrameSealer, SEAL_BYTES } from "./seal.ts";
 
 const key = new Uint8Array(32).fill(7);
 const frame = new Uint8Array([1, 2, 3, 4]);
 
-test("frames decrypt in the order in which they were sealed", () => {
-  fc.assert(
+test("frames decrypt in the order in which they were sealed", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 })), (frames) => {
       const sealer = new FrameSealer(key);
       const opener = new FrameOpener(key);

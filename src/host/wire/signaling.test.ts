@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -65,18 +65,22 @@ const ofRoom: { readonly [T in RoomMessage["type"]]: fc.Arbitrary<Extract<RoomMe
 
 describe("round trip", () => {
   for (const [type, arbitrary] of Object.entries<fc.Arbitrary<ClientMessage>>(ofClient)) {
-    test(`${type} from a tab`, () => {
-      fc.assert(fc.property(arbitrary, (m) => void expect(parseClientMessage(formatMessage(m))).toStrictEqual(m)));
+    test(`${type} from a tab`, async () => {
+      await fc.assert(
+        fc.property(arbitrary, (m) => void expect(parseClientMessage(formatMessage(m))).toStrictEqual(m)),
+      );
     });
   }
   for (const [type, arbitrary] of Object.entries<fc.Arbitrary<RoomMessage>>(ofRoom)) {
-    test(`${type} among the tabs of one browser`, () => {
-      fc.assert(fc.property(arbitrary, (m) => void expect(parseRoomMessage(formatMessage(m))).toStrictEqual(m)));
+    test(`${type} among the tabs of one browser`, async () => {
+      await fc.assert(fc.property(arbitrary, (m) => void expect(parseRoomMessage(formatMessage(m))).toStrictEqual(m)));
     });
   }
   for (const [type, arbitrary] of Object.entries<fc.Arbitrary<ServerMessage>>(ofServer)) {
-    test(`${type} from the server`, () => {
-      fc.assert(fc.property(arbitrary, (m) => void expect(parseServerMessage(formatMessage(m))).toStrictEqual(m)));
+    test(`${type} from the server`, async () => {
+      await fc.assert(
+        fc.property(arbitrary, (m) => void expect(parseServerMessage(formatMessage(m))).toStrictEqual(m)),
+      );
     });
   }
 });
@@ -165,12 +169,12 @@ describe("refused", () => {
     expect(({} as { polluted?: boolean }).polluted).toBeUndefined();
   });
 
-  test("changed messages are refused with a typed error", () => {
+  test("changed messages are refused with a typed error", async () => {
     const texts = fc.oneof(...Object.values<fc.Arbitrary<ClientMessage>>(ofClient)).map(formatMessage);
     const changed = texts
       .chain((text) => mutated(Buffer.from(text)))
       .map((bytes) => Buffer.from(bytes).toString("utf8"));
-    fc.assert(
+    await fc.assert(
       fc.property(changed, (text) => {
         try {
           parseClientMessage(text);
@@ -184,8 +188,8 @@ describe("refused", () => {
 });
 
 describe("relay envelopes", () => {
-  test("round trip", () => {
-    fc.assert(
+  test("round trip", async () => {
+    await fc.assert(
       fc.property(nodeId, fc.uint8Array({ maxLength: 900 }), (node, bytes) => {
         const envelope = encodeRelay(node, bytes);
         expect(envelope.length).toBe(17 + bytes.length);

@@ -14,10 +14,10 @@ const ladder: X25519 = montgomery({
   type: "x25519",
   powPminus2: (x: bigint) => pow(x, P - 2n, P),
   // RFC 7748, section 5: decodeScalar25519.
-  adjustScalarBytes(bytes: Uint8Array) {
+  adjustScalarBytes(bytes) {
     bytes[0] = bytes[0]! & 248;
     bytes[31] = (bytes[31]! & 127) | 64;
-    return bytes;
+    return bytes as Uint8Array<ArrayBuffer>;
   },
 });
 

@@ -69,7 +69,7 @@ export class Database {
       if (failure === undefined) call?.resolve(result);
       else call?.reject(Object.assign(new Error(failure.message), { code: codeOf(failure) }));
     });
-    this.#worker.on("error", (error) => this.#end(this.#state === undefined ? notLoaded(error) : error));
+    this.#worker.on("error", (error: Error) => this.#end(this.#state === undefined ? notLoaded(error) : error));
     this.#worker.on("exit", () => this.#end(new Error("the database is closed")));
   }
 

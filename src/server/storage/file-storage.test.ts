@@ -5,7 +5,7 @@ import { readFileSync, readdirSync, statSync } from "node:fs";
 import { appendFile, mkdtemp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { StorageError } from "../../base/errors.ts";
 import { keysIn } from "../../core/dynamo/ring/key-range.ts";
@@ -59,8 +59,8 @@ describe("FileStorage, keys", () => {
   const units = ["\0", "\x01", "\x02", "a", "\ud7ff", "\ud800", "\udbff", "\udc00", "\udfff", "\ue000", "\uffff"];
   const keys = fc.string({ unit: fc.constantFrom(...units), maxLength: 4 });
 
-  test("the encoding is reversible, and its UTF-8 has the order of the UTF-16 units", () => {
-    fc.assert(
+  test("the encoding is reversible, and its UTF-8 has the order of the UTF-16 units", async () => {
+    await fc.assert(
       fc.property(keys, keys, (a, b) => {
         const [left, right] = [Buffer.from(encodeKey(a)), Buffer.from(encodeKey(b))];
         expect([decodeKey(left.toString()), left.compare(right)]).toEqual([a, a < b ? -1 : Number(a > b)]);
@@ -80,7 +80,7 @@ describe("FileStorage, keys", () => {
       countMax: fc.constantFrom(3, Infinity),
     });
     await fc.assert(
-      fc.asyncProperty(ranges, async (range) => {
+      fc.property(ranges, async (range) => {
         expect(await storage.listKeys(range)).toEqual(keysIn(range, names));
       }),
     );
@@ -170,7 +170,7 @@ describe("FileStorage, groups, limits and compaction", () => {
   test("no copy of a replaced value stays behind in a page that SQLite has rebuilt", async () => {
     const storage = await opened();
     const live = new Map<string, string>();
-    const steps = fc.sample(fc.noBias(fc.tuple(fc.nat(1_999), fc.nat(600))), { numRuns: 10_000, seed: 1 });
+    const steps = await fc.sample(fc.noBias(fc.tuple(fc.nat(1_999), fc.nat(600))), { numRuns: 10_000, seed: 1 });
     const writes = steps.flatMap(([key, length], i) => {
       live.set(`k${key}`, `<${i}>`);
       return put(`k${key}`, `<${i}>`.padEnd(length, "."));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InFlightMap } from "../../base/in-flight-map.ts";
 import { Numbering, fingerprintOf } from "./fingerprint.ts";
 
@@ -35,9 +35,9 @@ test("the order of maps and sets counts, because code may iterate over them", ()
   expect(fingerprintOf(new Map(pairs))).not.toBe(fingerprintOf(new Map(pairs.reverse())));
 });
 
-test("arrays that differ slightly have different fingerprints", () => {
+test("arrays that differ slightly have different fingerprints", async () => {
   const seen = new Map<string, string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: -3, max: 3 }), { maxLength: 8 }), (list) => {
       const name = fingerprintOf(list);
       const text = JSON.stringify(list);

@@ -3,7 +3,7 @@
  * protocol versions that its node can read.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
@@ -49,8 +49,8 @@ const operations = fc.array(
 const olderVersions = fc.constantFrom<OlderVersion>(1, 3);
 
 // Paper: E18.
-test("random upgrades and downgrades lose no data, and nodes use the newest version that all can read", () => {
-  fc.assert(
+test("random upgrades and downgrades lose no data, and nodes use the newest version that all can read", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.boolean(), { minLength: 4, maxLength: 4 }),
       operations,

@@ -6,7 +6,7 @@
  * `src/client/store/recorded-store.test.ts`, `recorded-release.test.ts` and `mixed-builds.test.ts`.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { toHex, utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { Prng } from "../../base/prng.ts";
@@ -487,8 +487,8 @@ describe.each([
 ])("version $version is frozen", ({ version, build }) => {
   const kinds = (Object.keys(messageOfKind) as Message["kind"][]).filter((kind) => reads(version, kind));
 
-  test.each(kinds)("a %s for a peer of that version has the bytes that the release writes and reads", (kind) => {
-    fc.assert(
+  test.each(kinds)("a %s for a peer of that version has the bytes that the release writes and reads", async (kind) => {
+    await fc.assert(
       fc.property<[Message]>(messageOfKind[kind], (message) => {
         // A page that leaves out known ranges becomes a "restart" for a peer of version 4, on purpose.
         const inner = message.kind === "routed" ? message.message : message;
@@ -508,8 +508,8 @@ describe.each([
     );
   });
 
-  test("a stored record has the bytes that the release writes", () => {
-    fc.assert(
+  test("a stored record has the bytes that the release writes", async () => {
+    await fc.assert(
       fc.property(storedRecord, (record) => {
         expect(toHex(encodeRecord(record))).toBe(toHex(build.encodeRecord(record)));
       }),

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventQueue } from "./event-queue.ts";
 
-test("events come in order of time, and in order of scheduling within one time", () => {
-  fc.assert(
+test("events come in order of time, and in order of scheduling within one time", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.integer({ min: 0, max: 5 }), fc.constant("pop" as const)), { maxLength: 200 }),
       (script) => {

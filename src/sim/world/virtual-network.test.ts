@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -299,8 +299,8 @@ describe("a watcher", () => {
     stallProbability: 0.5,
   };
 
-  test("does not affect the run, and is notified of exactly the messages that arrive", () => {
-    fc.assert(
+  test("does not affect the run, and is notified of exactly the messages that arrive", async () => {
+    await fc.assert(
       fc.property(acts, fc.nat(), (script, seed) => {
         const play = (watches: boolean) => {
           const of = world(wild, seed);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { StoredRecord, Write } from "../../core/dynamo/protocol/effect.ts";
@@ -305,8 +305,8 @@ describe("a power failure", () => {
     expect(nameOf(later.storage.get("records", "a"))).toBe("old");
   });
 
-  test("leaves exactly what `flushed` reports, for any commits", () => {
-    fc.assert(
+  test("leaves exactly what `flushed` reports, for any commits", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ name: fc.constantFrom("a", "b", "c"), gone: fc.boolean(), strict: fc.boolean() }), {
           maxLength: 30,

@@ -17,7 +17,9 @@
   const title = $derived(history?.title ?? "No such worked history");
 </script>
 
-<svelte:head><title>{title} · Tabring Lab</title></svelte:head>
+<svelte:head>
+  <title>{title} · Tabring Lab</title>
+</svelte:head>
 
 <main {@attach () => scrollTo(0, 0)}>
   <header class="row">

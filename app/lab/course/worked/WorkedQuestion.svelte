@@ -55,8 +55,11 @@
 {/if}
 <div class="row">
   {#if back !== undefined}<button class="plain" onclick={back}>Back</button>{/if}
-  {#if prediction === undefined}<button class="plain onward" onclick={() => predict("")}>Just show me</button>
-  {:else}<button class="primary onward" onclick={next}>Continue</button>{/if}
+  {#if prediction === undefined}
+    <button class="plain onward" onclick={() => predict("")}>Just show me</button>
+  {:else}
+    <button class="primary onward" onclick={next}>Continue</button>
+  {/if}
 </div>
 
 <style>

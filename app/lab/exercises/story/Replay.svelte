@@ -30,7 +30,10 @@
   </p>
 {:else}
   {#key story}
-    {#if plan !== undefined && steer !== undefined}<Steering {story} {big} {actions} {plan} {steer} />
-    {:else}<StoryView {story} {big} {actions} />{/if}
+    {#if plan !== undefined && steer !== undefined}
+      <Steering {story} {big} {actions} {plan} {steer} />
+    {:else}
+      <StoryView {story} {big} {actions} />
+    {/if}
   {/key}
 {/if}

@@ -87,11 +87,13 @@
   {actions}
   {controls}
   moves={latest && moves}
-  status={latest === undefined
-    ? status
-    : isOpen
-      ? "You are steering. No promise is broken so far."
-      : "The history ran to its end, and kept every promise."}
+  status={
+    latest === undefined
+      ? status
+      : isOpen
+        ? "You are steering. No promise is broken so far."
+        : "The history ran to its end, and kept every promise."
+  }
 />
 
 <style>

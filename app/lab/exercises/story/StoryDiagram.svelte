@@ -91,8 +91,11 @@
     >
       <path {d} class="target" />
       <path {d} class="shaft" />
-      {#if fate === "lost"}<path d="M-4 -4L4 4M4 -4L-4 4" transform={tip} class="cross" />
-      {:else}<path d="M-3 0L-11 -3.5V3.5Z" transform="{tip} rotate({angle})" class="tip" />{/if}
+      {#if fate === "lost"}
+        <path d="M-4 -4L4 4M4 -4L-4 4" transform={tip} class="cross" />
+      {:else}
+        <path d="M-3 0L-11 -3.5V3.5Z" transform="{tip} rotate({angle})" class="tip" />
+      {/if}
       {#if (arrow.end ?? arrow.stub).x === arrow.stub.x && arrow.to !== arrow.node}
         <text transform={tip} x={arrow.to < arrow.node ? -9 : 9} dy="0.35em">{story.nodes[arrow.to]}</text>
       {/if}

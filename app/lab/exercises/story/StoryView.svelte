@@ -107,9 +107,9 @@
         {/each}
       </ol>
     {:else}
-      {#if isScrolled}<p class="earlier small soft" aria-hidden="true">
-          ↑{width / story.nodes.length > 150 ? " earlier" : ""}
-        </p>{/if}
+      {#if isScrolled}
+        <p class="earlier small soft" aria-hidden="true">↑{width / story.nodes.length > 150 ? " earlier" : ""}</p>
+      {/if}
       <StoryDiagram {story} drawing={shown} {current} {choose} />
     {/if}
     <div bind:clientHeight={endingHeight}>
@@ -144,16 +144,25 @@
     <NodeStates {story} {current} />
     {#if effects.length + printed.length > 0}
       <ul class="calls breaks" aria-label="The calls in this step">
-        {#each printed as line, i (i)}<li><code><span class="soft">console:</span> {line}</code></li>{/each}
-        {#each effects as effect, i (i)}<li><code>{effect}</code></li>{/each}
+        {#each printed as line, i (i)}
+          <li>
+            <code><span class="soft">console:</span> {line}</code>
+          </li>
+        {/each}
+        {#each effects as effect, i (i)}
+          <li><code>{effect}</code></li>
+        {/each}
       </ul>
     {/if}
   </div>
   <div class="foot row small">
     <p class="soft legend">
       Time runs down. Tinted box: on disk.
-      {#if story.run === undefined}Bar: a client waits. ✕: lost. Dotted stub: has not arrived.
-      {:else}Arrow: a version is copied.{/if}
+      {#if story.run === undefined}
+        Bar: a client waits. ✕: lost. Dotted stub: has not arrived.
+      {:else}
+        Arrow: a version is copied.
+      {/if}
     </p>
     <button class="plain" onclick={() => (showsText = !showsText)}>
       {showsText ? "Show the diagram" : "All steps as text"}

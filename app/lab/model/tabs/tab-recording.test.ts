@@ -3,7 +3,7 @@
  * compared with the simulation itself.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../../../src/base/bytes.ts";
 import { sample } from "../../../../src/base/testing/sample.ts";
@@ -206,8 +206,8 @@ test("the recording of a put and a get has their messages, answers, stored recor
   expect(world.planAt(a, { kind: "leave", node: c })?.moves).toEqual([]);
 });
 
-test("for any clocks and batches, a message is received once, after it is sent, and time never goes back", () => {
-  fc.assert(
+test("for any clocks and batches, a message is received once, after it is sent, and time never goes back", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 1_000 }),
       fc.array(fc.integer({ min: -20, max: 20 }), { minLength: 4, maxLength: 4 }),
@@ -582,13 +582,13 @@ test("faults and actions with any invalid field are ignored", () => {
   }
 });
 
-test("messages from other builds are counted but not read, and other data is ignored", () => {
+test("messages from other builds are counted but not read, and other data is ignored", async () => {
   const tabs = new Tabs(["a"]);
   const [a] = tabs.ids as [NodeId];
   tabs.say({ format: 99, kind: "report", node: a });
   expect(tabs.recording.missing).toEqual({ strange: 1, untold: 0 });
   const reader = new SpeechReader();
-  fc.assert(fc.property(fc.anything(), (data) => reader.read(data) === undefined));
+  await fc.assert(fc.property(fc.anything(), (data) => reader.read(data) === undefined));
   const report = { node: a, at: 5, phase: "open", isLight: false, faults: NO_FAULTS, untold: 0, snapshot: undefined };
   const happenings = [
     { what: "step", at: 1, sent: [{ to: a, message: new Uint8Array([250, 1]) }], replies: [], notes: [] },

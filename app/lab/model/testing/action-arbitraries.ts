@@ -1,6 +1,6 @@
 /** Generators of random lab actions for property tests. Most generated actions refer to nodes that exist. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CALL_HOWS, CAPACITY_MODES, KEY_PATTERNS, CATCHABLE_KINDS, type LabAction, STORES } from "../worlds/actions.ts";
 import type { LabWorld } from "../worlds/world.ts";
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { acts } from "../testing/action-arbitraries.ts";
 import { type LabOptions, defaultLabOptions } from "../worlds/options.ts";
@@ -51,8 +51,8 @@ function refusal(text: string): string | undefined {
 }
 
 describe("a run as text", () => {
-  test("can be read back unchanged, and uses only characters that a fragment may contain", () => {
-    fc.assert(
+  test("can be read back unchanged, and uses only characters that a fragment may contain", async () => {
+    await fc.assert(
       fc.property(runs, fc.nat(1_000_000), (run, ticks) => {
         const text = encodeRun({ run, position: ticks / TICKS_PER_MS });
         expect(text).toMatch(/^1\.[A-Za-z0-9_-]+$/);
@@ -74,8 +74,8 @@ describe("a run as text", () => {
     expect(encodeRun({ run, position: 2_000 }).length).toBeLessThan(120);
   });
 
-  test("is refused if any character was changed, removed or added", () => {
-    fc.assert(
+  test("is refused if any character was changed, removed or added", async () => {
+    await fc.assert(
       fc.property(runs, fc.nat(), fc.constantFrom(..."Aa0_-.1z%é \u0000\ud800"), fc.nat(2), (run, place, by, how) => {
         const text = encodeRun({ run, position: 0 });
         const at = place % text.length;
@@ -96,13 +96,13 @@ describe("a run as text", () => {
     }
   });
 
-  test("is refused with the same error if it is garbage or too long", () => {
-    fc.assert(
+  test("is refused with the same error if it is garbage or too long", async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(refusal(text)).toBe("bad-run");
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.base64String(), (text) => {
         expect(refusal(`1.${text}`)).toBe("bad-run");
       }),

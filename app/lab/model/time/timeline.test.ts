@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../../src/base/testing/sample.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
@@ -38,8 +38,8 @@ describe("a replay", () => {
     expect(read?.what === "answered" && [...read.values].map(String).sort()).toEqual(["eggs", "milk"]);
   });
 
-  test("gives the same run, record for record, however it is played", () => {
-    fc.assert(
+  test("gives the same run, record for record, however it is played", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(acts, fc.constantFrom("wait", "step", "record", "now"), fc.nat(700)), { maxLength: 25 }),
         fc.nat(1_000),

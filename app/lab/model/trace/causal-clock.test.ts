@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CausalClock, compareCausally, tick } from "./causal-clock.ts";
 
@@ -10,8 +10,8 @@ const histories = fc.array(fc.record({ node: fc.nat(NODES - 1), hears: fc.option
   maxLength: 40,
 });
 
-test("clocks are ordered exactly like the happened-before relation", () => {
-  fc.assert(
+test("clocks are ordered exactly like the happened-before relation", async () => {
+  await fc.assert(
     fc.property(histories, (steps) => {
       const latest: CausalClock[] = Array.from({ length: NODES }, () => []);
       const clocks: CausalClock[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../../src/base/testing/sample.ts";
 import { Calls } from "../tables/calls.ts";
@@ -55,10 +55,10 @@ test("a write that was refused makes no answer old, and a table that was never f
   expect(call("a", "table", "read")).toMatchObject({ verdict: "answers", answer: { values: [] } });
 });
 
-test("whatever a visitor breaks, only an eventual read of the table is old", () => {
+test("whatever a visitor breaks, only an eventual read of the table is old", async () => {
   const calls = fc.tuple(fc.constantFrom(..."abcde"), fc.constantFrom("write", "write-if-absent", "read"));
   const steps = fc.array(fc.tuple(acts, calls, fc.nat(2_000)), { minLength: 8, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (script) => {
       const { world, play, call } = begin();
       call("a", "table", "write", "first", 1_000);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../../src/base/testing/sample.ts";
 import type { NodeId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
@@ -11,8 +11,8 @@ test("there is no news before the first change", () => {
   expect(newsSpread(new SimulatedWorld(defaultLabOptions).trace)).toBeUndefined();
 });
 
-test("news of a bucket spreads from the node that set it to the last one that learns of it", () => {
-  fc.assert(
+test("news of a bucket spreads from the node that set it to the last one that learns of it", async () => {
+  await fc.assert(
     fc.property(fc.nat(100), fc.constantFrom("a", "b", "c", "d", "e"), (seed, asked) => {
       const of = new SimulatedWorld({ ...defaultLabOptions, seed });
       of.act({ do: "bucket", node: asked, bucket: "carts", policy: "last-write-wins" });

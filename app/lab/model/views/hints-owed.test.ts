@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../../src/base/testing/sample.ts";
 import type { Key } from "../../../../src/core/dynamo/protocol/identifiers.ts";
@@ -10,9 +10,9 @@ import { LabError } from "../worlds/world.ts";
 
 const KEYS = ["carts/ada", "carts/bo", "x"] as Key[];
 
-test("after any actions the list matches the hints on the disks", () => {
+test("after any actions the list matches the hints on the disks", async () => {
   let most = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(100),
       fc.array(fc.tuple(acts, fc.integer({ min: 0, max: 3_000 })), { minLength: 5, maxLength: 25 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Key, NodeId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
@@ -49,8 +49,8 @@ function cluster(seed = 1) {
 }
 
 describe("the waterfall of a request", () => {
-  test("shows messages to the nodes of the preference list, wherever the client is", () => {
-    fc.assert(
+  test("shows messages to the nodes of the preference list, wherever the client is", async () => {
+    await fc.assert(
       fc.property(
         fc.nat(50),
         fc.array(fc.tuple(fc.constantFrom(...NAMES), fc.constantFrom("x/1", "x/2", "x/3", "x/4"), fc.boolean()), {
@@ -203,8 +203,8 @@ describe("the waterfall of a request", () => {
     }
   });
 
-  test("for any actions, a request has exactly its own messages and at most one answer", () => {
-    fc.assert(
+  test("for any actions, a request has exactly its own messages and at most one answer", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(acts, fc.nat(300)), { maxLength: 20 }), fc.nat(100), (script, seed) => {
         const { of } = cluster(seed);
         for (const [act, forMs] of script) {

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { acts } from "../testing/action-arbitraries.ts";
 import { type LabAction, validateAction, describeAct, isNodeName, namesIn } from "./actions.ts";
 
-test("valid actions have no fault, and a description", () => {
-  fc.assert(
+test("valid actions have no fault, and a description", async () => {
+  await fc.assert(
     fc.property(acts, (act) => {
       expect(validateAction(act)).toBeUndefined();
       expect(describeAct(act)).not.toBe("");

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Key, NodeId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import { acts, aimed } from "../testing/action-arbitraries.ts";
@@ -125,8 +125,8 @@ describe("the trace", () => {
     return of;
   };
 
-  test("its clocks match the happened-before relation over the flights", () => {
-    fc.assert(
+  test("its clocks match the happened-before relation over the flights", async () => {
+    await fc.assert(
       fc.property(
         scripts,
         fc.nat(100),
@@ -162,8 +162,8 @@ describe("the trace", () => {
     );
   });
 
-  test("each flight is received once, after its sending, or is lost", () => {
-    fc.assert(
+  test("each flight is received once, after its sending, or is lost", async () => {
+    await fc.assert(
       fc.property(scripts, fc.nat(100), (script, seed) => {
         const of = playAll(script, seed);
         const received = new Map<number, TraceRecord>();

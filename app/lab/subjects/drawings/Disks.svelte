@@ -46,7 +46,9 @@
             <p class="value {condition}">{value ?? "▚▞▚"}</p>
             {#if condition}<b class={condition}>{condition}</b>{/if}
           {/if}
-          {#if hint}<p class="value hint"><b>hint for&nbsp;{hint.target}</b> {hint.value}</p>{/if}
+          {#if hint}
+            <p class="value hint"><b>hint for&nbsp;{hint.target}</b> {hint.value}</p>
+          {/if}
         </div>
         <b class:fallback={role === "fallback"}>{role ?? ""}</b>
         <span>{counted ? "✓ replied" : ""}</span>

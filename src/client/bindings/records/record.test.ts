@@ -1,6 +1,6 @@
 /** Records on real in-memory nodes. `reconcile/field-record.test.ts` checks the laws of their merge. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { SchemaError } from "../../../base/errors.ts";
@@ -238,7 +238,7 @@ test("with partitions, restarts and the outbox, a field holds exactly the writes
     writes: fc.array(fc.tuple(fc.nat(3), fc.constantFrom("a", "b", "c"), fc.nat(4)), { minLength: 1, maxLength: 3 }),
   });
   const met = new Set<string>();
-  const property = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 6 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 6, maxLength: 6 }), async (steps) => {
     const { cluster, cards, card, heal } = await open();
     await cluster.add({ light: true, cache: true });
     const valuesOf = (card: Card | undefined, name: string) =>

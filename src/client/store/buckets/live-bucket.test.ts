@@ -1,6 +1,6 @@
 /** Lists and live values of a bucket, on real nodes in memory. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { json } from "../json.ts";
@@ -72,7 +72,7 @@ test("after any puts and deletes, a live page equals a freshly listed page", asy
   const pages = [{}, { limit: 1 }, { limit: 3 }, { prefix: "b" }, { after: "a2", limit: 2 }];
   const shown = pages.map((page) => emitted(todos.live(page)));
   const change = fc.tuple(fc.constantFrom("a", "a1", "a2", "b", "b1", "b2", "c"), fc.nat(2));
-  for (const changes of fc.sample(fc.array(change, { maxLength: 4 }), { numRuns: 80, seed: 1 })) {
+  for (const changes of await fc.sample(fc.array(change, { maxLength: 4 }), { numRuns: 80, seed: 1 })) {
     await during(Promise.all(changes.map(([key, value]) => (value === 0 ? todos.delete(key) : todos.put(key, value)))));
     const listed = await during(Promise.all(pages.map((page) => todos.list(page))));
     expect(shown.map((lists) => lists.at(-1))).toEqual(listed);

@@ -1,6 +1,6 @@
 /** Tests where hints are delivered, and that no hint is dropped before the nodes that need its record have it. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { assert } from "../../../base/assert.ts";
 import { sample } from "../../../base/testing/sample.ts";
@@ -538,8 +538,8 @@ class Copies {
 }
 
 // Paper: D22.
-test("under random failures, no hint is dropped before its recipients have it, and all are delivered", () => {
-  fc.assert(
+test("under random failures, no hint is dropped before its recipients have it, and all are delivered", async () => {
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 200, size: "max" }), (acts) => {
       const keeper = new Keeper({ hintsInFlightMax: 3 });
       const { env } = keeper;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { guestId } from "../protocol/person.ts";
 import type { Actor, OperationId } from "../protocol/identifiers.ts";
@@ -77,7 +77,7 @@ test("two tombstones that were marked in different generations go together, with
   expect(pruned(waiting, 21)).toBe(EMPTY);
 });
 
-test("pruning never changes the values, is idempotent, and leaves only what the siblings need", () => {
+test("pruning never changes the values, is idempotent, and leaves only what the siblings need", async () => {
   const step = fc.record({
     writer: fc.integer({ min: 1, max: 5 }),
     kind: fc.constantFrom("put", "blind", "delete", "mark", "prune"),
@@ -98,5 +98,5 @@ test("pruning never changes the values, is idempotent, and leaves only what the 
     const writers = new Set(set.siblings.flatMap(({ dots }) => dots.map(({ actor }) => actor)));
     expect(last.clock).toHaveLength(isDeleted(set) ? 0 : writers.size);
   });
-  fc.assert(property, { seed: 58, numRuns: 300 });
+  await fc.assert(property, { seed: 58, numRuns: 300 });
 });

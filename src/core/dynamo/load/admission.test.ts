@@ -2,7 +2,7 @@
  * Admission control on a test clock: its signals, how the share changes, and that no work starves or exceeds its share.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { Admission, IDLE_MS } from "./admission.ts";
 import type { Config } from "../protocol/config.ts";
@@ -190,7 +190,7 @@ describe("slices", () => {
   });
 
   // Paper: D43.
-  test("for any load, work never exceeds its share or waits forever, and the share stays within its bounds", () => {
+  test("for any load, work never exceeds its share or waits forever, and the share stays within its bounds", async () => {
     const step = fc.oneof(
       { weight: 4, arbitrary: fc.record({ do: fc.constant("pass" as const), ms: fc.integer({ min: 1, max: 3_000 }) }) },
       { weight: 3, arbitrary: fc.record({ do: fc.constant("serve" as const), ms: fc.integer({ min: 0, max: 200 }) }) },
@@ -204,7 +204,7 @@ describe("slices", () => {
         }),
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
         f = new Fixture();
         // A simple upper bound: the slices at the highest possible rate over this time, plus the allowed burst.

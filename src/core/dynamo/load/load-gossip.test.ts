@@ -1,6 +1,6 @@
 /** Load levels reach every member, and gossip stops once all members have them and nothing changes. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { LoadGossip } from "./load-gossip.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
@@ -135,14 +135,14 @@ describe("load", () => {
     expect(known.level).toBeLessThan(9);
   });
 
-  test("converges to each member's highest stamp, in whatever order updates arrive", () => {
+  test("converges to each member's highest stamp, in whatever order updates arrive", async () => {
     const entry = fc.record({
       node: fc.integer({ min: 2, max: 5 }).map(nodeNamed),
       stamp: fc.integer({ min: 1, max: 20 }),
       level: fc.constant(0),
       slow: fc.constant([]),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry, { maxLength: 20 }), (entries) => {
         const { load } = new World(5).at(1);
         for (const one of entries) load.onNews({ kind: "load-news", entries: [one] });

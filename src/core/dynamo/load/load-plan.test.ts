@@ -1,6 +1,6 @@
 /** Token swaps even out the load and change nothing else. The results are checked against the real ring. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type TokenSwap, claimsAfterSwaps, planForLoad } from "./load-plan.ts";
@@ -59,9 +59,9 @@ const worlds = fc
 
 describe("a plan for load", () => {
   // Paper: D47.
-  test("matches the ring, makes no node busier than the busiest was, and keeps token counts, owners and zones", () => {
+  test("matches the ring, makes no node busier than the busiest was, and keeps token counts, owners and zones", async () => {
     let swapped = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(worlds, ({ view, demand }) => {
         const plan = planForLoad(view, demand, NOBODY_SLOW);
         const after = moved(view, plan.swaps);
@@ -99,8 +99,8 @@ describe("a plan for load", () => {
   });
 
   // Paper: D47.
-  test("is empty if no node is more than 15 percent above its share", () => {
-    fc.assert(
+  test("is empty if no node is more than 15 percent above its share", async () => {
+    await fc.assert(
       fc.property(worlds, fc.integer({ min: 0, max: 50 }), ({ view, demand }, same) => {
         const even = demand.map(() => same);
         const loads = ratios(view, even);

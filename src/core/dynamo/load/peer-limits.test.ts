@@ -1,7 +1,7 @@
 /** Per-peer rate limits, on a test clock. */
 
 import { expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Config } from "../protocol/config.ts";
 import { EMPTY } from "../replica/dvvset.ts";
 import { type Key, MEMBERS_MAX, type OperationId } from "../protocol/identifiers.ts";
@@ -110,9 +110,9 @@ test("the number of peers with buckets is bounded, and the least recently active
 });
 
 // Paper: E20.
-test("view requests of light clients are limited for each client and for all together", () => {
+test("view requests of light clients are limited for each client and for all together", async () => {
   const ask: Message = { kind: "view-request", request: 1, digest: 1, known: undefined };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ peer: fc.integer({ min: 2, max: 6 }), ms: fc.nat(400) }), { maxLength: 200 }),
       (questions) => {

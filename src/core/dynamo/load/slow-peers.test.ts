@@ -1,6 +1,6 @@
 /** Slow-peer detection from request outcomes: which peers are marked slow, which are not, and how they recover. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
@@ -175,8 +175,8 @@ describe("the time after which a reply is overdue", () => {
   });
 });
 
-test("slow-peer detection matches a simple model of recent outcomes", () => {
-  fc.assert(
+test("slow-peer detection matches a simple model of recent outcomes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 60 }), (outcomes) => {
       f = new Fixture();
       const all: boolean[] = [];

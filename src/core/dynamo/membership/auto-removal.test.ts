@@ -3,7 +3,7 @@
  * node that was itself suspended.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { AutoRemoval } from "./auto-removal.ts";
@@ -303,9 +303,9 @@ const splits = fc.array(
 
 // Paper: D30.
 describe("in a cluster that splits and heals at random", () => {
-  test("only the majority side of a network partition removes members, and only after the full time", () => {
+  test("only the majority side of a network partition removes members, and only after the full time", async () => {
     let removed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 2, max: 7 }), splits, (nodes, phases) => {
         const world = new World(nodes);
         world.pass(6);

@@ -1,6 +1,6 @@
 /** Tests that bucket entries merge to the same result in any order, that they are validated, and key lookup. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   BUCKETS_MAX,
@@ -40,8 +40,8 @@ const lists = fc
 
 describe("merging bucket entries", () => {
   // Paper: D27.
-  test("is commutative, associative and idempotent, and digests are equal exactly when the lists are", () => {
-    fc.assert(
+  test("is commutative, associative and idempotent, and digests are equal exactly when the lists are", async () => {
+    await fc.assert(
       fc.property(lists, lists, lists, (a, b, c) => {
         const ab = mergeBuckets(a, b);
         expect(ab).toEqual(mergeBuckets(b, a));
@@ -78,8 +78,8 @@ describe("a key's bucket", () => {
     expect(bucketNameOf("/ada" as Key)).toBeUndefined();
   });
 
-  test("is found by name", () => {
-    fc.assert(
+  test("is found by name", async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.stringMatching(/^[a-d]{1,3}$/)),
         fc.stringMatching(/^[a-d]{1,3}$/),

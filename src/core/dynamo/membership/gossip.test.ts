@@ -3,7 +3,7 @@
  * which only digests are sent.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
@@ -129,8 +129,8 @@ const differing = fc.record({
 
 describe("gossip", () => {
   // Paper: D31, D32.
-  test("all views converge despite lost and duplicated messages, and then only digests are sent", () => {
-    fc.assert(
+  test("all views converge despite lost and duplicated messages, and then only digests are sent", async () => {
+    await fc.assert(
       fc.property(differing, ({ seed, loss, views }) => {
         fc.pre(views.some((own) => own !== null));
         const made = views.map((own) =>

@@ -1,6 +1,6 @@
 /** Tests which parts of a node's membership are durable. Joining is tested with whole nodes in `node.test.ts`. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { LocalMembership } from "./local-membership.ts";
 import type { DynamoEffect, NodeMeta, Write } from "../protocol/effect.ts";
@@ -74,14 +74,14 @@ test("after a start the view is durable once the node's new entry is stored", ()
   expect(fixture.membership.remembers(nodeNamed(2))).toBe(true);
 });
 
-test("`durable` is true only when the current view is on disk", () => {
+test("`durable` is true only when the current view is on disk", async () => {
   const news = fc.record({
     what: fc.constant("news" as const),
     node: fc.integer({ min: 2, max: 3 }),
     version: fc.integer({ min: 2, max: 9 }),
   });
   const ends = fc.record({ what: fc.constant("commit" as const), succeeds: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(news, ends), { maxLength: 30 }), (steps) => {
       const fixture = new Fixture(metaOf(view));
       for (const step of steps) {

@@ -1,6 +1,6 @@
 /** Tests which changes an operator may make. A change that would lose data is rejected with a reason. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { NodeId } from "../protocol/identifiers.ts";
 import type { TokenSwap } from "../load/load-plan.ts";
@@ -68,8 +68,8 @@ describe("removing a node", () => {
   });
 
   // Paper: D30.
-  test("leaves W copies of every partition, or one on each other member, whenever it is allowed", () => {
-    fc.assert(
+  test("leaves W copies of every partition, or one on each other member, whenever it is allowed", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 6 }),
         fc.integer({ min: 1, max: 3 }),

@@ -1,6 +1,6 @@
 /** The gossiped view is a join-semilattice: updates in any order lead to the same view. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { BucketEntry } from "./buckets.ts";
 import { parametersFrom } from "../protocol/config.ts";
@@ -61,8 +61,8 @@ const views: fc.Arbitrary<View> = fc
 const merge = (a: View, b: View) => mergeView(a, b.members, b.claims, b.buckets);
 
 // Paper: D32.
-test("merging is commutative, associative and idempotent, and equal views have equal digests", () => {
-  fc.assert(
+test("merging is commutative, associative and idempotent, and equal views have equal digests", async () => {
+  await fc.assert(
     fc.property(views, views, views, (a, b, c) => {
       expect(merge(a, b)).toEqual(merge(b, a));
       expect(merge(merge(a, b), c)).toEqual(merge(a, merge(b, c)));
@@ -73,8 +73,8 @@ test("merging is commutative, associative and idempotent, and equal views have e
 });
 
 // Paper: D32.
-test("merging nothing new returns the same object", () => {
-  fc.assert(
+test("merging nothing new returns the same object", async () => {
+  await fc.assert(
     fc.property(views, views, (a, b) => {
       const merged = merge(a, b);
       expect(merge(merged, a)).toBe(merged);
@@ -83,8 +83,8 @@ test("merging nothing new returns the same object", () => {
   );
 });
 
-test("members are found by id", () => {
-  fc.assert(
+test("members are found by id", async () => {
+  await fc.assert(
     fc.property(views, fc.nat(6), (view, n) => {
       expect(memberOf(view, node(n))).toBe(view.members.find((member) => member.node === node(n)));
     }),
@@ -92,8 +92,8 @@ test("members are found by id", () => {
 });
 
 // Paper: D30.
-test('a departed node stays departed, and "removed" beats "left"', () => {
-  fc.assert(
+test('a departed node stays departed, and "removed" beats "left"', async () => {
+  await fc.assert(
     fc.property(views, fc.array(entries, { maxLength: 6 }), (view, said) => {
       const rank = (n: number, seen: View) => {
         const { departure } = memberOf(seen, node(n)) ?? {};

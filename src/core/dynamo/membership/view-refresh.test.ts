@@ -4,7 +4,7 @@
  */
 
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bucketsDigest } from "./buckets.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Member, type View, mergeView } from "./membership.ts";
@@ -233,14 +233,14 @@ test("polls happen at the same rate whether or not the view changes", () => {
  *  - has everything that the members know once the failures stop.
  */
 // Paper: E20.
-test("the view never loses entries, requests stay within the rate limit, and the client catches up", () => {
+test("the view never loses entries, requests stay within the rate limit, and the client catches up", async () => {
   const step = fc.record({
     do: fc.constantFrom("change", "spread", "told", "answer", "lose", "late", "pass", "down", "up"),
     a: fc.nat(2),
     b: fc.nat(2),
     ms: fc.nat(3_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80 }), (steps) => {
       const bench = acquainted();
       const { env, refresh, views } = bench;

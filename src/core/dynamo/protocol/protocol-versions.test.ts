@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { goneEntry } from "../membership/member-entries.ts";
 import type { Message } from "./message.ts";
@@ -38,8 +38,8 @@ describe("message formats", () => {
   });
 
   // Paper: E18.
-  test("a message is written in the newest format that its reader supports", () => {
-    fc.assert(
+  test("a message is written in the newest format that its reader supports", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...kinds), version, (kind, most) => {
         const known = FORMS[kind].filter((form) => form <= most);
         expect(formOf(kind, most)).toBe(known.length === 0 ? undefined : Math.max(...known));
@@ -56,8 +56,8 @@ describe("the version between two nodes", () => {
     members: view.members.map((member) => ({ ...member, protocolMax })),
   });
 
-  test("is the lower of their versions, and the handshake takes precedence over gossip", () => {
-    fc.assert(
+  test("is the lower of their versions, and the handshake takes precedence over gossip", async () => {
+    await fc.assert(
       fc.property(version, fc.option(version, { nil: undefined }), version, (own, greeted, gossiped) => {
         const between = versionBetween(own, greeted, gossiping(gossiped), nodeNamed(1));
         expect(between).toBe(Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped));
@@ -77,9 +77,9 @@ describe("the version between two nodes", () => {
 });
 
 // Paper: E18.
-test("the shared version is the newest that all members read, up to the ceiling", () => {
+test("the shared version is the newest that all members read, up to the ceiling", async () => {
   const member = fc.record({ protocolMax: version, gone: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(member, { minLength: 1, maxLength: 6 }), version, (drawn, ceiling) => {
       const view = viewOf({ nodes: drawn.length, n: 1, r: 1, w: 1 });
       const members = view.members.map((entry, i) => {

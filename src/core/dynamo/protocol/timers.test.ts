@@ -1,6 +1,6 @@
 /** The timer table behaves like a plain list of deadlines. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type TimerName, TimerTable, parseTimerName } from "./timers.ts";
 
@@ -9,7 +9,7 @@ test("a timer name parses into its kind and, for a request timer, its request id
   expect(parseTimerName("put-timeout:4294967301")).toEqual({ kind: "put-timeout", request: 4_294_967_301 });
 });
 
-test("every timer expires once, in the order of the deadlines", () => {
+test("every timer expires once, in the order of the deadlines", async () => {
   const commands = fc.array(
     fc.oneof(
       fc.record({ kind: fc.constant("set" as const), request: fc.nat(5), at: fc.nat(100) }),
@@ -18,7 +18,7 @@ test("every timer expires once, in the order of the deadlines", () => {
     ),
     { maxLength: 200 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(commands, (script) => {
       const table = new TimerTable();
       const naive = new Map<TimerName, number>();

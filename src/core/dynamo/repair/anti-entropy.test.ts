@@ -1,6 +1,6 @@
 /** Anti-entropy scheduling: peers are compared round-robin, one at a time, with reconnected peers first. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { AntiEntropy } from "./anti-entropy.ts";
 import type { NodeId, Partition } from "../protocol/identifiers.ts";
@@ -258,7 +258,7 @@ describe("with logs of recent writes", () => {
   });
 });
 
-test("peers take turns in queue order, however their links go up and down", () => {
+test("peers take turns in queue order, however their links go up and down", async () => {
   type Step = readonly ["up" | "down", number] | readonly ["tick"] | readonly ["end"];
   const peer = fc.integer({ min: 2, max: 6 });
   const step: fc.Arbitrary<Step> = fc.oneof(
@@ -267,7 +267,7 @@ test("peers take turns in queue order, however their links go up and down", () =
     fc.constant(["tick"] as const),
     fc.constant(["end"] as const),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),
       fc.uniqueArray(peer, { maxLength: 3 }),

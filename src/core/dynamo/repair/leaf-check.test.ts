@@ -1,6 +1,6 @@
 /** Verifying a leaf's sum after reading all its records, in isolation and on both sides of an exchange. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { positionOf, recordAddress } from "../ring/address.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
@@ -43,9 +43,9 @@ describe("the records that a scan has found", () => {
   });
 });
 
-test("a leaf's sum is corrected only if all its records were read and none was stored meanwhile", () => {
+test("a leaf's sum is corrected only if all its records were read and none was stored meanwhile", async () => {
   type Found = "sound" | "damaged" | "damaged, sound in memory";
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom<Found>("sound", "sound", "damaged", "damaged, sound in memory"), {
         maxLength: keys.length,

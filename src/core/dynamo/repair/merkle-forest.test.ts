@@ -1,6 +1,6 @@
 /** Tests the forest against a simple model that records every event and recomputes each result from scratch. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
@@ -52,8 +52,8 @@ const ALL_NODES = LEAVES.flatMap((leaf) =>
 const NODES = [...new Map(ALL_NODES.map((node) => [`${node.level} ${node.index}`, node])).values()];
 
 describe("digests", () => {
-  test("are added and subtracted modulo 2^52", () => {
-    fc.assert(
+  test("are added and subtracted modulo 2^52", async () => {
+    await fc.assert(
       fc.property(digest, digest, (a, b) => {
         expect(BigInt(addDigests(a, b))).toBe((BigInt(a) + BigInt(b)) % END);
         expect(BigInt(subtractDigests(a, b))).toBe((END + BigInt(a) - BigInt(b)) % END);
@@ -84,8 +84,8 @@ describe("digests", () => {
   });
 
   // Paper: D29.
-  test("of records are equal exactly when the records are", () => {
-    fc.assert(
+  test("of records are equal exactly when the records are", async () => {
+    await fc.assert(
       fc.property(histories, (records) => {
         for (const a of records)
           for (const b of records) {
@@ -97,8 +97,8 @@ describe("digests", () => {
     );
   });
 
-  test("of records are never 0 and depend on the key", () => {
-    fc.assert(
+  test("of records are never 0 and depend on the key", async () => {
+    await fc.assert(
       fc.property(histories, (records) => {
         for (const record of records) {
           const first = recordDigest(key(1), record);
@@ -133,8 +133,8 @@ describe("digests", () => {
 });
 
 describe("leaves", () => {
-  test("are equal parts of the ring, each one range on the disk within one partition", () => {
-    fc.assert(
+  test("are equal parts of the ring, each one range on the disk within one partition", async () => {
+    await fc.assert(
       fc.property(fc.nat(1_000_000), fc.nat(12), (n, log) => {
         const partitions = 2 ** log;
         const position = positionOf(key(n));
@@ -189,8 +189,8 @@ describe("sums", () => {
   }
 
   // Paper: D29.
-  test("are right on every level after every change", () => {
-    fc.assert(
+  test("are right on every level after every change", async () => {
+    await fc.assert(
       fc.property(changes, (list) => {
         const forest = new MerkleForest();
         const model = new Map<number, number>();
@@ -208,8 +208,8 @@ describe("sums", () => {
     );
   });
 
-  test("do not depend on the order of changes, or on whether digests were added or set", () => {
-    fc.assert(
+  test("do not depend on the order of changes, or on whether digests were added or set", async () => {
+    await fc.assert(
       fc.property(changes, fc.integer(), (list, seed) => {
         const prng = Prng.fromNumber(seed);
         const model = new Map<number, number>();
@@ -381,8 +381,8 @@ describe("writes, suspect leaves and observations", () => {
     expect(forest.size).toBe(trees.size + open + pending + model.doubts.size);
   }
 
-  test("agree with a simple model after every step", () => {
-    fc.assert(
+  test("agree with a simple model after every step", async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60, size: "max" }), (commands) => {
         const forest = new MerkleForest();
         const model: Model = { sums: new Map(), stores: [], failures: new Map(), doubts: new Set(), looks: [] };

@@ -3,7 +3,7 @@
  * replica.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { positionOf } from "../ring/address.ts";
 import { type DvvSet, EMPTY } from "../replica/dvvset.ts";
@@ -159,9 +159,9 @@ describe("a round of the scrub", () => {
   });
 
   // Paper: E12.
-  test("finds lost and corrupt records, wrong sums, and empty leaves with a nonzero sum", () => {
+  test("finds lost and corrupt records, wrong sums, and empty leaves with a nonzero sum", async () => {
     const lie = fc.record({ what: fc.constantFrom("lost", "damaged", "memory", "disk", "empty"), at: fc.nat() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(lie, { maxLength: 30 }), fc.integer({ min: 20, max: 1_000 }), (lies, count) => {
         const some = all.slice(0, count);
         const fixture = new Fixture(some);

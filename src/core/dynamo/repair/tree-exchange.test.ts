@@ -3,7 +3,7 @@
  * concurrent writes and failures.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import type { Config } from "../protocol/config.ts";
@@ -151,8 +151,8 @@ function contentsFor(script: readonly Relation[]): { here: Map<Key, Had>; there:
 
 describe("an exchange", () => {
   // Paper: D29.
-  test("transfers records in the requested direction and changes nothing else", () => {
-    fc.assert(
+  test("transfers records in the requested direction and changes nothing else", async () => {
+    await fc.assert(
       fc.property(
         scripts,
         fc.constantFrom(...DIRECTIONS),
@@ -219,8 +219,8 @@ describe("an exchange", () => {
   });
 
   // Paper: D29.
-  test("between equal sides is one request with an empty reply", () => {
-    fc.assert(
+  test("between equal sides is one request with an empty reply", async () => {
+    await fc.assert(
       fc.property(scripts, fc.constantFrom(...DIRECTIONS), (script, direction) => {
         const sound = script.map((relation) => (relation.startsWith("damaged") ? "same" : relation));
         const before = contentsFor(sound);
@@ -409,10 +409,10 @@ describe("during an exchange", () => {
     });
 
   // Paper: D29.
-  test("a settled exchange has transferred all that was durable at its start, despite writes and faults", () => {
+  test("a settled exchange has transferred all that was durable at its start, despite writes and faults", async () => {
     let settled = 0;
     let failed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         scripts,
         fc.constantFrom(...DIRECTIONS),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Key, Partition } from "../protocol/identifiers.ts";
 import { type LogPosition, WriteLog } from "./write-log.ts";
@@ -65,8 +65,8 @@ describe("after any changes", () => {
     { name: "with room for some bytes", entriesMax: 1_000, bytesMax: 40 * PARTITIONS },
   ];
   // Paper: E9.
-  test.each(worlds)("$name, the log lists all changes since a position, or says that it cannot", (world) => {
-    fc.assert(
+  test.each(worlds)("$name, the log lists all changes since a position, or says that it cannot", async (world) => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), (steps, drawn) => {
         const log = new WriteLog(ID, world.entriesMax, world.bytesMax);
         const { everything, heads } = run(steps, log);
@@ -89,8 +89,8 @@ describe("after any changes", () => {
     );
   });
 
-  test("paged results list the same changes as a single result", () => {
-    fc.assert(
+  test("paged results list the same changes as a single result", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 5 }), (steps, changesMax) => {
         const log = new WriteLog(ID, 1_000, 1_000_000);
         run(steps, log);

@@ -2,7 +2,7 @@
  * The laws of the dotted version vector set, compared with a simple model: causal histories as plain sets of dots.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type Clock,
@@ -76,8 +76,8 @@ const related = steps.map((script) => run(script).replicas as [DvvSet, DvvSet, D
 
 describe("dvvset", () => {
   // Paper: D23.
-  test("keeps exactly the versions that causal histories keep", () => {
-    fc.assert(
+  test("keeps exactly the versions that causal histories keep", async () => {
+    await fc.assert(
       fc.property(steps, (script) => {
         const { replicas, alive } = run(script);
         replicas.forEach((set, at) => {
@@ -88,8 +88,8 @@ describe("dvvset", () => {
     );
   });
 
-  test("sync is commutative, associative and idempotent", () => {
-    fc.assert(
+  test("sync is commutative, associative and idempotent", async () => {
+    await fc.assert(
       fc.property(related, ([a, b, c]) => {
         expect(sync(a, b)).toEqual(sync(b, a));
         expect(sync(sync(a, b), c)).toEqual(sync(a, sync(b, c)));
@@ -100,8 +100,8 @@ describe("dvvset", () => {
     );
   });
 
-  test("less is the partial order whose join is sync", () => {
-    fc.assert(
+  test("less is the partial order whose join is sync", async () => {
+    await fc.assert(
       fc.property(related, ([a, b]) => {
         const both = sync(a, b);
         expect(less(a, both) || equal(a, both)).toBe(true);
@@ -112,8 +112,8 @@ describe("dvvset", () => {
   });
 
   // Paper: D26.
-  test("a put with the context of a read replaces all that was read", () => {
-    fc.assert(
+  test("a put with the context of a read replaces all that was read", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         const { set: after, dot } = update(set, join(set), actors[0]!, version(99));
         expect(after.siblings.map((sibling) => sibling.operation)).toEqual([operation(99)]);
@@ -123,8 +123,8 @@ describe("dvvset", () => {
     );
   });
 
-  test("a blind put overwrites nothing", () => {
-    fc.assert(
+  test("a blind put overwrites nothing", async () => {
+    await fc.assert(
       fc.property(sets, (set) => {
         expect(update(set, [], actors[1]!, version(99)).set.siblings).toHaveLength(set.siblings.length + 1);
       }),
@@ -173,8 +173,8 @@ describe("dvvset", () => {
     expect(spareEntries(short)).toEqual([]);
   });
 
-  test("clocks join to the larger counter of each actor", () => {
-    fc.assert(
+  test("clocks join to the larger counter of each actor", async () => {
+    await fc.assert(
       fc.property(related, ([a, b]) => {
         const joined = joinClocks(a.clock, b.clock);
         for (const actor of actors)

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { type Clock, type Dot, counterOf, covers, joinClocks } from "./dvvset.ts";
@@ -25,9 +25,9 @@ function make(): OperationDots {
 }
 
 describe("the dots of a node's puts", () => {
-  test("are all different, and each covers only what its put has seen", () => {
+  test("are all different, and each covers only what its put has seen", async () => {
     const draws = fc.array(fc.array(fc.nat(30), { maxLength: 3 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(draws, (readings) => {
         const dots = make();
         const puts: { readonly dot: Dot; readonly context: Clock }[] = [];

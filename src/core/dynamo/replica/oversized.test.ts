@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Actor, Key, OperationId } from "../protocol/identifiers.ts";
 import type { Note } from "../protocol/note.ts";
@@ -14,8 +14,8 @@ function piled(actors: readonly number[], value: Uint8Array): DvvSet {
   }, EMPTY);
 }
 
-test("a part has just over the given bytes, and its clock covers none of the other siblings", () => {
-  fc.assert(
+test("a part has just over the given bytes, and its clock covers none of the other siblings", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(3), { minLength: 1 }), fc.nat(10), (actors, bytes) => {
       const whole = piled(actors, Uint8Array.of(1));
       const part = partOf(whole, bytes);

@@ -4,7 +4,7 @@
  * any time.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { positionOf } from "../ring/address.ts";
@@ -290,7 +290,7 @@ describe("a record", () => {
   });
 });
 
-test("in random runs, each leaf's sum matches the disk or is marked as suspect", () => {
+test("in random runs, each leaf's sum matches the disk or is marked as suspect", async () => {
   type Step =
     | {
         readonly what: "merge" | "read" | "hint" | "drop hint" | "drop" | "mend";
@@ -317,7 +317,7 @@ test("in random runs, each leaf's sum matches the disk or is marked as suspect",
       }),
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60, size: "max" }),
       fc.constantFrom(0, 1, 1_000),

@@ -3,7 +3,7 @@
  * when its disk is slow, fails or loses writes.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { positionOf, recordAddress } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
@@ -29,8 +29,8 @@ const shows = (set: DvvSet | undefined, n: number): boolean =>
 
 // Paper: D39.
 describe("a buffer", () => {
-  test("sends each write to the disk once, in order, and has room again when the disk has answered", () => {
-    fc.assert(
+  test("sends each write to the disk once, in order, and has room again when the disk has answered", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(fc.constant("add"), fc.constant("take"), fc.constant("settle")), { maxLength: 60 }),
         (steps) => {
@@ -287,7 +287,7 @@ describe("a replica", () => {
   });
 
   // Paper: D39.
-  test("honours the durability of every acknowledgement in random runs", () => {
+  test("honours the durability of every acknowledgement in random runs", async () => {
     const step = fc.oneof(
       {
         weight: 4,
@@ -307,7 +307,7 @@ describe("a replica", () => {
       },
     );
     const addresses = new Map(keys.map((key) => [key, recordAddress(key, positionOf(key))]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const f = ready({ cachedRecordsMax: 1 });
         const written = new Map<number, Key>();

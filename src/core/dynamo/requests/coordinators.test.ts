@@ -1,6 +1,6 @@
 /** Compares the coordinators with a simple model, under random replies, refusals and lost links in any order. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import {
@@ -38,8 +38,8 @@ describe("whatever the peers answer, in any order", () => {
   });
 
   // Paper: D16.
-  test("a put is answered when W replicas and PW owners have it, and fails when too few are left", () => {
-    fc.assert(
+  test("a put is answered when W replicas and PW owners have it, and fails when too few are left", async () => {
+    await fc.assert(
       fc.property(worlds, ({ view, self, quorum, down, events }) => {
         const fixture = new CoordinatorFixture(view, { self });
         const { list } = fixture;
@@ -138,8 +138,8 @@ describe("whatever the peers answer, in any order", () => {
   });
 
   // Paper: D17.
-  test("a get is answered when R have answered and PR of them are owners, and never by hedges alone", () => {
-    fc.assert(
+  test("a get is answered when R have answered and PR of them are owners, and never by hedges alone", async () => {
+    await fc.assert(
       fc.property(worlds, ({ view, self, quorum, down, events }) => {
         const fixture = new CoordinatorFixture(view, { self, hedges: true }).usedTo(40);
         const { list } = fixture;

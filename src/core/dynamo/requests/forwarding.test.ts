@@ -1,7 +1,7 @@
 /** Tests which node a request is forwarded to first, which is tried next, and what happens when none is left. */
 
 import { describe, expect, test } from "vitest";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CoordinatorFixture, type FixtureOptions, KEY, WRITE, heldBy } from "../testing/coordinator-fixture.ts";
 import { EMPTY } from "../replica/dvvset.ts";
 import { type ForwardedRequest, HOPS_MAX } from "./forwarded-request.ts";
@@ -157,13 +157,13 @@ describe("a light client", () => {
 });
 
 /** Also checks that no member is asked twice over one link, and that quorum members are asked before others. */
-test("under random disconnections, delays and refusals, a light client answers exactly once and in time", () => {
+test("under random disconnections, delays and refusals, a light client answers exactly once and in time", async () => {
   const step = fc.record({
     do: fc.constantFrom("down", "up", "answer", "refuse", "pass"),
     node: fc.integer({ min: 1, max: 6 }),
     ms: fc.nat(1_500),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const fixture = lightClient();
       const { down } = fixture.env;

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { HEDGED_ONE_IN, Hedging, SAVED_MAX } from "./hedging.ts";
 
 describe("the budget for hedges", () => {
-  test("never allows more than one hedge in HEDGED_ONE_IN gets, apart from those that were saved", () => {
-    fc.assert(
+  test("never allows more than one hedge in HEDGED_ONE_IN gets, apart from those that were saved", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { maxLength: 2_000 }), fc.nat(2_000), (wishes, from) => {
         const hedging = new Hedging(true);
         const hedged = wishes.map((wish) => {

@@ -1,6 +1,6 @@
 /** Compares `Tally` with a simple model, and checks every quorum of every set of holders for overlap. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
@@ -37,8 +37,8 @@ describe("Tally", () => {
   }
 
   // Paper: D20.
-  test("agrees with a count over the whole history", () => {
-    fc.assert(
+  test("agrees with a count over the whole history", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), steps, (first, story) => {
         const tally = new Tally(first);
         let needed = first;

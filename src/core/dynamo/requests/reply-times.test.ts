@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ReplyTimes, SAMPLES_MIN, WEIGHT_MAX } from "./reply-times.ts";
 
@@ -13,12 +13,12 @@ test("the percentile is undefined with too few samples", () => {
   expect(times(Array<number>(SAMPLES_MIN).fill(5)).percentile(0.99)).toBeGreaterThanOrEqual(5);
 });
 
-test("a percentile is that of the sorted samples, at most a fifth too high", () => {
+test("a percentile is that of the sorted samples, at most a fifth too high", async () => {
   const samples = fc.array(fc.double({ min: 1, max: 40_000, noNaN: true }), {
     minLength: SAMPLES_MIN,
     maxLength: WEIGHT_MAX - 1,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(samples, fc.constantFrom(0.5, 0.9, 0.99, 1), (all, share) => {
       const naive = all.toSorted((a, b) => a - b)[Math.ceil(share * all.length) - 1]!;
       const found = times(all).percentile(share)!;

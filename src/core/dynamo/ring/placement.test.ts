@@ -1,6 +1,6 @@
 /** The three placements, compared with a simple walk on small rings, and how capacities and zones affect them. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
@@ -88,8 +88,8 @@ const cluster = fc
 
 describe("walks", () => {
   // Paper: D4.
-  test("meet the same nodes as a walk over all sorted tokens, in the same order", () => {
-    fc.assert(
+  test("meet the same nodes as a walk over all sorted tokens, in the same order", async () => {
+    await fc.assert(
       fc.property(cluster, fc.nat(31), fc.integer({ min: 1, max: 5 }), (view, partition, nodesMax) => {
         const walk = placementOf(view).walk(partition);
         expect(walk).toEqual(naiveWalk(view, partition));
@@ -100,8 +100,8 @@ describe("walks", () => {
   });
 
   // Paper: D11, D13.
-  test("are the same at nodes that learned of the members in another order", () => {
-    fc.assert(
+  test("are the same at nodes that learned of the members in another order", async () => {
+    await fc.assert(
       fc.property(cluster, fc.nat(), (view, salt) => {
         const shuffled = Prng.fromNumber(salt).shuffled(view.members);
         let other: View = { ...view, members: [] };
@@ -154,8 +154,8 @@ describe("walks", () => {
 
 describe("tokens", () => {
   // Paper: D6.
-  test("are T times the capacity, ascending and distinct; in placement 1 they are in free slots", () => {
-    fc.assert(
+  test("are T times the capacity, ascending and distinct; in placement 1 they are in free slots", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(1, 2),
         fc.nat(4),
@@ -232,8 +232,8 @@ describe("capacities", () => {
 
 // Paper: D4.
 describe("a join", () => {
-  test.each([1, 2] as const)("in placement %i moves what the newcomer takes and nothing else", (placement) => {
-    fc.assert(
+  test.each([1, 2] as const)("in placement %i moves what the newcomer takes and nothing else", async (placement) => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 12 }),
         fc.integer({ min: 1, max: 3 }),
@@ -286,8 +286,8 @@ describe("a node that is down", () => {
 
 // Paper: D13.
 describe("zones", () => {
-  test("the first N of a list are in as many zones as possible, in the order of the walk", () => {
-    fc.assert(
+  test("the first N of a list are in as many zones as possible, in the order of the walk", async () => {
+    await fc.assert(
       fc.property(cluster, (view) => {
         const ring = new Ring(view);
         const zoneOf = new Map(view.members.map((entry) => [entry.node, entry.zone]));

@@ -1,6 +1,6 @@
 /** Preference lists of views that change, and of incomplete views. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { parametersFrom } from "../protocol/config.ts";
@@ -54,8 +54,8 @@ const anyPlacement = fc.tuple(start, fc.constantFrom(1, 2, 3)).map(([view, place
 });
 
 // Paper: D11.
-test("a ring that reuses lists of the previous one has the same lists as a new one", () => {
-  fc.assert(
+test("a ring that reuses lists of the previous one has the same lists as a new one", async () => {
+  await fc.assert(
     fc.property(
       anyPlacement,
       fc.array(fc.tuple(members, fc.option(claims, { nil: undefined }), fc.array(fc.nat(Q - 1))), { maxLength: 12 }),
@@ -74,8 +74,8 @@ test("a ring that reuses lists of the previous one has the same lists as a new o
   );
 });
 
-test("every list counts all nodes that hold the partition, or else the owners, and names no node twice", () => {
-  fc.assert(
+test("every list counts all nodes that hold the partition, or else the owners, and names no node twice", async () => {
+  await fc.assert(
     fc.property(start, members, (first, entries) => {
       const view = mergeView(first, entries, undefined);
       const ring = new Ring(view);

@@ -1,6 +1,6 @@
 /** Token claims after random joins and departures: counts, spacing, and the correction of concurrent joins. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { parametersFrom } from "../protocol/config.ts";
@@ -44,8 +44,8 @@ const joined = (view: View, n: number, capacity = 1): View => {
 };
 
 // Paper: D5.
-test("targets add up to all tokens, and differ from the exact shares by less than one", () => {
-  fc.assert(
+test("targets add up to all tokens, and differ from the exact shares by less than one", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 12 }), (capacities) => {
       fc.pre(capacities.some((capacity) => capacity > 0));
       const members = capacities.map((capacity, i) => member(i + 1, capacity));
@@ -89,8 +89,8 @@ function history(capacities: readonly number[], partitions: number, n = 3) {
 const ownersOf = (view: View) => view.claims.map((claim) => claim.owner);
 
 // Paper: D8.
-test("N consecutive tokens belong to distinct nodes if there are more than N, whatever their ids", () => {
-  fc.assert(
+test("N consecutive tokens belong to distinct nodes if there are more than N, whatever their ids", async () => {
+  await fc.assert(
     fc.property(
       fc.shuffledSubarray([...Array(40).keys()], { minLength: 5, maxLength: 40 }),
       fc.constantFrom(2, 3, 4, 5),
@@ -107,8 +107,8 @@ test("N consecutive tokens belong to distinct nodes if there are more than N, wh
 });
 
 // Paper: D8.
-test("joins of any capacity leave even counts and spaced tokens, and cause few copies at other nodes", () => {
-  fc.assert(
+test("joins of any capacity leave even counts and spaced tokens, and cause few copies at other nodes", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 1, max: 8 }), { minLength: 2, maxLength: 40 }),
       fc.constantFrom(256, 512),
@@ -126,8 +126,8 @@ test("joins of any capacity leave even counts and spaced tokens, and cause few c
   );
 });
 
-test("if shares are only a handful of tokens, a join moves at most one more", () => {
-  fc.assert(
+test("if shares are only a handful of tokens, a join moves at most one more", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(1, 8), { minLength: 8, maxLength: 24 }), (capacities) => {
       for (const { nodes, off, own, others } of history(capacities, 64)) {
         expect(off).toBeLessThan(1.5);
@@ -163,8 +163,8 @@ test("a first node without capacity gives all tokens to the first node that has 
 });
 
 // Paper: D8.
-test("after concurrent joins, nodes with too many tokens give their own away until counts are even", () => {
-  fc.assert(
+test("after concurrent joins, nodes with too many tokens give their own away until counts are even", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 2, max: 5 }), (size, newcomers) => {
       let base = founded(1);
       for (let n = 2; n <= size; n++) base = joined(base, n);
@@ -203,8 +203,8 @@ function without(view: View, ...gone: number[]): View {
 }
 
 // Paper: D8.
-test("the tokens of removed nodes go to the nodes that have least, and no others move", () => {
-  fc.assert(
+test("the tokens of removed nodes go to the nodes that have least, and no others move", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 2, max: 12 }),
       fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 3 }),
@@ -274,8 +274,8 @@ test("a token that a late claim gives to a removed node is assigned again", () =
   expect(claimsAfterDepartures(late)[9]!.version).toBe(100);
 });
 
-test("after concurrent joins, one correction gives every member its share and spaces the tokens", () => {
-  fc.assert(
+test("after concurrent joins, one correction gives every member its share and spaces the tokens", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.integer({ min: 3, max: 12 }), (earlier, together) => {
       let before = founded(1);
       for (let n = 2; n <= earlier; n++) before = joined(before, n);

@@ -1,6 +1,6 @@
 /** Assigning tokens without spacing violations, and removing violations. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { NodeId } from "../protocol/identifiers.ts";
 import { copiesForOthers, crowds, dealSpaced, listsOf, repairSpacing, spaced } from "./token-spacing.ts";
@@ -29,8 +29,8 @@ test("copies are counted for each node that is new in a list, except for the joi
   expect(copiesForOthers(before, listsOf(nodes("acbabc"), 2), node(100))).toBe(2);
 });
 
-test("tokens can be assigned without violations exactly if no node has more than one N-th of them", () => {
-  fc.assert(
+test("tokens can be assigned without violations exactly if no node has more than one N-th of them", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
       fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 30 }),
@@ -50,11 +50,11 @@ test("tokens can be assigned without violations exactly if no node has more than
   );
 });
 
-test("repairing the spacing keeps all counts, adds no violations, and stays within the limit of copies", () => {
+test("repairing the spacing keeps all counts, adds no violations, and stays within the limit of copies", async () => {
   const deal = fc
     .integer({ min: 4, max: 9 })
     .chain((size) => fc.array(fc.integer({ min: 1, max: size }), { minLength: 24, maxLength: 48 }));
-  fc.assert(
+  await fc.assert(
     fc.property(deal, fc.integer({ min: 2, max: 3 }), fc.nat(30), (numbers, n, copiesMax) => {
       const before = numbers.map((number) => node(number));
       const dealt = before.map((id, i) => (i % 6 === 0 ? node(99) : id));

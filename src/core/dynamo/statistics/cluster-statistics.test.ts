@@ -1,6 +1,6 @@
 /** A node collects statistics from all others and reports to its caller exactly once, whatever the others do. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import type { NodeId, RequestId } from "../protocol/identifiers.ts";
@@ -154,13 +154,13 @@ test("a caller that has abandoned its survey gets no report", () => {
   expect(asker.told().map(({ request }) => request)).toEqual([71]);
 });
 
-test("whatever the others do, each caller gets one report in time, with every member answered or silent", () => {
+test("whatever the others do, each caller gets one report in time, with every member answered or silent", async () => {
   const act = fc.oneof(
     fc.record({ do: fc.constantFrom("answer", "down", "up"), which: fc.nat(30) }),
     fc.record({ do: fc.constantFrom("start", "abandon"), which: fc.nat(3) }),
     fc.record({ do: fc.constant("pass"), which: fc.constantFrom(1, 300, 700) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 120, size: "max" }), (acts) => {
       const asker = new Asker();
       let asked: ReturnType<Asker["asked"]> = [];

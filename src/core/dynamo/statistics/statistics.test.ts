@@ -1,6 +1,6 @@
 /** Checks the metrics against direct counting, and the algebraic laws of merging. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../base/histogram.ts";
 import type { NodeId } from "../protocol/identifiers.ts";
@@ -54,8 +54,8 @@ const snapshot: fc.Arbitrary<StatisticsSnapshot> = fc.record({
   minutesMs: count,
 });
 
-test("merging is commutative and associative, with the empty statistics as neutral element", () => {
-  fc.assert(
+test("merging is commutative and associative, with the empty statistics as neutral element", async () => {
+  await fc.assert(
     fc.property(snapshot, snapshot, snapshot, (a, b, c) => {
       expect(mergeStatistics(a, b)).toEqual(mergeStatistics(b, a));
       expect(mergeStatistics(mergeStatistics(a, b), c)).toEqual(mergeStatistics(a, mergeStatistics(b, c)));

@@ -3,7 +3,7 @@
  * with, and only while those comparisons remain valid.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Config } from "../protocol/config.ts";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
@@ -537,9 +537,9 @@ describe("with random events", () => {
     ).length;
   }
 
-  test("no partition opens too early, and all of them open in the end", () => {
+  test("no partition opens too early, and all of them open in the end", async () => {
     let early = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(clusters, steps, (cluster, list) => {
         const fixture = new Fixture(cluster);
         const story: Story = { told: [], known: [], compared: [], failed: [], stores: [] };

@@ -1,6 +1,6 @@
 /** How a new owner obtains its data: source selection, paging, source failures, and when a partition counts as held. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
@@ -480,8 +480,8 @@ describe("announcing held partitions", () => {
 });
 
 // Paper: D36.
-test("despite random failures only complete and durable partitions are announced, and in the end all are", () => {
-  fc.assert(
+test("despite random failures only complete and durable partitions are announced, and in the end all are", async () => {
+  await fc.assert(
     fc.property(
       fc.integer(),
       fc.integer({ min: 0, max: 400 }),

@@ -1,6 +1,6 @@
 /** Compares the parsers with a printer, and the evaluators with simple models. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type ExpressionKind, parseOne } from "../testing/parse-one.ts";
 import { bytesOf, canonical, items, names, referenceOrder, scalarsOf, values } from "../testing/value-arbitraries.ts";
@@ -103,8 +103,8 @@ function reparse(kind: ExpressionKind, tree: Condition | Update) {
   return parseOne(kind, "kind" in tree ? print(tree) : tree.map(printAction).join(" "), placeholders);
 }
 
-test("a printed condition parses to the same tree", () => {
-  fc.assert(
+test("a printed condition parses to the same tree", async () => {
+  await fc.assert(
     fc.property(conditionsOn(paths), (condition) => {
       expect(JSON.stringify(reparse("Condition", condition).condition)).toBe(JSON.stringify(condition));
     }),
@@ -112,7 +112,7 @@ test("a printed condition parses to the same tree", () => {
   );
 });
 
-test("a printed update parses to the same tree", () => {
+test("a printed update parses to the same tree", async () => {
   const path = pathLeaf(paths);
   const operand = fc.oneof(path, node<Term>(["if_not_exists"], path, valueLeaf(values)));
   const term = fc.oneof(valueLeaf(values), operand, node<Term>(["+", "-", "list_append"], operand, operand));
@@ -120,7 +120,7 @@ test("a printed update parses to the same tree", () => {
     term.map((each) => ({ kind: "SET", term: each })),
     fc.constantFrom({ kind: "REMOVE" }, { kind: "ADD", value: { N: "1" } }, { kind: "DELETE", value: { SS: ["a"] } }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(disjoint(paths), fc.array(change, { minLength: 5, maxLength: 5 }), (targets, changes) => {
       const update = targets
         .map((target, i) => ({ ...changes[i], path: target }) as UpdateAction)
@@ -131,9 +131,9 @@ test("a printed update parses to the same tree", () => {
   );
 });
 
-test("a projection is refused exactly if two of its paths overlap or conflict", () => {
+test("a projection is refused exactly if two of its paths overlap or conflict", async () => {
   const short = fc.array(fc.constantFrom<Step>("a", "b", 0, 1), { maxLength: 3 }).map((steps): Path => ["a", ...steps]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(short, { minLength: 2, maxLength: 3 }), (all) => {
       const text = all.map((path) => path.join(".").replace(/\.(\d)/g, "[$1]")).join();
       if (all.some((a, i) => all.slice(0, i).some((b) => collide(a, b))))
@@ -190,8 +190,8 @@ function modelMatches(condition: Condition, item: TypedItem): boolean {
 const itemsWith = <T>(derived: (paths: fc.Arbitrary<Path>) => fc.Arbitrary<T>) =>
   items.chain((item) => fc.tuple(fc.constant(item), derived(pathsFor(item))));
 
-test("conditions evaluate as in the model", () => {
-  fc.assert(
+test("conditions evaluate as in the model", async () => {
+  await fc.assert(
     fc.property(
       itemsWith((from) => fc.array(conditionsOn(from), { minLength: 5, maxLength: 5 })),
       ([item, conditions]) => conditions.every((each) => matches(each, item) === modelMatches(each, item)),
@@ -200,14 +200,14 @@ test("conditions evaluate as in the model", () => {
   );
 });
 
-test("a projection keeps exactly the values at its paths, in the item's order", () => {
+test("a projection keeps exactly the values at its paths, in the item's order", async () => {
   const leavesOf = (item: TypedItem, isKept: (path: Path) => boolean): string[] =>
     pathsIn({ M: item })
       .filter((path) => isKept(path) && pathsIn(lookUp(item, path)!).length === 0)
       .map(
         (path) => path.map((step) => (typeof step === "number" ? "[]" : step)).join() + canonical(lookUp(item, path)!),
       );
-  fc.assert(
+  await fc.assert(
     fc.property(itemsWith(disjoint), ([item, projection]) => {
       const isSelected = (path: Path) => projection.some((each) => each.every((step, i) => step === path[i]));
       expect(leavesOf(project(projection, item), () => true)).toEqual(leavesOf(item, isSelected));
@@ -231,7 +231,7 @@ function modelUpdate(update: Update, item: TypedItem): string | undefined {
   return canonical({ M: JSON.parse(JSON.stringify(copy, compact)) as TypedItem });
 }
 
-test("SET and REMOVE change an item as in the model, and leave the old item as it was", () => {
+test("SET and REMOVE change an item as in the model, and leave the old item as it was", async () => {
   const updates = (from: fc.Arbitrary<Path>) =>
     fc
       .tuple(disjoint(from), fc.array(fc.oneof(pathLeaf(from), valueLeaf(values)), { maxLength: 4 }))
@@ -240,7 +240,7 @@ test("SET and REMOVE change an item as in the model, and leave the old item as i
           terms[i] ? { kind: "SET", path, term: terms[i] } : { kind: "REMOVE", path },
         ),
       );
-  fc.assert(
+  await fc.assert(
     fc.property(itemsWith(updates), ([item, update]) => {
       const [before, expected] = [JSON.stringify(item), modelUpdate(update, item)];
       if (expected === undefined) expect(() => applyUpdate(update, item)).toThrow(/does not exist|invalid for update/);

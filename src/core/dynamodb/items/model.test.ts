@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { type Members, shop, typed } from "../testing/shop.ts";
@@ -179,7 +179,7 @@ const step = fc.oneof(
 );
 const GET_ALL = ["stock", "orders"].flatMap((table) => ["a", "b", "c"].map((id) => get({ table, id })));
 
-test("any sequence of operations on items gives the responses and the items of a model", () => {
+test("any sequence of operations on items gives the responses and the items of a model", async () => {
   const outcomes = new Set<unknown>();
   const run = (steps: Step[]) => {
     const [db, model] = [shop(), new Model()];
@@ -193,6 +193,6 @@ test("any sequence of operations on items gives the responses and the items of a
       outcomes.add(expected.type);
     }
   };
-  fc.assert(fc.property(fc.array(step, { maxLength: 40, size: "max" }), run), { numRuns: sample(100) });
+  await fc.assert(fc.property(fc.array(step, { maxLength: 40, size: "max" }), run), { numRuns: sample(100) });
   expect(outcomes.size).toBe(5);
 });

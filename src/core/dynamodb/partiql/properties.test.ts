@@ -1,6 +1,6 @@
 /** Compares the parser with a printer, plans with a filter over all items, and statements with classic requests. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { matches } from "../expressions/matches.ts";
@@ -107,8 +107,8 @@ const conditions = combined(
   2,
 );
 
-test("a printed condition and a printed item parse to themselves", () => {
-  fc.assert(
+test("a printed condition and a printed item parse to themselves", async () => {
+  await fc.assert(
     fc.property(conditions, items, (where, item) => {
       const [a, b] = [new Printer(), new Printer()];
       const select = parseStatement(a.request(`SELECT * FROM things WHERE ${a.tree(where)}`));
@@ -120,7 +120,7 @@ test("a printed condition and a printed item parse to themselves", () => {
   );
 });
 
-test("the pages of a SELECT have each matching item once and in order, from a table and from an index", () => {
+test("the pages of a SELECT have each matching item once and in order, from a table and from an index", async () => {
   const db = new LocalEngine();
   const KeySchema = keySchema("x", "y");
   db.createTable(
@@ -149,7 +149,7 @@ test("the pages of a SELECT have each matching item once and in order, from a ta
     signs: fc.array(fc.constantFrom(1, -1), { minLength: 2, maxLength: 2 }),
     Limit: fc.integer({ min: 1, max: 5 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ isIndex, isKeyed, partitions, signs, Limit, ...given }) => {
       const order = isIndex ? ["x", "y"] : ["pk", "sk"];
       const keys = node("IN", [order[0]!], ...partitions);
@@ -178,7 +178,7 @@ test("the pages of a SELECT have each matching item once and in order, from a ta
   );
 });
 
-test("an UPDATE has the same outcome, item and capacity as the equivalent UpdateItem", () => {
+test("an UPDATE has the same outcome, item and capacity as the equivalent UpdateItem", async () => {
   const actions = fc.oneof(
     fc.tuple(fc.constantFrom("value", "copy", "remove"), values),
     fc.tuple(fc.constantFrom("+", "-"), scalarsOf("N")),
@@ -189,7 +189,7 @@ test("an UPDATE has the same outcome, item and capacity as the equivalent Update
     fc.tuple(fc.constantFrom("ADD", "DELETE"), fc.constantFrom({ NS: ["1", "2"] }, { SS: ["a"] })),
   );
   const Key = { id: { S: "k" } };
-  fc.assert(
+  await fc.assert(
     fc.property(items, paths, actions, conditions, (item, path, [action, value], further) => {
       const where: Condition = { kind: "AND", conditions: [node("=", ["id"], Key.id), further] };
       const clause = (printer: Printer): string => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { LocalEngine, attributeDefinitions, keySchema } from "../testing/local-engine.ts";
@@ -149,7 +149,7 @@ function checkRead(db: LocalEngine, types: Types, model: Map<string, TypedItem>,
   expect(isReverse ? order.toReversed() : order).toEqual(order.toSorted());
 }
 
-test("the pages of every query and scan together equal the filtered, sorted table", () => {
+test("the pages of every query and scan together equal the filtered, sorted table", async () => {
   const types = fc.record<Types>({ p: type, s: type, a: type, b: type, c: type });
   const property = fc.property(types, fc.tuple(round, round), (types, rounds) => {
     const [db, model] = [new LocalEngine(), new Map<string, TypedItem>()];
@@ -182,5 +182,5 @@ test("the pages of every query and scan together equal the filtered, sorted tabl
       for (const each of reads) checkRead(db, types, model, each);
     }
   });
-  fc.assert(property, { numRuns: sample(30), seed: 1 });
+  await fc.assert(property, { numRuns: sample(30), seed: 1 });
 });

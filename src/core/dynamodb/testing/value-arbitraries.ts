@@ -1,6 +1,6 @@
 /** Generators of normalized values, and a reference model of their order that shares no code with `values/`. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { AttributeValue, TypedItem } from "../values/attribute-value.ts";
 import { sortMembers } from "../values/compare.ts";
 

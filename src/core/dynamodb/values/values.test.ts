@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { END, TYPED, addressOf, parseAddress } from "../../tables/rows/address.ts";
 import { ROW_LENGTH_MAX } from "../../tables/table-request.ts";
@@ -50,8 +50,8 @@ describe("numbers", () => {
     expect(() => parseValue({ N: given })).toThrow(message);
   });
 
-  test("every spelling of a number has the same normalized form", () => {
-    fc.assert(
+  test("every spelling of a number has the same normalized form", async () => {
+    await fc.assert(
       fc.property(numbers, fc.nat(3), (number, zeros) => {
         expect(normalizeNumber(number)).toBe(number);
         expect(normalizeNumber(`${scaledOf(number)}${"0".repeat(zeros)}E-${167 + zeros}`)).toBe(number);
@@ -60,8 +60,8 @@ describe("numbers", () => {
     );
   });
 
-  test("a sum or difference equals BigInt's, or is refused if it is not a valid number", () => {
-    fc.assert(
+  test("a sum or difference equals BigInt's, or is refused if it is not a valid number", async () => {
+    await fc.assert(
       fc.property(numbers, numbers, fc.constantFrom("+", "-"), (a, b, operator) => {
         const exact = operator === "+" ? scaledOf(a) + scaledOf(b) : scaledOf(a) - scaledOf(b);
         const digits = String(exact).replace("-", "");
@@ -76,8 +76,8 @@ describe("numbers", () => {
 });
 
 describe("parsing", () => {
-  test("a normalized item survives JSON and parsing unchanged, also with a name such as __proto__", () => {
-    fc.assert(
+  test("a normalized item survives JSON and parsing unchanged, also with a name such as __proto__", async () => {
+    await fc.assert(
       fc.property(items, (item) => {
         const text = JSON.stringify(item);
         expect(JSON.stringify(parseItem(JSON.parse(text)))).toBe(text);
@@ -152,13 +152,13 @@ describe("sizes", () => {
 });
 
 describe("comparisons", () => {
-  test("equality ignores the order of sets and maps, and nothing else", () => {
+  test("equality ignores the order of sets and maps, and nothing else", async () => {
     const reversed = (value: AttributeValue): AttributeValue =>
       JSON.parse(JSON.stringify(value), (name, each: object) => {
         if (name === "M") return Object.fromEntries(Object.entries(each).toReversed());
         return /^.S$/.test(name) ? (each as string[]).toReversed() : each;
       }) as AttributeValue;
-    fc.assert(
+    await fc.assert(
       fc.property(values, values, (a, b) => {
         expect(equalValues(a, reversed(a))).toBe(true);
         expect(equalValues(a, b)).toBe(canonical(a) === canonical(b));
@@ -169,22 +169,25 @@ describe("comparisons", () => {
     expect(equalValues({ M: {} }, { M: { a: { N: "1" } } })).toBe(false);
   });
 
-  test.each(["S", "N", "B"] as const)("values, key parts and addresses of type %s have the same order", (type) => {
-    const address = (value: AttributeValue): string => addressOf("t", ["p", keyPartOf(value)]);
-    fc.assert(
-      fc.property(scalarsOf(type), scalarsOf(type), (a, b) => {
-        const order = referenceOrder(a, b);
-        expect(Math.sign(compareValues(a, b))).toBe(order);
-        expect(orderOf(address(a), address(b))).toBe(order);
-        // In an index's positions, a separator and another part follow.
-        expect(orderOf(`${keyPartOf(a)}\0f`, `${keyPartOf(b)}\0f`)).toBe(order);
-      }),
-      RUNS,
-    );
-  });
+  test.each(["S", "N", "B"] as const)(
+    "values, key parts and addresses of type %s have the same order",
+    async (type) => {
+      const address = (value: AttributeValue): string => addressOf("t", ["p", keyPartOf(value)]);
+      await fc.assert(
+        fc.property(scalarsOf(type), scalarsOf(type), (a, b) => {
+          const order = referenceOrder(a, b);
+          expect(Math.sign(compareValues(a, b))).toBe(order);
+          expect(orderOf(address(a), address(b))).toBe(order);
+          // In an index's positions, a separator and another part follow.
+          expect(orderOf(`${keyPartOf(a)}\0f`, `${keyPartOf(b)}\0f`)).toBe(order);
+        }),
+        RUNS,
+      );
+    },
+  );
 
-  test.each(["S", "B"] as const)("prefixes and substrings of type %s are those of the bytes", (type) => {
-    fc.assert(
+  test.each(["S", "B"] as const)("prefixes and substrings of type %s are those of the bytes", async (type) => {
+    await fc.assert(
       fc.property(scalarsOf(type), scalarsOf(type), (a, b) => {
         const isPrefix = bytesOf(a)!.startsWith(bytesOf(b)!);
         expect(beginsWith(a, b)).toBe(isPrefix);
@@ -195,9 +198,9 @@ describe("comparisons", () => {
     );
   });
 
-  test("the search for a long substring finds what String.includes finds", () => {
+  test("the search for a long substring finds what String.includes finds", async () => {
     const text = (maxLength: number) => fc.string({ unit: fc.constantFrom("a".repeat(33), "b"), maxLength });
-    fc.assert(
+    await fc.assert(
       fc.property(text(10), text(4), (a, b) => contains({ S: a }, { S: b }) === a.includes(b)),
       RUNS,
     );

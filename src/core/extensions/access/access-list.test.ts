@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type AccessList, EMPTY_LIST, REVOCATIONS_MAX, admission, mergeLists, withChange } from "./access-list.ts";
 import type { ListChange } from "./guest-protocol.ts";
@@ -7,14 +7,14 @@ const DAY_MS = 86_400_000;
 const hex = (n: number, digits = 20) => n.toString(16).padStart(digits, "0");
 const changed = (list: AccessList, change: ListChange, wall = 0) => withChange(list, change, wall) as AccessList;
 
-test("merging is commutative, associative and idempotent", () => {
+test("merging is commutative, associative and idempotent", async () => {
   const ids = fc.array(fc.nat(5).map((n) => hex(n)));
   const role = fc.constantFrom({}, { read: ["a"] }, { write: ["a"] });
   const roles = fc.array(fc.record({ name: fc.constantFrom("a", "b"), version: fc.nat(2), role }));
   const lists = fc
     .record({ roles, persons: ids, grants: ids, closedGrants: ids, expiredUpTo: fc.nat(4_000) })
     .map((list) => mergeLists(EMPTY_LIST, list));
-  fc.assert(
+  await fc.assert(
     fc.property(lists, lists, lists, (a, b, c) => {
       expect(mergeLists(a, b)).toEqual(mergeLists(b, a));
       expect(mergeLists(mergeLists(a, b), c)).toEqual(mergeLists(a, mergeLists(b, c)));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Effect } from "../../protocol/effect.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
@@ -65,9 +65,9 @@ class Disk {
   }
 }
 
-test("the sums equal a recount, however writes, saves, restarts and the pages of a count interleave", () => {
+test("the sums equal a recount, however writes, saves, restarts and the pages of a count interleave", async () => {
   const action = fc.constantFrom("write", "write", "write", "read", "deliver", "save", "restart");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(action, fc.nat(7), fc.nat(3), fc.nat(4)), { minLength: 40 }), (steps) => {
       const disk = new Disk();
       const pages: (() => void)[] = [];

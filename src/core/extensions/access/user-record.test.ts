@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { NO_RECORD, decodeUser, encodeUser, mergeUsers, scopesOf, withScopes } from "./user-record.ts";
@@ -14,8 +14,8 @@ const records = fc
     }),
   );
 
-test("merging is commutative, associative and idempotent", () => {
-  fc.assert(
+test("merging is commutative, associative and idempotent", async () => {
+  await fc.assert(
     fc.property(records, records, records, (a, b, c) => {
       expect(mergeUsers([a, b])).toEqual(mergeUsers([b, a]));
       expect(mergeUsers([mergeUsers([a, b]), c])).toEqual(mergeUsers([a, mergeUsers([b, c])]));
@@ -24,8 +24,8 @@ test("merging is commutative, associative and idempotent", () => {
   );
 });
 
-test("a change beats the record that it was made from, whatever the writer's clock says", () => {
-  fc.assert(
+test("a change beats the record that it was made from, whatever the writer's clock says", async () => {
+  await fc.assert(
     fc.property(records, fc.nat(9), (old, wall) => {
       expect(scopesOf(mergeUsers([old, withScopes(old, { add: ["a"] }, wall)]))).toContain("a");
       expect(scopesOf(mergeUsers([old, withScopes(old, { remove: ["a"] }, wall)]))).not.toContain("a");

@@ -1,6 +1,6 @@
 /** The history pruner in isolation, with a map as its disk. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { historyAddress, positionOf } from "../../dynamo/ring/address.ts";
 import { EMPTY, update } from "../../dynamo/replica/dvvset.ts";
@@ -103,8 +103,8 @@ class Fixture {
   }
 }
 
-test("expired records are removed, others are kept, and a corrupt record counts as a gap", () => {
-  fc.assert(
+test("expired records are removed, others are kept, and a corrupt record counts as a gap", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 2 * KEEP_MS }), fc.boolean()), { maxLength: 600 }),
       (records) => {

@@ -1,6 +1,6 @@
 /** Point-in-time reads from the history of several replicas, against a model that remembers every state. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { positionOf } from "../../dynamo/ring/address.ts";
 import { defaultConfig } from "../../dynamo/protocol/config.ts";
@@ -47,8 +47,8 @@ function change(replica: Replica, set: DvvSet, now: Millis, came?: DvvSet): void
 }
 
 // Paper: E14.
-test("a point-in-time read finds exactly what the replicas together had at that time", () => {
-  fc.assert(
+test("a point-in-time read finds exactly what the replicas together had at that time", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), fc.nat(), (steps, drawn) => {
       const replicas = Array.from({ length: REPLICAS }, (): Replica => {
         const ledger = new HistoryLedger(config);

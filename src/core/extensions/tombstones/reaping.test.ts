@@ -3,7 +3,7 @@
  * are delayed, duplicated, reordered or lost, and old copies may reappear.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sample } from "../../../base/testing/sample.ts";
 import { recordAddress, positionOf } from "../../dynamo/ring/address.ts";
@@ -375,7 +375,7 @@ describe("a member that is asked to watch", () => {
   });
 });
 
-test("whatever the network does, a tombstone is dropped only if nothing can bring the value back", () => {
+test("whatever the network does, a tombstone is dropped only if nothing can bring the value back", async () => {
   const happenings = fc.array(
     fc.tuple(
       fc.oneof(
@@ -392,7 +392,7 @@ test("whatever the network does, a tombstone is dropped only if nothing can brin
     { minLength: 20, maxLength: 120 },
   );
   let reaped = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(happenings, fc.nat(3), (steps, spoiled) => {
       const { asker, all } = clusterOf([]);
       const nodes = [...all.values()];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { addressOf, parseAddress } from "../rows/address.ts";
 import { define } from "./define.ts";
@@ -94,9 +94,9 @@ function changed(before: Item, change: ItemChange, knowsPaths = true): unknown {
   return typeof result === "string" ? result : Object.fromEntries(Object.entries(result as Item).slice(1));
 }
 
-test("addresses sort like their sort keys, and parse back into their keys", () => {
+test("addresses sort like their sort keys, and parse back into their keys", async () => {
   const number = fc.double({ noNaN: true, noDefaultInfinity: true }).map((each) => each + 0);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.tuple(number, number), fc.tuple(fc.string(), fc.string())), ([a, b]) => {
       expect(addressOf("t", ["p", a]) < addressOf("t", ["p", b])).toBe(a < b);
       expect(parseAddress(addressOf("t", [a, b]))).toEqual({ table: "t", key: [a, b] });
@@ -376,13 +376,13 @@ describe("key types", () => {
 });
 
 describe("add", () => {
-  test("amounts with up to 15 digits add like the integers that they scale", () => {
+  test("amounts with up to 15 digits add like the integers that they scale", async () => {
     const units = fc.integer({ min: -4e14, max: 4e14 });
     const property = fc.property(units, units, fc.integer({ min: -30, max: 30 }), (a, b, exponent) => {
       const [n, amount, sum] = [a, b, a + b].map((each) => Number(`${each}e${exponent}`));
       expect(changed({ n: n! }, { add: { n: amount! } })).toEqual({ n: sum });
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   test.each([

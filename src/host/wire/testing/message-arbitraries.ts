@@ -1,6 +1,6 @@
 /** Random messages, records and views for the tests: everything that their types and comments allow, mostly small. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isRoutable } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";

@@ -1,6 +1,6 @@
 /** The clock lessons: each schedule makes plain vector clocks misbehave, while dots stay correct. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Clock, type DvvSet, EMPTY, join, sync, update } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Actor, OperationId } from "../../../core/dynamo/protocol/identifiers.ts";
@@ -241,8 +241,8 @@ describe("for any schedule", () => {
     }
   };
 
-  test("dots lose nothing, create no false siblings, and agree after exchanges between all nodes", () => {
-    fc.assert(
+  test("dots lose nothing, create no false siblings, and agree after exchanges between all nodes", async () => {
+    await fc.assert(
       fc.property(drawn, (script) => {
         const steps = script.flatMap(asSteps);
         const meet: LessonStep[] = [...nodes, ...nodes].map((from, i) => ({

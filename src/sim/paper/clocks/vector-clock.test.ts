@@ -2,7 +2,7 @@
  * Plain vector clocks compared with a simple model, in which each state knows the set of events before it.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   ENTRIES_USUAL,
@@ -39,8 +39,8 @@ function history(steps: readonly { writes: boolean; at: number; other: number }[
 }
 
 // Paper: D23.
-test("one clock is an ancestor of another exactly if the other has seen all its events", () => {
-  fc.assert(
+test("one clock is an ancestor of another exactly if the other has seen all its events", async () => {
+  await fc.assert(
     fc.property(script, (steps) => {
       const states = history(steps);
       for (const a of states)
@@ -66,8 +66,8 @@ describe("merging", () => {
     .map((entries): VectorClock => entries.sort((a, b) => (a.node < b.node ? -1 : 1)));
 
   // Paper: D23.
-  test("is commutative, associative and idempotent, and gives the smallest common descendant", () => {
-    fc.assert(
+  test("is commutative, associative and idempotent, and gives the smallest common descendant", async () => {
+    await fc.assert(
       fc.property(clock, clock, clock, (a, b, c) => {
         expect(mergeClocks(a, b)).toEqual(mergeClocks(b, a));
         expect(mergeClocks(mergeClocks(a, b), c)).toEqual(mergeClocks(a, mergeClocks(b, c)));
@@ -80,8 +80,8 @@ describe("merging", () => {
   });
 
   // Paper: D25.
-  test("truncation removes the oldest entries, and only as many as necessary", () => {
-    fc.assert(
+  test("truncation removes the oldest entries, and only as many as necessary", async () => {
+    await fc.assert(
       fc.property(clock, fc.nat(5), (whole, most) => {
         const { clock: left, cut } = truncate(whole, most);
         expect(left).toHaveLength(Math.min(whole.length, most));

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { keyChooser } from "./popular-keys.ts";
 
-test("every choice is one of the keys, and the same seed gives the same choices", () => {
-  fc.assert(
+test("every choice is one of the keys, and the same seed gives the same choices", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom("uniform" as const, "zipf" as const),
       fc.integer({ min: 1, max: 50 }),

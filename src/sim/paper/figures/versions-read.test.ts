@@ -2,7 +2,7 @@
  * The versions that reads see: clients and nodes count the same, and each cause has only the effects that it can have.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   POPULATIONS,
@@ -30,8 +30,8 @@ const arbPopulation: fc.Arbitrary<Population> = fc.record({
 });
 
 // Paper: D42.
-test("clients and nodes count the same, and each read has one cause: without failures, concurrent writers", () => {
-  fc.assert(
+test("clients and nodes count the same, and each read has one cause: without failures, concurrent writers", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1_000 }), arbPopulation, (seed, population) => {
       const counts = countVersions(seed, population, 30);
       const { requests, failed, saw, counted, because, ofRobots } = counts;
@@ -88,13 +88,13 @@ describe("the populations", () => {
   });
 });
 
-test("the cause depends on when both writers read and when they got their answers", () => {
+test("the cause depends on when both writers read and when they got their answers", async () => {
   const written = (readAt: number, doneAt: number | undefined) => ({ readAt, doneAt });
   expect(causeOf(written(0, 10), written(5, 15))).toBe("at once");
   expect(causeOf(written(0, 10), written(2, 4))).toBe("at once");
   expect(causeOf(written(0, 10), written(11, 15))).toBe("missed");
   expect(causeOf(written(0, 10), written(5, undefined))).toBe("unanswered");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(20), fc.nat(20), fc.nat(20), fc.nat(20), (a, b, c, d) => {
       const [one, other] = [written(a, a + b + 1), written(c, c + d + 1)];
       expect(causeOf(one, other)).toBe(causeOf(other, one));

@@ -1,1 +1,3 @@
-<form method="post"><label>Name <input name="user" /></label> <button>Sign in</button></form>
+<form method="post">
+  <label>Name <input name="user" /></label> <button>Sign in</button>
+</form>
