@@ -58,7 +58,7 @@ async function check<Value>(
 const stored = (json: unknown): unknown => JSON.parse(JSON.stringify(json));
 
 test("a counter is the sum of the additions in its past, each counted once", () => {
-  check<counters.Shares>(
+  return check<counters.Shares>(
     new Map(),
     counters.mergeShares,
     (shares, { by }, page) =>
@@ -68,7 +68,7 @@ test("a counter is the sum of the additions in its past, each counted once", () 
 });
 
 test("a set has the items with an inclusion that no exclusion has seen", () => {
-  check<sets.ObservedSet>(
+  return check<sets.ObservedSet>(
     { seen: new Map(), items: new Map() },
     sets.mergeSets,
     (set, { item, includes }, page) => {
