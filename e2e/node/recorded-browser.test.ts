@@ -1,34 +1,14 @@
 /**
- * Runs the current `openStore` for pages on the databases that guests of releases 0.4.0 and 0.5.0 left in a browser
+ * Runs the current `openStore` for pages on the databases that guests of releases 0.4.0 to 0.6.0 left in a browser
  * (`tool/record/recorded-browser.mjs`), with the current server on the folder that was recorded with them.
  */
 
-import "fake-indexeddb/auto";
-import { readFileSync } from "node:fs";
-import { IDBFactory } from "fake-indexeddb";
-import { openDB } from "idb";
-import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { counter, record } from "../../src/crdt.ts";
 import { files } from "../../src/files.ts";
 import { type Store, openStore } from "../../src/index.ts";
-import { parseValue } from "../../src/client/testing/recorded-values.ts";
-import { PageSocket } from "../support/page-socket.ts";
+import { loadBrowser } from "../support/loaded-browser.ts";
 import { recordedFolder } from "../support/recorded-folder.ts";
-
-async function loadBrowser(file: string): Promise<void> {
-  const recording = new URL(`../../src/sim/older-builds/${file}`, import.meta.url);
-  const page = { window: new EventTarget(), document: new EventTarget(), navigator: {}, indexedDB: new IDBFactory() };
-  for (const [name, value] of Object.entries({ ...page, WebSocket: PageSocket })) vi.stubGlobal(name, value);
-  // The databases are created without the current code, whose schemas may be newer. Each has one object store.
-  for (const line of readFileSync(recording, "utf8").trim().split("\n")) {
-    const [name = "", version, store = "", key = "", value = ""] = line.split("\t");
-    const database = await openDB(name, Number(version), { upgrade: (fresh) => void fresh.createObjectStore(store) });
-    await database.put(store, parseValue(value), parseValue(key) as string);
-    database.close();
-  }
-  // Test files share a process, and the next one must not take it for a page.
-  onTestFinished(() => void vi.unstubAllGlobals());
-}
 
 const drained = (page: Store) => expect.poll(() => page.unspread.current, { timeout: 60_000 }).toBe(0);
 
@@ -50,6 +30,8 @@ describe.each([
   ["0.4.0", "link", 5],
   ["0.5.0", "login", 6],
   ["0.5.0", "link", 6],
+  ["0.6.0", "login", 6.1],
+  ["0.6.0", "link", 6.1],
 ] as const)("a guest of %s with a %s", (_, name, version) => {
   const REFUSED = ["discarded", "retried"].map((key) => ({
     key: `${name}-locked/${key}`,
@@ -143,28 +125,31 @@ describe.each([
   });
 });
 
-test("the receipts of a guest of 0.5.0 bring back the acknowledged writes that a restored server lacks", async () => {
-  await loadBrowser("version-6-server-receipts.tsv");
-  const { cluster, guests, start } = await recordedFolder(6);
-  const { store, invite } = await start();
-  expect(await shownAt(store, "later")).toEqual({
-    lists: { deleted: "bread", edited: "bread" },
-    conflicts: [],
-    counts: { visits: 10 },
-    card: { title: "Tent", column: "todo" },
-    file: undefined,
-  });
-  const page = await openStore({ cluster, seeds: invite.seeds, grant: guests.later });
-  onTestFinished(() => page.close());
-  const written = {
-    lists: { added: "tea", edited: "bread tea" },
-    conflicts: [],
-    counts: { visits: 11 },
-    card: { title: "Tent", column: "done" },
-    file: "paid",
-  };
-  await expect.poll(() => shownAt(store, "later"), { timeout: 60_000 }).toEqual(written);
-  await drained(page);
-  for (const reader of [store, page]) expect(await shownAt(reader, "later")).toEqual(written);
-  expect(page.refusedWrites.current).toEqual([]);
-});
+test.each([6, 6.1])(
+  "a guest's receipts of version %s bring back the writes that a restored server lacks",
+  async (version) => {
+    await loadBrowser(`version-${version}-server-receipts.tsv`);
+    const { cluster, guests, start } = await recordedFolder(version);
+    const { store, invite } = await start();
+    expect(await shownAt(store, "later")).toEqual({
+      lists: { deleted: "bread", edited: "bread" },
+      conflicts: [],
+      counts: { visits: 10 },
+      card: { title: "Tent", column: "todo" },
+      file: undefined,
+    });
+    const page = await openStore({ cluster, seeds: invite.seeds, grant: guests.later });
+    onTestFinished(() => page.close());
+    const written = {
+      lists: { added: "tea", edited: "bread tea" },
+      conflicts: [],
+      counts: { visits: 11 },
+      card: { title: "Tent", column: "done" },
+      file: "paid",
+    };
+    await expect.poll(() => shownAt(store, "later"), { timeout: 60_000 }).toEqual(written);
+    await drained(page);
+    for (const reader of [store, page]) expect(await shownAt(reader, "later")).toEqual(written);
+    expect(page.refusedWrites.current).toEqual([]);
+  },
+);

@@ -18,12 +18,14 @@ interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string>
   readonly user: { readonly grant: string; readonly endedGrant: string; readonly storedBytes: number };
   readonly guests: Record<"login" | "link" | "later", string>;
   readonly erasedGrant: string;
+  /** The node id of the recorded member tab. */
+  readonly member: string;
   readonly pendingIds: Record<"added" | "edited" | "deleted", string>;
 }
 
 /** Copies the recorded folder. `start` runs a server on the copy, and checks its identity. */
-export async function recordedFolder(version: number) {
-  const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-server`, import.meta.url));
+export async function recordedFolder(version: number, kind: "server" | "pages" = "server") {
+  const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-${kind}`, import.meta.url));
   const facts = JSON.parse(await readFile(`${recorded}.json`, "utf8")) as Facts;
   if (facts.closedAt !== undefined) resumeWallClockAfter(facts.closedAt);
   const parent = await mkdtemp(join(tmpdir(), "tabring-recorded-"));
@@ -38,7 +40,7 @@ export async function recordedFolder(version: number) {
     onTestFinished(() => server.close());
     await server.store.ready();
     expect(server.invite).toMatchObject({ cluster: facts.cluster, secret: facts.secret });
-    expect(server.store.status).toMatchObject({ node: facts.node, members: 1 });
+    expect(server.store.status).toMatchObject({ node: facts.node, members: kind === "server" ? 1 : 2 });
     return server;
   };
   return { ...facts, dataFolder, start };

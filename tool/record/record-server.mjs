@@ -2,7 +2,7 @@
  * `node --import tsx tool/record/record-server.mjs TREE FOLDER`: records a data folder as the server in the checkout
  * TREE writes it with `--keep`. The folder has buckets, tables, roles, revocations, table history, a stream, a user's
  * scopes and quota, a forgotten key, an erased user, and a reaction's receipts and pending changes. It is written as
- * `.tabring`, and so has the subfolder `.git`.
+ * `.tabring`, so 0.5.0 gives it the subfolder `.git`, and 0.6.0 encrypts its secret.
  *
  * - FOLDER.json receives the server's node id and invite, the grants, and the ids and times that a test needs.
  * - FOLDER-browser.tsv receives the databases of a browser with guests of that server.
@@ -11,11 +11,12 @@
  * `e2e/node/recorded-folder.test.ts` and `recorded-browser.test.ts` open the results.
  */
 
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { prepareReceipts, writeBrowser, writeReceipts } from "./recorded-browser.mjs";
+import { copyFolder } from "./recorded-folder.mjs";
 import { pathIn } from "./checkout-paths.mjs";
 import {
   recordedReactions,
@@ -73,12 +74,7 @@ const { node } = store.status;
 const { cluster, secret } = server.invite;
 await server.close();
 
-// Git cannot store a folder named `.git`, and would obey a `.gitignore`. The tests restore these names.
-for (const name of readdirSync(dataFolder))
-  cpSync(join(dataFolder, name), join(folder, name.replace(/^\./, "dot-")), { recursive: true });
-rmSync(join(folder, "dot-git/.gitignore"), { force: true });
-// The rest of this file is reserved disk space, which the next start takes again.
-truncateSync(join(folder, "dot-git/tabring.db.end"), 64);
+copyFolder(dataFolder, folder);
 
 const later = await start();
 writeFileSync(`${folder}-receipts.tsv`, await writeReceipts(later.invite, guests.later, library));

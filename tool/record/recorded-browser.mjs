@@ -7,9 +7,8 @@
 
 import "fake-indexeddb/auto";
 import { IDBFactory } from "fake-indexeddb";
-import { openDB } from "idb";
 import { PageSocket } from "../../e2e/support/page-socket.ts";
-import { formatValue } from "../../src/client/testing/recorded-values.ts";
+import { readDatabases } from "../../e2e/support/recorded-browser.ts";
 
 let dropsReplies = false;
 class LossySocket extends PageSocket {
@@ -58,20 +57,6 @@ export async function writeReceipts({ cluster, seeds }, grant, { openStore, add,
   for await (const count of page.unspread) if (count === 0) break;
   await page.close();
   return readDatabases();
-}
-
-/** A line for each stored value: its database, that database's version, the object store, the key and the value. */
-async function readDatabases() {
-  const lines = [];
-  for (const { name, version } of await globalThis.indexedDB.databases()) {
-    const database = await openDB(name);
-    for (const store of database.objectStoreNames)
-      for (const key of await database.getAllKeys(store)) {
-        const value = await database.get(store, key);
-        lines.push(`${[name, version, store, formatValue(key), formatValue(value)].join("\t")}\n`);
-      }
-  }
-  return lines.join("");
 }
 
 /** The guest's role and buckets are named after it. */

@@ -41,8 +41,8 @@ async function diskOf(version: number, n: number): Promise<MemoryDisk> {
   return disk;
 }
 
-test.each([1, 2, 3, 4, 5, 6])(
-  "the disks of version %i open with their members, settings, records and hints",
+test.each([1, 2, 3, 4, 5, 6, 6.1])(
+  "the disks of version %s open with their members, settings, records and hints",
   async (version) => {
     cluster = new MemoryCluster("recorded");
     const notes = new Set<string>();
@@ -71,6 +71,7 @@ test.each([
   { version: 5, nodes: [1, 2, 3, 4] },
   { version: 6, nodes: [1, 2, 3] },
   { version: 6, nodes: [1, 2, 3, 4] },
+  { version: 6.1, nodes: [1, 2, 3, 4] },
 ])("the tables of version $version open intact on the disks of nodes $nodes", async ({ version, nodes }) => {
   cluster = new MemoryCluster("recorded");
   for (const n of nodes) {
@@ -85,14 +86,14 @@ test.each([
   expect(await cluster.clock.during(recordedPartitions(store))).toBe(2);
 });
 
-test.each([2, 3, 4, 5, 6])("an archive of version %i is restored", async (version) => {
+test.each([2, 3, 4, 5, 6, 6.1])("an archive of version %s is restored", async (version) => {
   cluster = new MemoryCluster("new");
   const store = await cluster.open(1);
   await cluster.clock.during(store.restore(rowsOf(version).at(-1)!.value));
   expect(await notesAt(store)).toMatchObject(NOTES);
 });
 
-test.each([4, 5, 6])("an archive of version %i restores its tables of every kind", async (version) => {
+test.each([4, 5, 6, 6.1])("an archive of version %s restores its tables of every kind", async (version) => {
   cluster = new MemoryCluster("new");
   const store = await cluster.open(1);
   const { tables } = await cluster.clock.during(store.restore(rowsOf(version).at(-1)!.value));

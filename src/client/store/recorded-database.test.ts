@@ -91,8 +91,8 @@ async function rowsInJournal(): Promise<number> {
   return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
 }
 
-test.each([3, 4, 5, 6])(
-  "a database of version %i keeps its buckets and tables across a checkpoint",
+test.each([3, 4, 5, 6, 6.1])(
+  "a database of version %s keeps its buckets and tables across a checkpoint",
   async (version) => {
     const cursor = await createDatabases(version);
     expect(await rowsInJournal()).toBeGreaterThan(5);
@@ -117,24 +117,27 @@ test.each([3, 4, 5, 6])(
   },
 );
 
-test.each([4, 5, 6])("the cache and outbox of version %i are read offline, and the outbox drains", async (version) => {
-  await createDatabases(version);
-  const hub = new MemoryHub();
-  const parts = { storage: NO_DISK, light: true, device: new DeviceDatabase("recorded") };
-  const { store: light, links } = await openNode(lightId("3".repeat(32)), hub, parts);
-  const expected = [
-    { key: "added", value: "offline", conflict: false },
-    { key: "cached", value: "online", conflict: false },
-    { key: "edited", value: "online, then offline", conflict: false },
-  ];
-  let unspread = 0;
-  onTestFinished(light.unspread.subscribe((writes) => (unspread = writes)));
-  expect(await light.bucket("drafts").list()).toMatchObject(expected.map((entry) => ({ ...entry, local: true })));
-  expect(unspread).toBe(3);
+test.each([4, 5, 6, 6.1])(
+  "the cache and outbox of version %s are read offline, and the outbox drains",
+  async (version) => {
+    await createDatabases(version);
+    const hub = new MemoryHub();
+    const parts = { storage: NO_DISK, light: true, device: new DeviceDatabase("recorded") };
+    const { store: light, links } = await openNode(lightId("3".repeat(32)), hub, parts);
+    const expected = [
+      { key: "added", value: "offline", conflict: false },
+      { key: "cached", value: "online", conflict: false },
+      { key: "edited", value: "online, then offline", conflict: false },
+    ];
+    let unspread = 0;
+    onTestFinished(light.unspread.subscribe((writes) => (unspread = writes)));
+    expect(await light.bucket("drafts").list()).toMatchObject(expected.map((entry) => ({ ...entry, local: true })));
+    expect(unspread).toBe(3);
 
-  const drafts = (await openOnDatabase(JOURNAL_LIMITS, hub)).bucket("drafts");
-  expect((await drafts.list()).map(({ key }) => key)).toEqual(["cached", "deleted", "edited"]);
-  links.connect(nodeId(1));
-  await expect.poll(() => unspread, { timeout: 60_000 }).toBe(0);
-  expect(await drafts.list()).toMatchObject(expected);
-});
+    const drafts = (await openOnDatabase(JOURNAL_LIMITS, hub)).bucket("drafts");
+    expect((await drafts.list()).map(({ key }) => key)).toEqual(["cached", "deleted", "edited"]);
+    links.connect(nodeId(1));
+    await expect.poll(() => unspread, { timeout: 60_000 }).toBe(0);
+    expect(await drafts.list()).toMatchObject(expected);
+  },
+);
