@@ -81,7 +81,9 @@ function quorumWords(error: QuorumError): string {
           ? `${count(answered.length, "node")} of ${needed}`
           : undefined;
   if (few === undefined) return `No node that stores this data answered. ${safe}`;
-  return operation === "put" ? `Only ${few} confirmed it. ${safe}` : `Only ${few} answered. ${safe}`;
+  return operation === "put"
+    ? `Only ${few} confirmed it. ${safe}`
+    : `Too few nodes with this data can be reached. ${safe}`;
 }
 
 /** Why this tab could not open its node. The storage's own message is more precise than a general text. */

@@ -183,6 +183,8 @@ interface Shortfall {
   readonly unreachable: readonly string[];
   /** The nodes in `silent` that did not reply in time. */
   readonly late: readonly string[];
+  /** Whether the request ended while reachable nodes still had time to reply, because it could no longer succeed. */
+  readonly isCutShort: boolean;
   /** The number of quorum members for the key. */
   readonly counted: number;
   /** The r or w of the request. `needed` is larger if pr, pw or dw require more. */
@@ -226,9 +228,9 @@ export class QuorumError extends TabringError {
   ) {
     const { refused = [], unreachable = [], counted = 0, replicas = needed, unsent = false } = circumstances;
     const { coordinator, late = silent.filter((node) => !refused.includes(node)) } = circumstances;
-    const { atDataLimit = [], onFullDisk = [] } = circumstances;
+    const { atDataLimit = [], onFullDisk = [], isCutShort = false } = circumstances;
     const known = { coordinator, refused, atDataLimit, onFullDisk, unreachable, late, counted, replicas, unsent };
-    const facts = { operation, needed, answered, silent, owners, strict, ...known };
+    const facts = { operation, needed, answered, silent, owners, strict, isCutShort, ...known };
     const mayTakeEffect = operation === "put" && !unsent;
     const safe = mayTakeEffect
       ? "The write may still take effect. Earlier acknowledged writes are safe."
@@ -265,12 +267,11 @@ function shortfallMessage(facts: Shortfall): string {
     return `The ${operation} needed ${owners.needed} owners of the key (${option}), but too few are available.`;
   if (onlyFallbacksAnswered(facts))
     return `No replica of this key could be reached; only fallback nodes replied (${shortNames(answered)}).`;
+  const got = (count: number) => (facts.isCutShort ? "" : ` and got ${count}`);
   const sentences = [
-    `${wanted} and got ${answered.length}.`,
-    owners.needed === 0
-      ? ""
-      : `It needed ${owners.needed} from the key's owners (${option}) and got ${owners.answered}.`,
-    strict.needed === 0 ? "" : `It needed ${strict.needed} flushed to disk (dw) and got ${strict.answered}.`,
+    facts.isCutShort ? `${wanted}, but too few nodes are available.` : `${wanted} and got ${answered.length}.`,
+    owners.needed === 0 ? "" : `It needed ${owners.needed} from the key's owners (${option})${got(owners.answered)}.`,
+    strict.needed === 0 ? "" : `It needed ${strict.needed} flushed to disk (dw)${got(strict.answered)}.`,
     ...atDataLimit.map((node) => `The server ${shortNames([node])} has reached its data limit.`),
     ...onFullDisk.map((node) => `The disk of the server ${shortNames([node])} is full.`),
     refused.length === 0

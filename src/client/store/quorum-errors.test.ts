@@ -68,8 +68,7 @@ test("only unreachable nodes are named, and a smaller quorum is suggested if it 
   await cluster!.clock.pass(30_000);
   const put = await errorOf(first.put(mine, value, { w: 3 }));
   expect(put).toMatchObject({ needed: 3, refused: [] });
-  // The second owner is reachable but had no time to reply, because the put was certain to fail.
-  expect(put.message).toMatch(/^The put needed 3 copies and got 0\. 0{6}( and 0{6})? cannot be reached\./);
+  expect(put.message).toMatch(/^The put needed 3 copies and got 2\. 0{6}( and 0{6})? cannot be reached\./);
   expect(put.message).toContain(`${UNKNOWN} Retry with the same operation id when`);
   expect(put.message).toMatch(/or lower w\.$/);
   await second!.close();
@@ -79,11 +78,32 @@ test("only unreachable nodes are named, and a smaller quorum is suggested if it 
       "Nothing was changed. Retry when those nodes are back.",
   );
   expect((await errorOf(first.get(mine, { r: 1, pr: 2 }))).message).toMatch(
-    /It needed 2 from the key's owners \(pr\) and got 0\..* or lower pr\.$/,
+    /^The get needed 2 replies, but too few nodes are available\. It needed 2 from the key's owners \(pr\)\..* lower pr\.$/,
   );
   expect((await errorOf(first.put(mine, value, { w: 1, dw: 2 }))).message).toMatch(
-    /It needed 2 flushed to disk \(dw\) and got 0\..* or lower dw\.$/,
+    /It needed 2 flushed to disk \(dw\) and got 1\..* or lower dw\.$/,
   );
+});
+
+test.each([0, 300])("a refused put counts the nodes that have stored it, with a latency of %i ms", async (ms) => {
+  const [first, second, third] = await clusterOf(3);
+  await third!.close();
+  await cluster!.clock.pass(30_000);
+  second!.faults.addLatency(ms / 2);
+  const error = await errorOf(first.put("carts/ada", value, { w: 3 }));
+  expect(error.answered.toSorted()).toEqual([nodeId(1), nodeId(2)]);
+  expect(error.message).toMatch(/^The put needed 3 copies and got 2\. 0{6} cannot be reached\./);
+});
+
+test("a put that cannot succeed does not wait until its timeout for a frozen node, and claims no count", async () => {
+  const [first, second, third] = await clusterOf(3);
+  await third!.close();
+  await cluster!.clock.pass(30_000);
+  second!.faults.freeze();
+  const startedAt = cluster!.clock.now();
+  const error = await errorOf(first.put("carts/ada", value, { w: 3, timeoutMs: 60_000 }));
+  expect(cluster!.clock.now() - startedAt).toBeLessThan(5_000);
+  expect(error.message).toMatch(/^The put needed 3 copies, but too few nodes are available\./);
 });
 
 test("a put writes nothing when too few owners can be reached, and says so", async () => {

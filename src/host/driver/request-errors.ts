@@ -121,8 +121,8 @@ function quorumError(
   // A coordinator that did not reply is not unreachable: only its own disk had not responded yet.
   const others = silent.filter((each) => each !== coordinator && !refused.includes(each));
   const away = others.filter((each) => !up.has(each) && each !== node.id);
-  // A request that cannot succeed fails immediately. The reachable nodes then had no time to reply, so they must not be
-  // reported as late.
+  // A request that cannot succeed fails early. The reachable nodes may then have had no time to reply, so they must not
+  // be reported as late, and the number of replies means nothing.
   const isOver = elapsedMs >= timeoutMs || away.length + refused.length === 0;
   const lacking = (why: NoRoom) => report.noRoom?.flatMap((each) => (each.why === why ? [each.node] : [])) ?? [];
   return new QuorumError(
@@ -139,6 +139,7 @@ function quorumError(
       onFullDisk: lacking("disk-full"),
       unreachable: away,
       late: isOver ? others.filter((each) => !away.includes(each)) : [],
+      isCutShort: !isOver && silent.length > away.length + refused.length,
       counted,
       replicas: Math.min(replicas, needed),
       // A put that can reach too few owners fails before anything is sent. A put that fails later has left a hint,

@@ -425,7 +425,9 @@ describe("the durability of a put's copies", () => {
   });
 
   test("a put fails once too few copies can still be strict", () => {
-    expect(new CoordinatorFixture().put({ strict: 3 }).ownStored().answers).toMatchObject([failed]);
+    const three = new CoordinatorFixture().put({ strict: 3 }).ownStored().replyPut(2, { durability: "strict" });
+    expect(three.answers).toEqual([]);
+    expect(three.replyPut(3, { durability: "strict" }).answers).toMatchObject([failed]);
     const two = new CoordinatorFixture(only(2)).put({ strict: 3 });
     two.ownStored("strict").replyPut(2, { durability: "strict" });
     expect(two.result).toMatchObject({ outcome: "put", report: { strictNeeded: 2 } });

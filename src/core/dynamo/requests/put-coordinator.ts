@@ -7,7 +7,7 @@
  *   answered    W copies are acknowledged and the client has its answer. Unresponsive members get hints, unless they
  *               are merely busy.
  *   done        All nodes have replied, or the put has timed out. A put that cannot reach W copies fails, and comes
- *               here directly.
+ *               here directly, once the nodes that were sent the write have replied or are late.
  *
  * Limits: `requestsMax` puts, each with a timeout that progress on a slow link renews.
  */
@@ -371,7 +371,7 @@ export class PutCoordinator {
     // The member that was to flush its copy is late, so this node flushes its own copy instead.
     if (put.tally.was(put.strictFor) === "waiting") this.#replica.flushSoon();
     this.#setTimer(put, againAt);
-    this.#evaluate(put);
+    this.#evaluate(put, true);
   }
 
   onTimeout(request: RequestId): void {
@@ -574,7 +574,7 @@ export class PutCoordinator {
   }
 
   /** Takes the transition that the acknowledgements so far allow, if any. Every change of a tally ends here. */
-  #evaluate(put: Put): void {
+  #evaluate(put: Put, isLate = false): void {
     if (put.set === undefined || put.state === "done") return;
     // The quorum may have been raised while owners change. If too few nodes are left for that, W copies are enough.
     if (isAwaited(put) && put.tally.outcome() === "unreachable") put.tally.lower(Math.min(put.w, put.counted.size));
@@ -587,6 +587,8 @@ export class PutCoordinator {
         const siblings = put.set.siblings.length;
         this.#clients.onAnswer(put.request, { outcome: "put", clock, siblings, report: this.#report(put) });
       } else if (outcome === "unreachable") {
+        // The failure reports how many nodes have stored the write, so it waits for the replies that are on their way.
+        if (!isLate && !put.tally.complete()) return;
         if (put.owners.outcome() === "unreachable") this.#env.note({ what: "owners-unreachable", key: put.key });
         this.#fail(put, { code: "quorum" });
         return;
