@@ -164,7 +164,9 @@ function withLeaps<Target extends object>(target: Target, clock: TestClock): Tar
       const apply = (_: unknown, __: unknown, given: unknown[]): unknown => {
         const result: unknown = Reflect.apply(member, target, given);
         if (name === "bucket" || name === "table") return withLeaps(result as object, clock);
-        return result instanceof Promise ? clock.during(result) : result;
+        // Each step of an export waits for the cluster, like a call.
+        if (name === "export") return withLeaps(result as object, clock);
+        return result instanceof Promise ? clock.during(result) : result === target ? proxy : result;
       };
       if (!methods.has(member)) methods.set(member, new Proxy(member, { apply }));
       return methods.get(member);

@@ -140,3 +140,11 @@ test("a throttled device needs the line's time, also after a restart, until it i
     expect(() => cluster.throttle(1, speed as never)).toThrow(InvalidArgumentError);
   await expect(cluster.add({ throttle: { kbps: 0 } })).rejects.toThrow(InvalidArgumentError);
 });
+
+test("an export ends although members are unreachable", async () => {
+  await using cluster = await testCluster(3);
+  const store = cluster.stores[0]!;
+  await store.bucket("notes").put("today", "jam");
+  cluster.cut([0]);
+  await expect(Array.fromAsync(store.export())).rejects.toMatchObject({ name: "IncompleteGatheringError" });
+});
