@@ -54,7 +54,9 @@ export class Batches {
 
   next(key: Key, answers: Answers): Batch | undefined {
     const { outbox } = this.#device;
-    const drafts = new Map(this.#drafts.of(key).map((draft) => [draft.row, draft]));
+    // A page that returns from the back/forward cache no longer holds its paused drafts. They leave like a closed page's.
+    const held = this.#drafts.of(key).filter(({ state, isTaken }) => state !== "paused" || !isTaken);
+    const drafts = new Map(held.map((draft) => [draft.row, draft]));
     // Nothing overtakes a call that has no write yet, because it may get one.
     const end = this.#drafts.of(key).find(({ state, plan }) => state === "ready" && !plan)?.order ?? Infinity;
     const isHandedOver = (row: Row) => !outbox.holds.isInCall(row) || (drafts.get(row)?.state ?? "paused") !== "paused";

@@ -1,0 +1,31 @@
+/** A page that edits a Yjs document, is left, and returns from the back/forward cache. */
+
+import { expect, onTestFinished, test } from "vitest";
+import { Doc } from "yjs";
+import { TabringProvider } from "../../../yjs.ts";
+import { openStore } from "../../open/open-store.ts";
+import { newCluster } from "../../store/access/secret.ts";
+
+const transition = (type: string) => window.dispatchEvent(new PageTransitionEvent(type, { persisted: true }));
+
+test("edits that were unsaved when the page was left are sent after each return", async () => {
+  const store = await openStore({ cluster: newCluster().cluster, quorum: { n: 1, r: 1, w: 1 } });
+  onTestFinished(() => store.close());
+  async function edited() {
+    const doc = new Doc();
+    const provider = new TabringProvider(store, "letter", doc);
+    onTestFinished(() => provider.destroy());
+    await provider.synced;
+    return doc.getText();
+  }
+  const text = await edited();
+  for (const word of ["one ", "two "]) {
+    for (const letter of word) text.insert(text.length, letter);
+    expect(store.unspread.current).toBeGreaterThan(0);
+    transition("pagehide");
+    transition("pageshow");
+    await store.ready();
+    await expect.poll(() => store.unspread.current, { timeout: 20_000 }).toBe(0);
+  }
+  expect((await edited()).toJSON()).toBe("one two ");
+});
