@@ -53,8 +53,10 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
   return {
     open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(visible(entries)) }),
     async read(prefix, lazyPrefix) {
-      if (prefix.startsWith(UNLISTED))
-        return (await disk.read(placed(prefix))).map(([name, value]) => [name.slice((UNLISTED + own).length), value]);
+      if (prefix.startsWith(UNLISTED)) {
+        const entries = await disk.read(placed(prefix), lazyPrefix && placed(lazyPrefix));
+        return entries.map(([name, value]) => [name.slice((UNLISTED + own).length), value]);
+      }
       // The older names are read first, so that an entry that another tab moves in between is not missed.
       const older = (prefix === "" ? [CACHED, ROW, MET] : [prefix]).map((each) => disk.read(each));
       return visible((await Promise.all([...older, disk.read(own + prefix, lazyPrefix && own + lazyPrefix)])).flat());

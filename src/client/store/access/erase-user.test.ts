@@ -116,7 +116,7 @@ test("an erased user is told that the account is deleted, and not to sign in aga
   await member.eraseUser({ user: "ada" });
   await member.endSessions("bob");
   await cluster.pass(1_000);
-  expect(ada.status.reason).toMatch(/^Your account has been deleted\. Sign out/);
+  expect(ada.status).toMatchObject({ signedOut: true, reason: "Closed: the account has been deleted." });
   await expect(notes(ada).put("a", "x")).rejects.toMatchObject({ userMessage: "Your account has been deleted." });
   expect(bob.status.reason).toContain("sign in again");
 });

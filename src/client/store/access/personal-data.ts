@@ -18,8 +18,7 @@ import {
   LostDatabaseError,
   adviceAfter,
 } from "../../../host/driver/device-disk.ts";
-import { RECEIPT } from "../../offline/receipts.ts";
-import { namesOfFiles } from "../../offline/device-files.ts";
+import { UNLISTED, namesOfFiles } from "../../offline/device-files.ts";
 import type { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW, type SavedRow } from "../../offline/outbox-row.ts";
@@ -35,6 +34,7 @@ const NOTICE = "signed-out";
 /** The entry that `Device` stores once it has met the cluster. */
 const MET = "met";
 const WHY = "the user has signed out";
+const ERASED = "the account has been deleted";
 const NOTHING = "Nothing was changed.";
 const OPTIONS: Kinds<SignOutOptions> = {
   discardUnsent: FLAG,
@@ -112,7 +112,7 @@ export class PersonalData {
 
   async signOut(given: unknown): Promise<void> {
     const { discardUnsent = false, confirm, timeoutMs } = parseOptions("signOut", given, OPTIONS, NOTHING, "refused");
-    const { clock, light } = this.#host.parts();
+    const { clock, light, guest } = this.#host.parts();
     if (light !== true)
       throw new InvalidClusterOptionsError(
         `A member cannot sign out, because its replica of the data would stay in this browser. ${NOTHING} ` +
@@ -137,8 +137,19 @@ export class PersonalData {
       await pause(clock, POLL_MS);
     }
     await this.#leave(discardUnsent, true);
+    // An erasure has closed the store without ending the application's session.
+    if (guest?.erasure !== undefined) this.#sessionEnded ??= guest.endSession?.();
     if (this.#failure !== undefined) throw this.#failure;
     await this.#sessionEnded;
+  }
+
+  /** The user has been erased and is never admitted again, so its unsent writes are of no use either. Never rejects. */
+  erase(): Promise<void> {
+    if (this.#leaving === undefined) {
+      this.#leaving = { discards: true, isCaller: true };
+      this.#disk?.announce([[NOTICE, true]]);
+    }
+    return this.#closeStore(ERASED);
   }
 
   /** Follows `Device.close`. Closes the disk within this task, unless there is data to delete. Never rejects. */
@@ -150,13 +161,8 @@ export class PersonalData {
     try {
       // The grant goes first, so that nobody can start offline as this person if the page closes now.
       await this.#host.parts().guest?.credentials.forget();
-      const read = (prefix: string) => this.#read(disk, prefix);
-      // A frozen tab may get the notice after the person has signed in again, so it deletes only its own entries.
-      const names =
-        leaving?.isCaller === false ? [...this.#written].filter((name) => name !== MET) : await namesOfFiles(read);
-      // A departed member has only its cached files left to delete.
-      if (leaving?.isCaller) for (const [name] of [...(await read("")), ...(await read(RECEIPT))]) names.push(name);
-      const rows = new Map((await read(ROW)) as [string, SavedRow][]);
+      const names = await this.#namesToDelete(disk);
+      const rows = new Map((await this.#read(disk, ROW)) as [string, SavedRow][]);
       const unsentFiles = [...rows.values()].flatMap(({ file, isOnServer }) =>
         file && !isOnServer ? file.prefix : [],
       );
@@ -189,6 +195,18 @@ export class PersonalData {
     const { cache, outbox } = this.#device;
     cache.clear();
     outbox.load(outbox.deletions());
+  }
+
+  async #namesToDelete(disk: DeviceDisk | undefined): Promise<string[]> {
+    // A departed member has only its cached files left to delete.
+    if (this.#leaving === undefined) return namesOfFiles((prefix) => this.#read(disk, prefix));
+    // A frozen tab may get the notice after the person has signed in again, so it deletes only its own entries.
+    if (!this.#leaving.isCaller) return [...this.#written].filter((name) => name !== MET);
+    // These two ranges are the whole disk. Each is also the lazy prefix, because the values are not needed.
+    const entries = [...(await this.#read(disk, "", "")), ...(await this.#read(disk, UNLISTED, UNLISTED))];
+    // A disk does not list Blobs, so they are found through their files.
+    const ofFiles = await namesOfFiles((prefix) => this.#read(disk, prefix));
+    return [...new Set([...entries.map(([name]) => name), ...ofFiles])];
   }
 
   #ownDisk(): DeviceDisk | undefined {
@@ -253,9 +271,9 @@ export class PersonalData {
   }
 
   /** A disk that has never worked, such as one that the browser blocks, counts as empty. */
-  async #read(disk: DeviceDisk | undefined, prefix: string): Promise<DeviceEntry[]> {
+  async #read(disk: DeviceDisk | undefined, prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
     try {
-      return (await disk?.read(prefix)) ?? [];
+      return (await disk?.read(prefix, lazyPrefix)) ?? [];
     } catch (error) {
       // A lost disk may have the data of earlier visits, so a deletion fails. The check for unsent writes passes,
       // because they are not deleted, and a browser whose storage never recovers must be able to sign out.

@@ -75,7 +75,7 @@ export function refusalError(reason: GuestRefusal, role?: string): AccessError {
 /** No grant admits an erased user again, so the usual advice to sign in would be wrong. */
 export function erasedUserError(reason: GuestRefusal, role: string): AccessError {
   const userMessage = "Your account has been deleted.";
-  return new AccessError(`${userMessage} Sign out to remove its data from this device.`, { reason, role, userMessage });
+  return new AccessError(`${userMessage} Its data is removed from this device.`, { reason, role, userMessage });
 }
 
 /** The member has read the key from all reachable replicas, and has not found an earlier attempt there. */
