@@ -89,6 +89,7 @@ import { type Deadline, loadedWithin } from "./host/driver/time-limit.ts";
 import { isError, notOpenError } from "./host/driver/request-errors.ts";
 import { expiryOf, readableAt, withDeadline } from "./client/values/expiry.ts";
 import { onOwnClock } from "./client/values/call-order.ts";
+import { CLOCK_CHANNEL, ExpiryClock } from "./client/store/expiry-clock.ts";
 import { EXTENSION_HOST } from "./client/store/extension-host.ts";
 import type { Founding } from "./host/driver/founding.ts";
 import { SIGNED_OUT } from "./client/values/live.ts";
@@ -156,6 +157,7 @@ export class TabringStore implements Store {
     guest: () => this.#parts.guest,
     random: () => this.#random,
     wall: () => this.faults.clock.wall(),
+    expiry: () => this.#expiry,
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
@@ -167,6 +169,11 @@ export class TabringStore implements Store {
       this.#closing ? undefined : (this.#spares ??= this.#parts.spares?.(this.#host).catch(this.#forgetSpares)),
     statusChanged: () => this.#queueStatus(),
   };
+  readonly #expiry: ExpiryClock = new ExpiryClock(
+    this.#host,
+    (node) => this.#buckets.device.contact.links.isHere(node),
+    () => this.#buckets.followed.onClockChange(),
+  );
   readonly #membership = new StoreMembership(this.#host);
   readonly #access = accessCalls(this.#host, this);
   readonly #backups = backupCalls(this.#host, this);
@@ -249,7 +256,7 @@ export class TabringStore implements Store {
     const context = encodeContext({ key, clock: set.clock, first });
     if (set.siblings.length > 1) this.#listeners.tell("siblings", { key, siblings: set.siblings.length });
     this.#buckets.expired.onRead(key, set);
-    const wall = this.#host.wall();
+    const wall = this.#expiry.reading();
     const siblings = set.siblings.map((sibling) => readableAt(wall, copyOfSibling(sibling)));
     const clock = set.clock.map(copyOfDot);
     const live = siblings.filter(({ value }) => value !== null);
@@ -299,7 +306,8 @@ export class TabringStore implements Store {
         : parseOperation(options.operation);
     const operation = this.#parts.guest?.operation(id) ?? id;
     const context = options.context === undefined ? undefined : decodeContext(key, options.context);
-    const deadline = options.expiresMs === undefined ? options.deadline : at + options.expiresMs;
+    const deadline =
+      options.expiresMs === undefined ? options.deadline : at + this.#expiry.behindMs() + options.expiresMs;
     const bytes = value && withDeadline(value, deadline);
     const stored = bytes === value ? value : parseValue(bytes);
     assertAllowed(this.#host, "write", key, stored?.length);
@@ -584,6 +592,7 @@ export class TabringStore implements Store {
     const giveUpTimeout = new AbortController();
     const isReady = (): boolean => {
       const { state, role, members, reachable } = this.status;
+      if (this.#parts.guest?.erasure) throw this.#parts.guest.erasure;
       if (state === "closed")
         throw new NotReadyError(`This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}.`);
       if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
@@ -660,6 +669,7 @@ export class TabringStore implements Store {
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);
+        if (note.what === "peer-up") this.#expiry.onLink(note.peer);
         if (note.what === "merged" && note.changed && note.siblings > 1) this.#buckets.conflicts.onSiblings(note.key);
         if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
         if (note.what === "quota-reached") parts.onQuotaReached?.(this, this.#host, note.person);
@@ -674,7 +684,10 @@ export class TabringStore implements Store {
         this.#listeners.tell("refused", { error, peer });
         this.#queueStatus();
       },
-      onHeard: (channel, author, text) => this.#channels.onHeard(channel, author, text),
+      onHeard: (channel, author, text) =>
+        channel === CLOCK_CHANNEL
+          ? this.#expiry.onReport(author, Number(text))
+          : this.#channels.onHeard(channel, author, text),
       onLinks: () => {
         this.#founding?.checkNow();
         this.#queueStatus();
@@ -704,6 +717,7 @@ export class TabringStore implements Store {
       host: this.#host,
       refusals: this.#refusals,
       close: (why) => void this.closeBecause(why, "signed-out"),
+      erase: () => void this.#personal.erase(),
       device: this.#buckets.device,
     });
   }
@@ -795,6 +809,7 @@ export class TabringStore implements Store {
 
   #assertOpen(): void {
     if (this.#departure !== undefined) throw new DepartedError(this.#closure.why);
+    if (this.#parts.guest?.erasure) throw this.#parts.guest.erasure;
     const { state, reason } = this.#closing === undefined ? {} : this.status;
     if (state === "starting") throw new NotReadyError(`${reason} Nothing was sent. Wait for \`ready()\`, then retry.`);
     if (state !== undefined)

@@ -8,5 +8,5 @@ import { isLiveAt } from "../values/expiry.ts";
 /** Whether this device has a delete or an expired value of the key, in its cache, its outbox or a followed list. */
 export function isKnownDeleted(host: ExtensionHost, bucket: string, key: string): boolean {
   const versions = spellingsOf(`${bucket}/${key}`).flatMap((address) => host.files().known(address as Key).siblings);
-  return versions.some((version) => !isLiveAt(host.wall(), version));
+  return versions.some((version) => !isLiveAt(host.expiry().reading(), version));
 }

@@ -78,7 +78,7 @@ export async function readKeys(
     if (!siblings.some(({ value }) => deleted || value !== null)) continue;
     if (entries.length === PAGE_ENTRIES) return { entries, next: entries.at(-1)!.key, gaps };
     const shown = siblings.map((sibling) => ({
-      ...readableAt(host.wall(), sibling),
+      ...readableAt(host.expiry().reading(), sibling),
       isPending: outbox.find(key, sibling.operation) !== undefined,
     }));
     entries.push({ key, siblings: shown.sort((a, b) => b.at - a.at) });

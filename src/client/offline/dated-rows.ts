@@ -1,11 +1,12 @@
 /**
  * Outbox entries that change counters, sets or records. Their actors have a birth (`reconcile/actor-ages.ts`), and must
  * not enter the cluster once that is below the floor. Such an entry is therefore stamped with its oldest birth, and if
- * it has never been sent, it gets new actors instead.
+ * it has never been sent, it gets new actors instead. Likewise, an entry that was never sent may get a new deadline.
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
 import { deadlineOf, withDeadline, withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { descends } from "../../core/dynamo/replica/dvvset.ts";
 import { type Era, birthOf } from "../../reconcile/actor-ages.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
@@ -68,4 +69,16 @@ export function redated(row: Row, era: Era | undefined, isNew: boolean): Row | u
   });
   const value = json === undefined ? stored : withDeadline(utf8Encode(JSON.stringify(json)), deadlineOf(stored));
   return { ...row, steps, write: { ...row.write, value }, ...(isNew && { since: UNSENT }) };
+}
+
+/**
+ * A write that was made before the device knew that its clock is slow may have expired for everybody else. Returns the
+ * entry with a later deadline, or undefined if it needs none. An entry that may have been sent must not change.
+ */
+export function withCorrectedDeadline(row: Row, behindMs: Millis): Row | undefined {
+  const stored = row.write?.value;
+  const lackingMs = behindMs - (row.behindMs ?? Infinity);
+  if (!stored || row.since !== UNSENT || lackingMs <= 0) return undefined;
+  const value = withDeadline(withoutDeadline(stored), (deadlineOf(stored) ?? Infinity) + lackingMs);
+  return { ...row, behindMs, write: { ...row.write, value } };
 }

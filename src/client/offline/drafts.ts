@@ -13,7 +13,7 @@
 import { OperationReusedError } from "../../base/errors.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
-import { isSameValue } from "../../core/dynamo/replica/deadline.ts";
+import { deadlineOf, isSameValue } from "../../core/dynamo/replica/deadline.ts";
 import {
   type Clock,
   type DvvSet,
@@ -334,7 +334,8 @@ export class Drafts {
     if (draft.base === undefined && !device.serves(key, options)) return false;
     // A second result is dated now, because it includes what others have written since the call.
     const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
-    const deadline = expiresMs === undefined ? rest.deadline : draft.at + expiresMs;
+    const behindMs = this.#host.expiry.behindMs();
+    const deadline = expiresMs === undefined ? rest.deadline : draft.at + behindMs + expiresMs;
     const { write, prefer } = this.#host.prepare(key, value, { ...rest, deadline }, { at });
     const { operation, context } = write;
     if (former?.operation === operation) {
@@ -344,7 +345,7 @@ export class Drafts {
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
     // A result that has already expired would delete what others have written since the call.
-    if (former?.state === "queued" && expiresMs !== undefined && deadline! <= at) throw new Unrepeatable();
+    if (former?.state === "queued" && expiresMs !== undefined && deadline! - behindMs <= at) throw new Unrepeatable();
     const twin = outbox.named(key, operation);
     if (twin !== undefined || base.set.siblings.some((one) => one.operation === operation)) {
       // The call is a retry, or reuses an id. It finds out which after the key's earlier calls.
@@ -357,6 +358,10 @@ export class Drafts {
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
+    // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
+    const isSource = (old: Row) => old.write !== undefined && deadlineOf(old.write.value) === deadline;
+    if (deadline !== undefined && !isRepeat)
+      row.behindMs = expiresMs === undefined ? outbox.rowsOf(key).find(isSource)?.behindMs : behindMs;
     // If this tab crashes, an entry below the draft may get new actors and be delivered first. The draft then needs
     // the same ones. Before the first link, any actor may turn out to be old.
     const era = stamps.era ?? { generation: Infinity, floor: Infinity };

@@ -94,6 +94,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
   /** When the write was made, if `at` has been lowered to rank it below another version. */
   readonly madeAt?: Millis;
+  /** What was added to the value's deadline because this device's clock is slow; see `withCorrectedDeadline`. */
+  behindMs?: Millis | undefined;
   /** The page that may still replace or withdraw the entry; see `holds.ts`. */
   readonly holder?: string | undefined;
   /** Tabs of 0.3.0 know no leases, and do not send a draft before this time. */

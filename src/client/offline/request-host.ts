@@ -7,6 +7,7 @@ import type { Timing } from "../../host/driver/silence-clock.ts";
 import type { Deadline } from "../../host/driver/time-limit.ts";
 import type { PlanOptions } from "./draft.ts";
 import type { Restamped } from "./write-stamps.ts";
+import type { ExpiryTimes } from "../values/expiry.ts";
 import type { GuestSupport } from "./guest-support.ts";
 import type { OperationIds } from "../values/operation-ids.ts";
 
@@ -84,6 +85,7 @@ export interface RequestHost {
   readonly silence: Timing;
   /** The wall clock, which timestamps writes. */
   wall(): Millis;
+  readonly expiry: ExpiryTimes;
   /** Returns a function that cancels the call. */
   after(ms: Millis, callback: () => void): () => void;
   /** Aborts when the store is closed permanently. */

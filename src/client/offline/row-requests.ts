@@ -20,7 +20,7 @@ import type { Acknowledged, RequestHost, SendOptions } from "./request-host.ts";
 import type { Batch } from "./batches.ts";
 import { ContextChecks } from "./context-checks.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
-import { sharesSteps } from "./dated-rows.ts";
+import { sharesSteps, withCorrectedDeadline } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import { type Row, UNSENT, asStored, dotOf, isStored, released, stampOf, withNewDot } from "./outbox-row.ts";
 import type { Restamped } from "./write-stamps.ts";
@@ -55,6 +55,8 @@ export class RowRequests {
   async prepare({ rows, last }: Pick<Batch, "rows" | "last">): Promise<void> {
     const { outbox, stamps } = this.#device;
     const { key, reapAfterMs, sentAt } = last;
+    const corrected = last.behindMs !== undefined && withCorrectedDeadline(last, this.#host.expiry.behindMs());
+    if (corrected) return outbox.holds.isInCall(last) ? outbox.hold(corrected, last) : outbox.amend(last, corrected);
     if (reapAfterMs !== undefined) {
       if (sentAt === undefined) return outbox.amend(last, { ...last, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(last));

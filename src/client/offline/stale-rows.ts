@@ -102,7 +102,7 @@ export class StaleRows {
 
   #settleRow(row: Row, real: DvvSet, report: RequestReport | undefined): void {
     const outbox = this.#outbox;
-    const wall = this.#host.wall();
+    const [wall, reading] = [this.#host.wall(), this.#host.expiry.reading()];
     const plain = { ...released(row), guess: undefined, clearsUntil: undefined };
     // An earlier attempt has arrived, so only its acknowledgement is missing.
     if (covers(real.clock, dotOf(row)))
@@ -119,12 +119,13 @@ export class StaleRows {
         // A call in the future shows that the clock has been set back, so nothing recent is known to precede it.
         return datedAt === undefined ? one.at > calledAt : datedAt >= calledAt || wall < calledAt;
       };
-      const spared = unseen.filter((one) => isLiveAt(wall, one) && (!isResumed || isLater(one)));
+      const spared = unseen.filter((one) => isLiveAt(reading, one) && (!isResumed || isLater(one)));
       outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));
       return spared.length > 0 ? this.#reportRemoval(row) : undefined;
     }
     // Unlike an update, a `create` does not write a key that was deleted.
-    const counts = (one: Sibling) => (row.guess === "change" ? isLiveAt(wall, one) : !isExpiry(readableAt(wall, one)));
+    const counts = (one: Sibling) =>
+      row.guess === "change" ? isLiveAt(reading, one) : !isExpiry(readableAt(reading, one));
     if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
     // The key still shows the value that the update was given, and has only gained conflicts.
     if (row.guess === undefined && !unseen.includes(newestOf(real.siblings))) return outbox.amend(row, beside);

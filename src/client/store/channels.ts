@@ -70,6 +70,7 @@ export class StoreChannels {
     this.extensionHost = {
       now: () => host.parts().clock.now(),
       wall: host.wall,
+      expiry: host.expiry,
       after: (ms, callback) => host.parts().clock.after(ms, callback),
       silence: () => host.driver().silence,
       randomHex: (bytes) => toHex(host.parts().random(bytes)),

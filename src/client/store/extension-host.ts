@@ -8,6 +8,7 @@ import { InvalidArgumentError, describeValue } from "../../host/driver/invalid-a
 import type { Timing } from "../../host/driver/silence-clock.ts";
 import type { Drafts } from "../offline/drafts.ts";
 import type { FileDelivery } from "../offline/file-delivery.ts";
+import type { ExpiryTimes } from "../values/expiry.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
 /** A registered symbol, because the store and the entry point may come from different bundles. */
@@ -19,6 +20,7 @@ export const CHANGE_INTENT = Symbol.for("tabring.change-intent");
 export interface ExtensionHost {
   now(): Millis;
   wall(): Millis;
+  expiry(): ExpiryTimes;
   after(ms: Millis, callback: () => void): () => void;
   /** Stands still while a slow link makes progress. Default timeouts are measured by it. */
   silence(): Timing;

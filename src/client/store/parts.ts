@@ -14,6 +14,7 @@ import type { Driver, DriverOptions } from "../../host/driver/driver.ts";
 import type { Clock, Storage, Transport } from "../../host/driver/ports.ts";
 import type { ArchivePort } from "../../host/driver/tables-watch.ts";
 import type { Credentials } from "./access/credentials.ts";
+import type { ExpiryClock } from "./expiry-clock.ts";
 import type { GuestHost } from "./access/guest-host.ts";
 
 /** A transport that can simulate network partitions, and that reports the state of its server connection. */
@@ -89,6 +90,8 @@ export interface StoreGuest extends GuestHost {
   readonly credentials: Credentials;
   readonly driverCode: DriverOptions["guestCode"];
   readonly verdict: Error | undefined;
+  /** Set once members have said that the user was erased. Calls reject with it. */
+  readonly erasure: Error | undefined;
   readonly mayUseDevice: boolean;
   /** Ends the application's session, if the store was opened with that option. */
   readonly endSession: (() => Promise<void>) | undefined;
@@ -113,6 +116,8 @@ export interface RunningStore {
   };
   /** Closes the store permanently and empties its live values, because its person has gone. */
   close(why: string): void;
+  /** Like `close`, but also deletes everything that this browser has of the person. */
+  erase(): void;
   readonly device: { readonly isUsable: boolean; readonly outbox: { countCall(): () => void } };
 }
 
@@ -197,6 +202,7 @@ export interface StoreHost {
   readonly random: () => Prng;
   /** The wall clock of the node. */
   readonly wall: () => Millis;
+  readonly expiry: () => ExpiryClock;
   /** Replicas of each key. */
   readonly n: () => number;
   readonly ringOf: (view: View | undefined) => Ring | undefined;

@@ -54,7 +54,9 @@ function entryOf(store: Requests, host: StoreHost, id: string, key: string, at: 
     // An entry without a value is discarded, which one of two servers must not decide alone.
     const isInDoubt = got.reached === false && got.siblings.length === 0;
     const { values, expiresAt } = isInDoubt ? await store.get(SET_ASIDE_VALUES + id, { r: 2 }) : got;
-    const expiry = expiresAt !== undefined && { expiresMs: Math.max(1, Math.ceil(expiresAt - host.wall())) };
+    const expiry = expiresAt !== undefined && {
+      expiresMs: Math.max(1, Math.ceil(expiresAt - host.expiry().reading())),
+    };
     if (values[0] !== undefined) await assertHasChunks(store, key, values[0]);
     if (values[0] !== undefined) await assertMerges(store, key, values[0]);
     // With one operation id, a repetition or a second caller adds no sibling.

@@ -11,6 +11,16 @@ import type { Sibling } from "../../core/dynamo/replica/dvvset.ts";
 
 export { deadlineOf, withDeadline };
 
+/** What a store knows about the time by which values expire; see `client/store/expiry-clock.ts`. */
+export interface ExpiryTimes {
+  /** The time by which reads judge deadlines. */
+  reading(): Millis;
+  /** By how much this device's clock is behind the cluster's. A write adds this to its deadline. */
+  behindMs(): Millis;
+  /** A time that has passed by this device's clock and by another's. Undefined if no other device has been heard. */
+  confirmed(): Millis | undefined;
+}
+
 /** To spread into a result: `expiresAt`, or nothing for a value that never expires. */
 export function expiring(deadline: Millis | undefined): { readonly expiresAt?: Millis } {
   return deadline === undefined || deadline >= NEVER ? {} : { expiresAt: Math.ceil(deadline) };

@@ -67,7 +67,7 @@ export class Guest implements StoreGuest {
   /** Whether the login has had one chance to replace a refused grant. Until then, the refusal is not reported. */
   #hasRetried = false;
   #invalidGrant: AccessError | undefined;
-  #isErased = false;
+  erasure: AccessError | undefined;
   #cancelRedial = (): void => undefined;
   /** Set while the guest counts as connecting. */
   #endConnecting: (() => void) | undefined;
@@ -295,9 +295,10 @@ export class Guest implements StoreGuest {
 
   /** A member has sent its decision. This runs during a step of the node. */
   onStanding(standing: GuestStanding): void {
-    this.#isErased = standing.type === "refused" && standing.isErased === true;
-    if (standing.type === "admitted") this.#onAdmitted(standing);
-    else this.#onRefused(standing.why);
+    if (standing.type === "admitted") return this.#onAdmitted(standing);
+    if (standing.isErased === true) this.erasure = erasedUserError(standing.why, this.grant.role);
+    this.#onRefused(standing.why);
+    if (this.erasure !== undefined) queueMicrotask(() => this.#store?.erase());
   }
 
   /** Links have changed. Anybody can fail a handshake, so `Refusals` decides when the grant is certainly invalid. */
@@ -323,7 +324,7 @@ export class Guest implements StoreGuest {
   }
 
   #errorOf(why: GuestRefusal): AccessError {
-    return (this.#isErased ? erasedUserError : refusalError)(why, this.grant.role);
+    return this.erasure ?? refusalError(why, this.grant.role);
   }
 
   get #isRefused(): boolean {
@@ -354,6 +355,7 @@ export class Guest implements StoreGuest {
     };
     const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);
     this.#renewal?.onAdmitted(credentials.grant.text, standing.expiresInMs);
+    this.#store?.host.expiry().onReport(undefined, expiryOfGrant(credentials.grant.id) - standing.expiresInMs);
     this.#store?.refusals.clear();
     const usedBefore = this.#usedBytes;
     this.#usedBytes = standing.storedBytes ?? usedBefore;
@@ -369,7 +371,7 @@ export class Guest implements StoreGuest {
   #onRefused(why: GuestRefusal | "invalid-grant"): void {
     const isNew = why !== this.#decision;
     this.#decision = why;
-    if (this.#needsGrant) {
+    if (this.#needsGrant && this.erasure === undefined) {
       if (this.#hasRetried) this.#renewal?.request();
       else this.#renewal?.requestNow();
     }

@@ -87,7 +87,7 @@ export class KeyRestore {
   /** `archived` has all the records whose keys start with `document`. */
   async restoreDocument(document: string, archived: readonly ArchiveRecord[]): Promise<void> {
     const { existing = "keep", deleted, w } = this.#options;
-    const plan = planDocument(this.#host.wall(), document, archived, await this.#read(document));
+    const plan = planDocument(this.#host.expiry().reading(), document, archived, await this.#read(document));
     const { state, generationsSince } = plan;
     const pieces = new Set(plan.pieces.map(({ key }) => key));
     const countAll = (outcome: Outcome, keys: ReadonlySet<Key>): void => {
@@ -144,7 +144,7 @@ export class KeyRestore {
       const { set: present, first } = await host.driver().get(target, { r: quorum }, undefined, signal);
       // A reaction that has seen a later state of the key must learn of the restored one.
       if (target.startsWith(RECEIPTS) && present.siblings.length > 0) return "unchanged";
-      const wall = host.wall();
+      const wall = host.expiry().reading();
       const archived = options.existing === "replace" ? keepingEndedSessions(target, set, present) : set;
       const plan = planRestore({ ...options, archived, present, wall, isSameKey, restoredId });
       if (!("versions" in plan)) return plan.outcome;

@@ -65,8 +65,8 @@ export async function previewRewind(
     counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
     for (const state of states) {
       counts.keys++;
-      counts[changeOf(host.wall(), state)]++;
-      if (hasExpiredSince(at, host.wall(), state.then)) expired++;
+      counts[changeOf(host.expiry().reading(), state)]++;
+      if (hasExpiredSince(at, host.expiry().reading(), state.then)) expired++;
     }
   }
   return { ...counts, ...(expired > 0 && { expired }), ...(missed.size > 0 && { unread: [...missed].sort() }) };
@@ -141,7 +141,7 @@ async function* statesOf(
       yield { ...read, states: read.states.filter((state) => !addToDocument(documents, state)) };
     }
   for (const [document, states] of documents)
-    for (const step of documentSteps(host.wall(), document, states)) yield { states: step, coveredFrom: 0 };
+    for (const step of documentSteps(host.expiry().reading(), document, states)) yield { states: step, coveredFrom: 0 };
 }
 
 /** The states that reset a document as a whole. Its other keys stay as they are. */

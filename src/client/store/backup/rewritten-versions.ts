@@ -51,7 +51,7 @@ export async function overwrite(
 ): Promise<number> {
   const quorum = soleServerQuorum(host.driver().view, key);
   const { set, first } = await host.driver().get(key, { r: quorum }, undefined, signal);
-  const wall = host.wall();
+  const wall = host.expiry().reading();
   if (readsTheSame(wall, wanted, set)) return 0;
   // A plain bucket shows the newest version, so preserve the order of the versions, and rewrite a delete that hid them.
   const live = [...wanted.siblings].sort(compareAge).filter((sibling) => isLiveAt(wall, sibling));

@@ -85,7 +85,7 @@ export function bucketHost(
   {
     undeliverable,
     ...calls
-  }: Omit<RequestHost, "self" | "now" | "wall" | "after" | "silence" | "closed" | "guest" | "ids"> &
+  }: Omit<RequestHost, "self" | "now" | "wall" | "expiry" | "after" | "silence" | "closed" | "guest" | "ids"> &
     Pick<ReportingHost, "undeliverable">,
   closed: AbortSignal,
 ): BucketHost {
@@ -118,6 +118,7 @@ export function bucketHost(
     self: () => parts().node,
     now: () => parts().clock.now(),
     wall,
+    expiry: storeHost.expiry(),
     after: (ms, callback) => parts().clock.after(ms, callback),
     silence: { now: () => driver().silence.now(), after: (ms, callback) => driver().silence.after(ms, callback) },
     closed,

@@ -196,7 +196,7 @@ class BucketSearch {
   /** Like a list of keys, the result includes this browser's pending writes. */
   #add(key: Key, set: DvvSet): void {
     const name = bucketNameOf(key);
-    const wall = this.#host.wall();
+    const wall = this.#host.expiry().reading();
     const { siblings } = this.#device.outbox.over(key, set);
     if (name !== undefined && siblings.some((sibling) => isLiveAt(wall, sibling))) this.names.add(name);
   }

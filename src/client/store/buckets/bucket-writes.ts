@@ -146,7 +146,7 @@ export class BucketWrite<Value> {
     if (former !== undefined) host.drafts.end(former);
     if (!isServed) return (this.draft = undefined);
     const planner: Planner = ({ set, standing, read, isLate }) => {
-      const wall = host.wall();
+      const wall = host.expiry.reading();
       const siblings = set.siblings.map((sibling) => readableAt(wall, sibling));
       const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing, isLate });
       return plan && { value: plan.value, options: { ...quorums, ...plan.options } };

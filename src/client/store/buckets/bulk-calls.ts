@@ -174,7 +174,7 @@ export function bulkCalls<Value>(
   /** The keys with a value that the device knows under a prefix, going by the writes whose calls have ended. */
   const knownUnder = ({ all }: KeyForms): (readonly [Key, Clock])[] => {
     const { followed, device } = host;
-    const wall = host.wall();
+    const wall = host.expiry.reading();
     return [...new Set(steps.usesDevice ? all.flatMap((prefix) => device.keys(prefix)) : [])].flatMap((key) => {
       const stored = followed.recordOf(key)?.set ?? device.cache.get(key);
       const { clock, siblings } = device.outbox.over(key, stored, device.rowsToRead(key));

@@ -206,7 +206,7 @@ export class Conflicts {
       this.#due.set(key, true);
       return void this.readDue();
     }
-    const versions = record.siblings.map((one) => readableAt(this.#host.wall(), one));
+    const versions = record.siblings.map((one) => readableAt(this.#host.expiry.reading(), one));
     if (reader.fieldConflicts) this.#announce(reader, key, versions, record.clock);
     else this.check(reader, key, versions, record.clock);
   }

@@ -9,7 +9,7 @@ import { parseOperation } from "../../../host/driver/request.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { isExpiry } from "../../values/version-order.ts";
-import { type Use, fingerprintOf, refuseOtherCalls, useAt } from "./operation-uses.ts";
+import { type Use, fingerprintOf, refuseOtherCalls, useNow } from "./operation-uses.ts";
 import {
   type BucketSteps,
   type Found,
@@ -79,7 +79,7 @@ export class Creation<Value> implements WriteCall {
     const given = this.#given;
     if (given.operation === undefined) return undefined;
     const operation = host.ids().own(parseOperation(given.operation));
-    const use = useAt(host.wall(), `create ${fingerprintOf(this.#steps.sealed(address, this.#plain))}`, given);
+    const use = useNow(host, `create ${fingerprintOf(this.#steps.sealed(address, this.#plain))}`, given);
     host.operations.check(address, operation, use);
     return { operation, use };
   }

@@ -1,8 +1,9 @@
 /**
  * Deletes the keys that reads have found expired, one at a time, in the background.
  *
- * A reader's clock may be far ahead, and a delete cannot be undone. A value that seems to have expired long ago is
- * therefore deleted only if the timestamp of an earlier write confirms that its deadline has passed.
+ * A reader's clock may be ahead, and a delete cannot be undone. A value is therefore deleted once it has expired by
+ * another device's clock too. A store that has heard no other device waits for a day, which covers a wrong time zone.
+ * If the value seems to have expired long ago, the timestamp of an earlier write must confirm that.
  *
  * Limits: KEYS_MAX queued keys. A key that does not fit in the queue, or whose delete fails, is found again by the next
  * read.
@@ -35,6 +36,7 @@ export class ExpiredKeys {
     const first = (this.#firstRead ??= { wall, now });
     for (const { at } of set.siblings) if (at < first.wall - DAY_MS) this.#confirmed = Math.max(this.#confirmed, at);
     if (!hasExpired(wall, set.siblings)) return;
+    if (!hasExpired(this.#host.expiry.confirmed() ?? wall - DAY_MS, set.siblings)) return;
     const isLongAgo = hasExpired(wall - LONG_AGO_MS, set.siblings);
     if (isLongAgo && !hasExpired(this.#confirmed + now - first.now, set.siblings)) return;
     if (this.#waiting.has(key) || this.#waiting.size >= KEYS_MAX) return;

@@ -45,7 +45,7 @@ const OWN_MS: Millis = 15_000;
 /** Timers stop while a device sleeps, so expiry times are checked against the wall clock at least this often. */
 const DEADLINES_MS: Millis = 10_000;
 
-export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" | "closed" | "guest"> {
+export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" | "expiry" | "closed" | "guest"> {
   follow(wanted: WantedKeys, signal: AbortSignal, cached: Followed["records"]): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
   readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
@@ -284,9 +284,14 @@ export class FollowedKeys {
     if (own.length > 0) this.#show(own);
   }
 
+  /** Judges all deadlines again, because this device's clock has turned out to be wrong. */
+  onClockChange(): void {
+    this.#show([...new Set([...this.shown.keys(), ...this.#records.keys()])]);
+  }
+
   /** Hides the values whose deadline has passed. */
   expire(): void {
-    const wall = this.#host.wall();
+    const wall = this.#host.expiry.reading();
     this.#show([...this.#deadlines].flatMap(([key, deadline]) => (deadline <= wall ? [key] : [])));
   }
 
@@ -481,7 +486,7 @@ export class FollowedKeys {
   }
 
   #show(keys: readonly Key[]): void {
-    const wall = this.#host.wall();
+    const wall = this.#host.expiry.reading();
     const changed = keys.filter((key) => {
       const before = this.shown.get(key);
       this.#showKey(key, wall);

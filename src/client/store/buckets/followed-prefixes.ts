@@ -80,6 +80,10 @@ export class FollowedPrefixes {
     for (const keys of [...this.#all.values()]) keys.reviewState();
   }
 
+  onClockChange(): void {
+    for (const keys of [...this.#all.values()]) keys.onClockChange();
+  }
+
   /** Applies a guest's current rights and limit to all windows. */
   review(): void {
     const guest = this.#host.guest();

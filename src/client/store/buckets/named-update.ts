@@ -14,7 +14,7 @@ import type { Looked } from "../../offline/device-reads.ts";
 import { halfId } from "../../values/version-order.ts";
 import type { Change } from "../change-traits.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
-import { type UpdateAttempt, type Use, refuseOtherCalls, useAt } from "./operation-uses.ts";
+import { type UpdateAttempt, type Use, refuseOtherCalls, useNow } from "./operation-uses.ts";
 import { type BucketSteps, type Found, type Plan, type RequestOptions, repeat } from "./write-call.ts";
 
 export class NamedUpdate<Value> {
@@ -46,7 +46,7 @@ export class NamedUpdate<Value> {
     this.#given = given;
     this.#operation = operation;
     this.#start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
-    this.#use = useAt(steps.host.wall(), `update ${intent}`, given);
+    this.#use = useNow(steps.host, `update ${intent}`, given);
     const isRetry = operations.check(address, operation, this.#use);
     this.#before = isRetry ? operations.updateOf(address, operation) : undefined;
     if (this.#before?.differs(change as never) === true) throw new OperationReusedError(operation);

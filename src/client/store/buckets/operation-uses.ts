@@ -23,6 +23,7 @@ import { CLOCKS_DIFFER_MS } from "../../../core/dynamo/replica/write-clock.ts";
 import { type Clocks, Deadline, within } from "../../../host/driver/time-limit.ts";
 import { expiring } from "../../values/expiry.ts";
 import { endOf } from "../../offline/kept-requests.ts";
+import type { RequestHost } from "../../offline/request-host.ts";
 import type { OperationIds } from "../../values/operation-ids.ts";
 
 const USES_MAX = 10_000;
@@ -82,8 +83,13 @@ export function fingerprintOf(value: Uint8Array): string {
   return `${value.length} ${crc32(value)}`;
 }
 
-export function useAt(at: Millis, what: string, { expiresMs = Infinity }: Pick<PutOptions, "expiresMs">): Use {
-  return { what, at, ...expiring(at + expiresMs) };
+export function useNow(
+  host: Pick<RequestHost, "wall" | "expiry">,
+  what: string,
+  { expiresMs = Infinity }: Pick<PutOptions, "expiresMs">,
+): Use {
+  const at = host.wall();
+  return { what, at, ...expiring(at + host.expiry.behindMs() + expiresMs) };
 }
 
 function useOf({ value, at }: Pick<Sibling, "value" | "at">): Use {
