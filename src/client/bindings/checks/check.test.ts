@@ -392,6 +392,17 @@ describe("configuration", () => {
     },
   );
 
+  test("setRole in a tab keeps requiring the server's checks, unless it lists its own", async () => {
+    await using cluster = await testCluster(2, { servers: 1, checks: { expenses: OWNED } });
+    const [server, tab] = cluster.stores as [Store, Store];
+    await server.setRole("user", { write: ["expenses/"] });
+    await tab.setRole("user", { write: ["expenses/", "notes/"] });
+    await tab.setRole("new", { write: ["/"] });
+    await tab.setRole("trusted", { write: ["/"], checked: [] });
+    const checked = Object.fromEntries((await server.roles()).map(({ name, role }) => [name, role.checked]));
+    expect(checked).toEqual({ user: ["expenses"], new: ["expenses"], trusted: [] });
+  });
+
   test("setRole requires the checks that a role could otherwise bypass at other members", async () => {
     const { server } = await room();
     for (const role of [{ write: ["/"] }, { write: ["*/x"] }, { tables: { write: ["expenses/{self}"] } }]) {

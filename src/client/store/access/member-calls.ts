@@ -6,6 +6,7 @@ import { AccessError, NotReadyError, OverloadedError, StorageError } from "../..
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../../core/extensions/access/access-list.ts";
 import { type AccessChange, USERS_SINCE } from "../../../core/extensions/access/guest-protocol.ts";
+import { isKeeper } from "../../../core/dynamo/membership/membership.ts";
 import { isErased } from "../../../core/extensions/access/user-record.ts";
 import { personsFrom, rolesIn } from "../../../core/extensions/access/person-sources.ts";
 import { isPerson } from "../../../core/dynamo/protocol/person.ts";
@@ -57,11 +58,18 @@ export function setRole({ host }: UserHost, name: unknown, role: unknown, extra:
   rejectExtra("setRole", extra);
   const fault = roleFault(name, role);
   if (fault !== undefined) throw new InvalidArgumentError(`The role cannot be set: ${fault}. ${NOTHING}`);
-  // Members without the checks would otherwise accept these writes unchecked.
   const own = role as Role;
-  const unrequired = unrequiredChecks(own, host.parts().checks);
-  const checked = unrequired.length > 0 && { checked: [...(own.checked ?? []), ...unrequired] };
-  return apply(host, { kind: "set-role", name: name as string, role: { ...own, ...checked } });
+  // Members without the checks would otherwise accept these writes unchecked.
+  const setWith = (names: readonly string[] = []) => {
+    const unrequired = unrequiredChecks(own, { names });
+    const checked = unrequired.length > 0 && { checked: [...(own.checked ?? []), ...unrequired] };
+    return apply(host, { kind: "set-role", name: name as string, role: { ...own, ...checked } });
+  };
+  const servers = host.driver().view?.members.filter(isKeeper) ?? [];
+  const knowsChecks = servers.length === 0 || servers.some(({ node }) => node === host.parts().node);
+  if (knowsChecks || own.checked !== undefined) return setWith(host.parts().checks?.names);
+  // Any other store learns of the servers' checks from the roles that require them.
+  return currentList(host).then((list) => setWith([...new Set(rolesIn(list).flatMap((it) => it.role.checked ?? []))]));
 }
 
 export async function roles({ host }: UserHost, options: unknown): Promise<NamedRole[]> {

@@ -64,7 +64,7 @@ export function requiresCheck({ checked }: Role, name: string): boolean {
 }
 
 /** The checks that apply to some write of the role, although the role does not require them. */
-export function unrequiredChecks(role: Role, checks: ValueChecks | undefined): string[] {
+export function unrequiredChecks(role: Role, checks: Pick<ValueChecks, "names"> | undefined): string[] {
   const firsts = [...(role.write ?? []), ...(role.tables?.write ?? [])].map((pattern) => pattern.split("/")[0]!);
   const mayWrite = (name: string) => firsts.some((first) => /^$|[*{]/.test(first) || composed(first) === name);
   return checks?.names.filter((name) => mayWrite(name) && !requiresCheck(role, name)) ?? [];
