@@ -1,6 +1,7 @@
 /** A guest and a member in this browser's room, with real WebRTC and with the room's relay. */
 
 import { expect, onTestFinished, test } from "vitest";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { guestOptions, issuer, MEMBER } from "../wire/testing/guest-ends.ts";
 import { LateTransport } from "./late-transport.ts";
 import { pageClock } from "./page-clock.ts";
@@ -24,11 +25,17 @@ test.each([
     const transport = new LateTransport({ ...common, ...who, ...(kind === "relayed" && { makeConnection: noWebRtc }) });
     onTestFinished(() => transport.close());
     const story: unknown[] = [];
+    const use = (peer: NodeId, current: string): void => {
+      if (current !== kind) return;
+      story.unshift(kind);
+      transport.send(peer, new Uint8Array(200_000), "foreground");
+    };
     void transport.open({
       connected(peer, link) {
-        story.push(link.kind, link.guest?.role);
-        transport.send(peer, new Uint8Array(200_000), "foreground");
+        story.push(link.guest?.role);
+        use(peer, link.kind);
       },
+      moved: use,
       received: (_peer, { length }) => story.push(length),
       refused: (error) => story.push(error),
       lost() {},

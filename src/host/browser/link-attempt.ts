@@ -4,7 +4,7 @@
  *
  * Dialer states: opening (offers a relayed link, which moves to a data channel once it is up), dialing (opens a WebRTC
  * connection, and a second if the first fails), relaying (links through the room after all). The dialer skips or leaves
- * the first state if no server lists the peer, the relay does not answer, or the peer's build cannot move a link.
+ * the first state if no room lists the peer, the relay does not answer, or the peer's build cannot move a link.
  * States of the other node: asking (sends a `want` every 2 s), answering.
  *
  * An attempt ends when a link is up, when the peer refuses, or after 12 s. The timeout restarts when the first offer is
@@ -44,8 +44,6 @@ export type SignalPath = { readonly kind: "server" } | { readonly kind: "members
 
 export interface AttemptHost {
   readonly clock: Clock;
-  /** False in this browser's own room, where a data channel opens at once or never. */
-  readonly relaysFirst: boolean;
   /** Returns a session number for a new try, greater than all earlier ones. Signals of other sessions are stale. */
   nextSession(): Session;
   /** True if the server is connected and lists the peer as present. */
@@ -205,7 +203,7 @@ export class LinkAttempt {
 
   #open(path: SignalPath): void {
     const host = this.#host;
-    if (!host.relaysFirst || path.kind !== "server" || !host.serverKnows(this.peer)) return this.#dial(path);
+    if (path.kind !== "server" || !host.serverKnows(this.peer)) return this.#dial(path);
     this.#state = "opening";
     // The data channel gets the lower session, so that a peer that has answered the relay, however late, ignores it.
     const rtcSession = host.nextSession();

@@ -33,23 +33,18 @@ function tab(room: InMemoryRoom, self: NodeId, options: Partial<WebRtcTransportO
   });
 }
 
-for (const [name, place] of [
-  ["WebRTC", "same-browser"],
-  ["a relayed link that moves to WebRTC", "server"],
-] as const)
-  describeTransportContract(name, () => {
-    const room = new InMemoryRoom(queueMicrotask);
-    const [aId, bId, strangerId] = [newId(), newId(), newId()];
-    const at = (id: NodeId) => ({ signaling: { ...room.client(id), place } });
-    return Promise.resolve({
-      a: tab(room, aId, at(aId)),
-      aId,
-      b: tab(room, bId, at(bId)),
-      bId,
-      stranger: { id: strangerId, transport: tab(room, strangerId, { ...at(strangerId), secret: otherSecret }) },
-      cleanup: () => Promise.resolve(),
-    });
+describeTransportContract("a relayed link that moves to WebRTC", () => {
+  const room = new InMemoryRoom(queueMicrotask);
+  const [aId, bId, strangerId] = [newId(), newId(), newId()];
+  return Promise.resolve({
+    a: tab(room, aId),
+    aId,
+    b: tab(room, bId),
+    bId,
+    stranger: { id: strangerId, transport: tab(room, strangerId, { secret: otherSecret }) },
+    cleanup: () => Promise.resolve(),
   });
+});
 
 /** Makes two connections negotiate with each other, and resolves with the certificates that each reports. */
 async function connectedPair(): Promise<{

@@ -1,7 +1,8 @@
 /**
  * Links between tabs over WebRTC data channels, plus the link to the server's seed node over its WebSocket. Links are
- * negotiated through the signaling server, this browser's room, or other members. A link to a peer that a server lists
- * begins relayed, and moves to a data channel as soon as one works. This browser's room relays only if none does.
+ * negotiated through the signaling server, this browser's room, or other members. A link to a peer that a room lists
+ * begins relayed, and moves to a data channel as soon as one works. This holds for this browser's own room too, because
+ * WebRTC cannot connect two of its tabs where mDNS is blocked.
  *
  * Each peer has at most one attempt ({@link LinkAttempt}) and one established link ({@link PeerLink}). A newer link
  * replaces the older one, which is reported as `lost` followed by `connected`. If the server dies, only the seed's link
@@ -152,7 +153,6 @@ export class WebRtcTransport implements Transport {
     };
     this.#attemptHost = {
       clock,
-      relaysFirst: this.#signaling?.place === "server",
       nextSession: () => this.#nextNumber(),
       serverKnows: (peer) => this.#joined && this.#present.has(peer),
       signal: (peer, session, signal, path) => this.#sendSignal(peer, session, signal, path),
