@@ -4,7 +4,7 @@
  */
 
 import type { IDBPDatabase } from "idb";
-import { inTime, openInTime } from "../../host/browser/database-calls.ts";
+import { inTime, openInTime, retried } from "../../host/browser/database-calls.ts";
 import type { KeyringRecord } from "../store/access/keyring.ts";
 
 const STORE = "keyring";
@@ -16,10 +16,18 @@ export const guestDatabaseName = (cluster: string): string => `tabring/${cluster
  * Changes the record atomically, and returns the result. If there is no record, starts from `fresh`; without `fresh`,
  * returns undefined and creates no database.
  */
-export async function updateKeyring(
+export function updateKeyring(
   cluster: string,
   change: (record: KeyringRecord) => KeyringRecord,
   fresh?: KeyringRecord,
+): Promise<KeyringRecord | undefined> {
+  return retried(() => updateOnce(cluster, change, fresh));
+}
+
+async function updateOnce(
+  cluster: string,
+  change: (record: KeyringRecord) => KeyringRecord,
+  fresh: KeyringRecord | undefined,
 ): Promise<KeyringRecord | undefined> {
   const database = await connect(cluster, fresh !== undefined);
   if (database === undefined) return undefined;

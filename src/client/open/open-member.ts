@@ -9,6 +9,7 @@ import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";
 import { IndexedDbStorage, SCHEMA_BEFORE } from "../../host/browser/indexeddb-storage.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
+import { roomLockName } from "../../host/browser/signaling.ts";
 import { profileZone } from "../../host/browser/slots.ts";
 import { claimSlotOf } from "../../host/browser/spare-slots.ts";
 import { inTurnOfTabs } from "../../host/browser/turn-of-tabs.ts";
@@ -51,9 +52,14 @@ export async function memberOpening(
   if (spare === undefined)
     reopeners.set(options.cluster, () => claimSlotOf(options.cluster, "any").then((slot) => slot && openSpare(slot)));
   try {
+    // The frozen tab that ran this node also has its place in the browser's room.
+    if (identity.hasFormerHolder)
+      await navigator.locks.request(roomLockName(options.cluster, identity.node), { steal: true }, () => {});
+    if (spare !== undefined) void spare.stolen.then(() => closeBecause("another tab has taken over its node"));
     const database = new IndexedDbStorage({
       databaseName: identity.databaseName,
       storeId: identity.storeId,
+      fence: identity.fence,
       version,
       onClosed: (why) =>
         closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
@@ -88,7 +94,7 @@ export async function memberOpening(
     if (options.persist !== false) void askToPersist();
     // If another tab took this page's node while the page was away, the new node joins the existing cluster.
     const mayCreate = options.found === true && (before === undefined || before === identity.node);
-    return { parts, found: mayCreate ? parameters : undefined };
+    return { parts, found: mayCreate ? parameters : undefined, displaced: spare ? undefined : identity.stolen };
   } catch (error) {
     await identity.release();
     throw error;

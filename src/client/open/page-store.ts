@@ -3,7 +3,7 @@
  * with all its state. Links, locks and the database connection do not survive that. The store therefore closes when the
  * page is left, and reopens when the page is restored, as the same object with the same listeners and buckets. It
  * resumes as the same node unless another tab has claimed that node. In between, requests are rejected and `ready()`
- * waits.
+ * waits. The store reopens in the same way if another tab has taken over its node while this page was frozen.
  *
  * States: open, away, reopening, open. `close` or a failed reopening closes the store permanently from any state.
  */
@@ -23,6 +23,8 @@ export interface Opening {
   readonly parts: StoreParts;
   /** The cluster's parameters, if this node should create the cluster. */
   readonly found: ClusterParameters | undefined;
+  /** Resolves if another tab takes over the node. */
+  readonly displaced?: Promise<void> | undefined;
 }
 
 /** Closes the store permanently because its disk is gone. Takes the reason, and what happened to the data. */
@@ -57,12 +59,13 @@ export class PageStore extends TabringStore {
   /** Opens a store for the page. If a step fails, everything opened before it is closed again. */
   static async open(make: MakeOpening, canaryMs: Millis | undefined, watch = watchPage): Promise<PageStore> {
     let store: PageStore | undefined;
-    const { parts, found } = await make((...why) => void store?.closeBecause(...why), undefined);
+    const { parts, found, displaced } = await make((...why) => void store?.closeBecause(...why), undefined);
     try {
       store = new PageStore(parts, make, watch);
       await store.open(found);
       if (canaryMs !== undefined) store.startCanary({ intervalMs: canaryMs });
       store.#follow();
+      store.#reopenIf(displaced);
       return store;
     } catch (error) {
       const closed = store === undefined ? parts.onClosed?.() : store.closeBecause("it could not be opened");
@@ -144,6 +147,16 @@ export class PageStore extends TabringStore {
     });
   }
 
+  #reopenIf(displaced: Opening["displaced"]): void {
+    const turn = this.#turns;
+    void displaced?.then(() => {
+      if (this.#turns !== turn || this.#page !== "here") return;
+      void super.closeBecause("another tab has taken over its node");
+      this.abandon();
+      this.#reopening = this.#reopen(++this.#turns, this.#reopening);
+    });
+  }
+
   async #reopen(turn: number, earlier: Promise<void> | undefined): Promise<void> {
     const isOver = (): boolean => this.#turns !== turn;
     try {
@@ -151,12 +164,16 @@ export class PageStore extends TabringStore {
       // The user may have left the page while the store was opening.
       await super.closeBecause(LEFT);
       if (isOver()) return;
-      const { parts, found } = await this.#make((...why) => void this.closeBecause(...why), super.status.node);
+      const { parts, found, displaced } = await this.#make(
+        (...why) => void this.closeBecause(...why),
+        super.status.node,
+      );
       if (isOver()) return void (await parts.onClosed?.());
       this.begin(parts);
       this.#keepObservers();
       await this.open(found);
       this.setHidden(this.#hidden);
+      if (!isOver()) this.#reopenIf(displaced);
       const canary = this.#canary;
       if (canary !== undefined) canary.current = super.startCanary(canary.options);
     } catch (error) {

@@ -17,7 +17,7 @@ import {
   READ_ANYWAY_MAX,
   UNREAD,
 } from "../driver/device-disk.ts";
-import { TRANSACTION_MS, deleteDatabase, inTime, openInTime } from "./database-calls.ts";
+import { TRANSACTION_MS, deleteDatabase, inTime, isBlocked, openInTime, retried } from "./database-calls.ts";
 import { forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
 import { pageClock } from "./page-clock.ts";
 
@@ -41,6 +41,8 @@ export class DeviceDatabase implements DeviceDisk {
   #database: IDBPDatabase | undefined;
   #isClosed = false;
   #hasOpened = false;
+  /** Whether a read has succeeded. Until then, the store does not know its cache and its outbox. */
+  #hasRead = false;
   #entriesInFlight = 0;
   /** The error that has shown the database to be lost. */
   #loss: string | undefined;
@@ -52,7 +54,7 @@ export class DeviceDatabase implements DeviceDisk {
   }
 
   open(listener: DeviceListener): void {
-    this.#isClosed = this.#hasOpened = false;
+    this.#isClosed = this.#hasOpened = this.#hasRead = false;
     this.#loss = undefined;
     this.#listener = listener;
     this.#channel = new BroadcastChannel(this.#name);
@@ -77,6 +79,7 @@ export class DeviceDatabase implements DeviceDisk {
       };
       const reading = lazyPrefix === undefined ? store.getAll(range) : valuesAround(lazyPrefix);
       const [names, values] = await Promise.all([naming, reading, store.transaction.done]);
+      this.#hasRead = true;
       return names.map((name, at): DeviceEntry => [name, values[at]]);
     });
   }
@@ -123,15 +126,19 @@ export class DeviceDatabase implements DeviceDisk {
     if (this.#loss !== undefined) throw new LostDatabaseError(this.#loss);
     const first = this.#attempt(work, entries);
     const opening = this.#opening;
+    const isFirstRead = entries === 0 && !this.#hasRead;
     try {
       return await first.catch((error: unknown) => {
         if (this.#isClosed || error instanceof LostDatabaseError) throw error;
         // A phone may have closed the connection while it was locked. Another call may have replaced it already.
         if (this.#opening === opening) this.#disconnect();
-        return this.#attempt(work, entries);
+        // Only reads are repeated further, because writes have to keep their order.
+        return isFirstRead ? retried(() => this.#attempt(work, 0)) : this.#attempt(work, entries);
       });
     } catch (error) {
-      if (error instanceof LostDatabaseError) this.#setLoss(error.message);
+      // The loss makes the store say why it looks empty, and read again once the database works.
+      const isUnread = isFirstRead && !isBlocked(error) && (error as Error).name !== "QuotaExceededError";
+      if (error instanceof LostDatabaseError || isUnread) this.#setLoss(messageOf(error as Error));
       else if (!this.#isClosed) await this.#check();
       throw error instanceof LostDatabaseError || this.#loss === undefined ? error : new LostDatabaseError(this.#loss);
     }
@@ -188,7 +195,10 @@ export class DeviceDatabase implements DeviceDisk {
       blocking: (_, newVersion) => (newVersion === null ? this.#onDeleted() : this.#checkLater()),
       terminated: () => this.#opening === opening && this.#checkLater(),
     }));
-    const database = await opening;
+    const database = await opening.catch((error: unknown) => {
+      if (this.#opening === opening) this.#opening = undefined;
+      throw error;
+    });
     this.#hasOpened = true;
     if (this.#opening === opening) this.#database = database;
     return database;

@@ -10,7 +10,7 @@
  */
 
 import { deleteDB } from "idb";
-import { toHex } from "../../base/bytes.ts";
+import { fromHex, toHex } from "../../base/bytes.ts";
 import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
 import { StorageError, TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -18,22 +18,25 @@ import { memberOf } from "../../core/dynamo/membership/membership.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
+import { inTime, retried } from "./database-calls.ts";
 import {
+  ForeignDatabaseError,
   MissingDatabaseError,
   SCHEMA_BEFORE,
   openNodeDatabase,
   type NodeDatabase,
-  type StoredIdentity,
+  storageErrorOf,
 } from "./indexeddb-storage.ts";
 import { type Host, type IdentityHost, assertCluster, usable } from "./page-checks.ts";
+import { type SlotClaim, claimSlot, takeOverSlot } from "./slot-takeover.ts";
 import { PREFIX, SLOTS_MAX, clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
 
 const RELOAD_WAIT_MS = 1_000;
+const KEY_BYTES = 32;
 
-export interface Identity {
-  /** The first 128 bits of the SHA-256 hash of the raw `keys.publicKey`. */
+export interface Identity extends SlotClaim {
+  /** The first 128 bits of the SHA-256 hash of the key. */
   readonly node: NodeId;
-  readonly keys: StoredIdentity;
   /** The raw key in hexadecimal. It is sent only to servers, as proof that this tab owns the id. */
   readonly nodeKey?: string;
   readonly slot: number;
@@ -41,8 +44,6 @@ export interface Identity {
   /** Identifies the database that this identity was read from. The storage refuses to open any other. */
   readonly storeId: string;
   readonly origin: "resumed" | "taken-up" | "new";
-  /** Frees the slot for the next tab, and resolves once the lock is released. Close the storage first. Idempotent. */
-  release(): Promise<void>;
 }
 
 /**
@@ -51,12 +52,14 @@ export interface Identity {
  *     hold the lock, so the claim waits up to a second. A duplicated tab inherits a copy of sessionStorage; it finds
  *     the lock held and moves on to the next slot.
  *  2. taken-up: the lowest slot that has a database and is not used by a tab.
+ *  3. taken-up: the slot of a frozen tab, unless a running tab has data; see `slot-takeover.ts`.
  *
  * Failing that, it takes the first free slot whose node has not met its cluster, or else creates a new slot. Nodes with
  * data come first because, after all tabs were closed, a node without data would wait for them forever. This is the
  * only place where a database is upgraded to the schema `version`, and it happens under the slot's lock.
  *
- * Rejects with an `InsecureContextError`, an `InvalidClusterError` or a `StorageError`.
+ * Rejects with an `InsecureContextError`, an `InvalidClusterError` or a `StorageError`. It rejects rather than start an
+ * empty node if a database that may have the browser's only replica cannot be read.
  */
 export async function claimIdentity(
   options: {
@@ -73,59 +76,72 @@ export async function claimIdentity(
   const remembered = rememberedSlot(host, cluster);
   const existing = (await clusterSlots()).get(cluster) ?? [];
   const isRemembered = (slot: number): boolean => slot === remembered;
-  const absent = Array.from({ length: SLOTS_MAX }, (_, slot) => slot).filter((slot) => !existing.includes(slot));
-  const candidates = [...existing.filter(isRemembered), ...existing.filter((slot) => !isRemembered(slot)), ...absent];
-
+  const nameOf = (slot: number): string => slotDatabaseName(cluster, slot);
+  const held: number[] = [];
   /** The first free slot whose node has no cluster data. Used if no slot with data is free. */
   let empty: Identity | undefined;
   let unreadable: StorageError | undefined;
-  try {
-    for (const slot of candidates) {
-      const isNew = !existing.includes(slot);
-      if (isNew && empty !== undefined) break;
-      const databaseName = slotDatabaseName(cluster, slot);
-      const waitMs = isRemembered(slot) && host.reloaded === true ? RELOAD_WAIT_MS : 0;
-      const release = await takeLock(host, databaseName, waitMs);
-      if (release === undefined) continue;
-      try {
-        const { identity, fresh, hasData } = await readIdentity(host, databaseName, options.version);
-        if (!fresh && options.mayClaim?.(identity.node) === false) {
-          await release();
-          continue;
-        }
-        const origin = fresh ? "new" : isRemembered(slot) ? "resumed" : "taken-up";
-        const claimed: Identity = { ...identity, slot, databaseName, origin, release };
-        if (hasData || isNew) {
-          await empty?.release();
-          rememberSlot(host, cluster, slot);
-          return claimed;
-        }
-        if (empty === undefined) empty = claimed;
-        else await release();
-      } catch (error) {
-        await release();
-        // One corrupt database must not stop the tab from starting. If a new database cannot be created either, the
-        // disk itself is at fault.
-        if (unreadable !== undefined && isNew) throw unreadable;
-        if (!(error instanceof StorageError)) throw error;
-        unreadable = error;
-      }
+
+  /** Returns the slot's node if it has data. Otherwise keeps it as `empty`, or frees the slot. */
+  async function withData(slot: number, claim: SlotClaim): Promise<Identity | undefined> {
+    const databaseName = nameOf(slot);
+    try {
+      const { identity, fresh, hasData } = await readIdentity(host, databaseName, options.version);
+      const origin = fresh ? "new" : isRemembered(slot) ? "resumed" : "taken-up";
+      const claimed: Identity = { ...identity, ...claim, slot, databaseName, origin };
+      const isAllowed = fresh || options.mayClaim?.(identity.node) !== false;
+      if (isAllowed && hasData) return claimed;
+      if (isAllowed && empty === undefined) empty = claimed;
+      else await claim.release();
+    } catch (error) {
+      await claim.release();
+      if (!(error instanceof StorageError) || !existing.includes(slot)) throw error;
+      if (!(error instanceof ForeignDatabaseError)) unreadable ??= error;
     }
-  } catch (error) {
-    await empty?.release();
-    throw error;
+    return undefined;
   }
-  if (empty !== undefined) {
-    rememberSlot(host, cluster, empty.slot);
+
+  async function choose(): Promise<Identity | undefined> {
+    for (const slot of [...existing.filter(isRemembered), ...existing.filter((each) => !isRemembered(each))]) {
+      const waitMs = isRemembered(slot) && host.reloaded === true ? RELOAD_WAIT_MS : 0;
+      const claim = await claimSlot(host, nameOf(slot), waitMs);
+      if (claim === undefined) held.push(slot);
+      const found = claim && (await withData(slot, claim));
+      if (found !== undefined) return found;
+    }
+    const taken = await takeOverSlot(host, held.map(nameOf), isMember);
+    if (typeof taken === "object") {
+      const slot = held.find((each) => nameOf(each) === taken.name)!;
+      const found = await withData(slot, taken.claim);
+      if (found !== undefined) return found;
+    }
+    if (unreadable !== undefined && taken !== "awake")
+      throw new StorageError(
+        `This browser has data of the cluster, but cannot read it, so no store was opened. ${unreadable.message} ` +
+          "If the database stays unreadable, `forgetCluster` or clearing the site's data lets this browser start anew.",
+      );
+    for (let slot = 0; slot < SLOTS_MAX; slot++) {
+      if (empty !== undefined) break;
+      const claim = existing.includes(slot) ? undefined : await claimSlot(host, nameOf(slot), 0);
+      const found = claim && (await withData(slot, claim));
+      if (found !== undefined) return found;
+    }
     return empty;
   }
-  throw (
-    unreadable ??
-    new StorageError(
+
+  let identity: Identity | undefined;
+  try {
+    identity = await choose();
+  } finally {
+    if (identity !== empty) await empty?.release();
+  }
+  if (identity === undefined)
+    throw new StorageError(
       `All ${SLOTS_MAX} node slots for cluster ${cluster} are in use by other tabs. Nothing was stored. ` +
         "Close some of those tabs.",
-    )
-  );
+    );
+  rememberSlot(host, cluster, identity.slot);
+  return identity;
 }
 
 /**
@@ -151,17 +167,20 @@ export async function claimFounding(
 
 async function isMember(databaseName: string): Promise<boolean> {
   try {
-    // Do not upgrade the schema: that would close an older tab that may be using this database.
-    const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
-    try {
-      return (await metaOf(database))?.view !== undefined;
-    } finally {
-      database.close();
-    }
+    return (await storedView(databaseName)) !== undefined;
   } catch (error) {
     // A database that cannot be read may belong to a member.
-    return !(error instanceof MissingDatabaseError);
+    return !(error instanceof MissingDatabaseError || error instanceof ForeignDatabaseError);
   }
+}
+
+/** Reads a node's view of its cluster. The caller need not hold the slot. */
+export function storedView(databaseName: string): Promise<NodeMeta["view"]> {
+  return retried(async () => {
+    // Do not upgrade the schema: that would close an older tab that may be using this database.
+    const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
+    return (await inTime(metaOf(database)).finally(() => database.close()))?.view;
+  });
 }
 
 async function metaOf(database: NodeDatabase): Promise<NodeMeta | undefined> {
@@ -213,43 +232,58 @@ function rememberSlot(host: Host, cluster: string, slot: number): void {
   }
 }
 
+type NodeIdentity = Pick<Identity, "node" | "nodeKey" | "storeId">;
+
 /** Opens the slot's database under its lock and reads the identity, or creates one. */
-export async function readIdentity(
+export function readIdentity(
   host: Host,
   databaseName: string,
   version: number | undefined,
-): Promise<{ identity: Pick<Identity, "node" | "keys" | "nodeKey" | "storeId">; fresh: boolean; hasData: boolean }> {
-  const { database, storeId } = await openNodeDatabase(databaseName, { version });
-  try {
-    const stored = await database.get("identity", "node");
-    const fresh = stored === undefined;
-    const keys = fresh ? await makeKeys(host, database) : stored;
-    if (typeof keys === "string")
-      throw new StorageError(`The database ${databaseName} was not created by Tabring. It was left unchanged.`);
-    const raw = new Uint8Array(await host.subtle.exportKey("raw", keys.publicKey));
-    const hash = await host.subtle.digest("SHA-256", raw);
-    const node = toHex(new Uint8Array(hash, 0, 16)) as NodeId;
-    return { identity: { node, keys, nodeKey: toHex(raw), storeId }, fresh, hasData: await hasDataOf(database, node) };
-  } catch (error) {
-    if (error instanceof TabringError) throw error;
-    throw new StorageError(
-      `Could not read or store the node's identity in the database ${databaseName} (${String(error)}). ` +
-        "Nothing was lost. Free disk space or reload the page.",
-    );
-  } finally {
-    database.close();
-  }
+): Promise<{ identity: NodeIdentity; fresh: boolean; hasData: boolean }> {
+  return retried(async () => {
+    const { database, storeId } = await openNodeDatabase(databaseName, { version });
+    try {
+      const stored = await inTime(readKey(host, database));
+      const key = stored ?? (await inTime(makeKey(host, database)));
+      const node = toHex(new Uint8Array(await host.subtle.digest("SHA-256", key), 0, 16)) as NodeId;
+      const hasData = await inTime(hasDataOf(database, node));
+      return { identity: { node, nodeKey: toHex(key), storeId }, fresh: stored === undefined, hasData };
+    } catch (error) {
+      throw storageErrorOf(error, `reading or storing the node's identity in ${databaseName}`);
+    } finally {
+      database.close();
+    }
+  });
 }
 
-/**
- * Nothing is ever signed, so the id needs only random bytes. They are stored as a key that is exportable in raw format,
- * because older builds derive the id by exporting `publicKey`. HMAC is used because, unlike Ed25519, every WebCrypto
- * implementation supports it.
- */
-async function makeKeys(host: Host, database: NodeDatabase): Promise<Identity["keys"]> {
-  const keys = { publicKey: await host.subtle.generateKey({ name: "HMAC", hash: "SHA-256" }, true, ["verify"]) };
+/** Undefined if the node has no id yet. */
+async function readKey(host: Host, database: NodeDatabase): Promise<Uint8Array<ArrayBuffer> | undefined> {
+  const key = await database.get("identity", "key");
+  if (typeof key === "string") return Uint8Array.from(fromHex(key)!);
+  const older = await database.get("identity", "node");
+  if (older === undefined) return undefined;
+  if (typeof older === "string") throw new ForeignDatabaseError(database.name);
+  // WebKit reads null if it cannot unwrap a stored CryptoKey. Only a node that has met its cluster needs its id back.
+  if (!older?.publicKey && (await metaOf(database))?.view === undefined) return undefined;
+  if (!older?.publicKey) throw new DOMException("The browser cannot read the node's key.", "DataError");
+  const raw = new Uint8Array(await host.subtle.exportKey("raw", older.publicKey));
+  // The CryptoKey may become unreadable later. A full disk must not keep the node from starting.
+  await database.put("identity", toHex(raw), "key").catch(() => undefined);
+  return raw;
+}
+
+/** Nothing is ever signed, so the id needs only random bytes. Some iPhones cannot store a CryptoKey. */
+async function makeKey(host: Host, database: NodeDatabase): Promise<Uint8Array<ArrayBuffer>> {
+  const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES));
   // Other nodes will know this node by its id, so the id must be as durable as the writes that it acknowledges.
   const transaction = database.transaction("identity", "readwrite", { durability: "strict" });
-  await Promise.all([transaction.store.add(keys, "node"), transaction.done]);
-  return keys;
+  await Promise.all([transaction.store.add(toHex(key), "key"), transaction.done]);
+  try {
+    // After a rollback, an earlier release would give this node's data another id unless it finds the key like this.
+    const publicKey = await host.subtle.importKey("raw", key, { name: "HMAC", hash: "SHA-256" }, true, ["verify"]);
+    await database.put("identity", { publicKey }, "node");
+  } catch {
+    // Those releases do not work in this browser anyway.
+  }
+  return key;
 }

@@ -28,6 +28,7 @@ import {
   type StoreName,
 } from "../driver/ports.ts";
 import { asError } from "../driver/request-errors.ts";
+import { inTime, retried } from "./database-calls.ts";
 import { IndexedRecords } from "./indexed-records.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-index.ts";
@@ -59,19 +60,20 @@ const CALLS_MAX = 1_024;
 const SCAN_PAGE_FIRST = 8;
 const SCAN_PAGE_MAX = 256;
 
-/** The value of the key `node` in the `identity` store. */
-export interface StoredIdentity {
-  /** The source of the node id: an HMAC key, or the public half of an Ed25519 pair if an older build made it. */
+/** The source of the node id as release 0.6.0 and earlier store it. */
+interface StoredIdentity {
+  /** An HMAC key, or the public half of an Ed25519 pair. */
   readonly publicKey: CryptoKey;
 }
 
 /** The object stores of a node's database. The stores of the `Storage` port hold bytes under out-of-line keys. */
 interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
   /**
-   * Not accessible through the `Storage` port. `storeId` is a random id assigned when the database is created, `node`
-   * is the source of the node id, and `flush` is a dummy value for flushes that have nothing else to write.
+   * Not accessible through the `Storage` port. `storeId` is a random id assigned when the database is created, `key`
+   * (in hexadecimal) or else `node` is the source of the node id, and `flush` is a dummy value for flushes that have
+   * nothing else to write.
    */
-  identity: { key: "storeId" | "node" | "flush"; value: string | StoredIdentity };
+  identity: { key: "storeId" | "key" | "node" | "flush"; value: string | StoredIdentity | null };
   journal: { key: number; value: Uint8Array };
   bodies: { key: number; value: Uint8Array };
 }
@@ -98,6 +100,16 @@ export class MissingDatabaseError extends StorageError {
       `The browser's database ${databaseName} no longer exists. ` +
         "This node's data and identity are lost; copies on other nodes are not affected. " +
         "Reload the page to start as a new node.",
+    );
+  }
+}
+
+/** A database has the name of a node's, but was never one, so it has none of the cluster's data. */
+export class ForeignDatabaseError extends StorageError {
+  constructor(databaseName: string) {
+    super(
+      `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
+        "Clear this site's data, or choose another cluster id.",
     );
   }
 }
@@ -159,11 +171,7 @@ export async function openNodeDatabase(
       });
     });
     const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
-    if (typeof storeId !== "string")
-      throw new StorageError(
-        `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
-          "Clear this site's data, or choose another cluster id.",
-      );
+    if (typeof storeId !== "string") throw new ForeignDatabaseError(databaseName);
     return { database, storeId };
   } catch (error) {
     // The database may still open later, and must be closed then.
@@ -181,7 +189,7 @@ export async function openNodeDatabase(
   }
 }
 
-function storageErrorOf(error: unknown, what: string): StorageError {
+export function storageErrorOf(error: unknown, what: string): StorageError {
   if (error instanceof StorageError) return error;
   const { name, message } = asError(error);
   if (name === "QuotaExceededError")
@@ -195,11 +203,12 @@ function storageErrorOf(error: unknown, what: string): StorageError {
       `The database was created by a newer version of this page (${what}). It was left unchanged. ` +
         "Reload the page to get that version.",
     );
-  return new StorageError(
+  const failure = new StorageError(
     `The browser's database failed while ${what} (${name}: ${message}). ` +
       "It is not known whether a write was stored; earlier acknowledged writes are safe. " +
       "If this continues, reload the page.",
   );
+  return Object.assign(failure, { cause: error });
 }
 
 /**
@@ -221,6 +230,30 @@ async function resultsOf<Results extends unknown[]>(
 ): Promise<Results> {
   await completed(transaction, requests.at(-1));
   return requests.map((request): unknown => request.result) as Results;
+}
+
+/** Makes all writes of the storages with these fences fail from now on, and lifts all other fences. */
+export async function raiseFences(databaseName: string, fences: readonly number[]): Promise<void> {
+  const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
+  try {
+    const stores = [...database.objectStoreNames];
+    const transaction = unwrap(database).transaction(stores, "readwrite");
+    for (const store of stores.map((name) => transaction.objectStore(name))) {
+      store.delete(IDBKeyRange.upperBound(SENTINEL, true));
+      for (const fence of fences) store.put(0, fence);
+    }
+    transaction.commit();
+    await inTime(completed(transaction), OPEN_TIMEOUT_MS);
+  } catch (error) {
+    throw storageErrorOf(error, `taking over the database ${databaseName} from a frozen tab`);
+  } finally {
+    database.close();
+  }
+}
+
+/** Returns a key that sorts before all entries and the sentinel, so that no scan meets it. */
+export function newFence(): number {
+  return SENTINEL - 1 - crypto.getRandomValues(new Uint32Array(1))[0]!;
 }
 
 function storesOf(items: readonly StorageRead[]): StoreName[] {
@@ -289,6 +322,8 @@ export interface IndexedDbStorageOptions {
   readonly transactionTimeoutMs?: number;
   /** The schema to upgrade to; the newest by default. */
   readonly version?: number | undefined;
+  /** Makes every write fail once another tab has taken over the slot; see `slot-takeover.ts`. */
+  readonly fence?: number | undefined;
 }
 
 interface Scope {
@@ -339,7 +374,7 @@ export class IndexedDbStorage implements RowStorage {
 
   async open(slicesPerSecond = (): number => Infinity): Promise<void> {
     if (this.#state === "open") return;
-    if (this.#state === "new") await this.#connect();
+    if (this.#state === "new") await retried(() => this.#connect());
     // The storage may have been closed while it opened.
     if (this.#database === undefined) throw this.#refusal;
     this.hasRows = this.#database.version > SCHEMA_BEFORE;
@@ -622,6 +657,7 @@ export class IndexedDbStorage implements RowStorage {
           stopTimer();
           this.#started.delete(transaction);
         };
+        if (mode === "readwrite") this.#checkFence(transaction.objectStore(stores[0]!));
         body(transaction)
           .finally(settled)
           .then(resolve, (error: unknown) => {
@@ -649,6 +685,14 @@ export class IndexedDbStorage implements RowStorage {
       this.#waiting.push({ go, refuse: reject });
       void this.#reopen();
     });
+  }
+
+  /** `add` aborts the transaction if the key exists. Unlike a read, it needs no reply before the commit. */
+  #checkFence(store: IDBObjectStore): void {
+    const { fence } = this.#options;
+    if (fence === undefined) return;
+    store.add(0, fence);
+    store.delete(fence);
   }
 
   async #connect(): Promise<void> {

@@ -2,7 +2,7 @@
 
 import type { DBSchema, IDBPDatabase } from "idb";
 import { StorageError } from "../../base/errors.ts";
-import { inTime, openInTime } from "./database-calls.ts";
+import { inTime, openInTime, retried } from "./database-calls.ts";
 import { type IdentityHost, assertLocks } from "./page-checks.ts";
 
 const PROFILE_DATABASE = "tabring/profile";
@@ -16,22 +16,26 @@ interface ProfileSchema extends DBSchema {
 export async function withProfile<Result>(
   use: (database: IDBPDatabase<ProfileSchema>) => Promise<Result>,
 ): Promise<Result> {
-  const database = await openInTime<ProfileSchema>(PROFILE_DATABASE, {
-    upgrade(upgraded) {
-      upgraded.createObjectStore("profile");
-    },
+  return retried(async () => {
+    const database = await openInTime<ProfileSchema>(PROFILE_DATABASE, {
+      upgrade(upgraded) {
+        upgraded.createObjectStore("profile");
+      },
+    });
+    try {
+      return await inTime(use(database));
+    } finally {
+      database.close();
+    }
   });
-  try {
-    return await inTime(use(database));
-  } finally {
-    database.close();
-  }
 }
 
 /** Returns the profile's string called `name`, generating it on first use. Concurrent tabs get the same value. */
 export async function profileString(name: string, generate: () => string): Promise<string> {
   return withProfile(async (database) => {
     const transaction = database.transaction("profile", "readwrite", { durability: "strict" });
+    // A failed request rejects this too, and is reported once.
+    transaction.done.catch(() => undefined);
     let text = await transaction.store.get(name);
     if (text === undefined) {
       text = generate();

@@ -1,6 +1,6 @@
 /**
- * A signaling room without a server: tabs of one browser exchange signals over a BroadcastChannel. Links use WebRTC as
- * usual, or fall back to being relayed over additional channels, with the same proof of the secret and sealed frames.
+ * A signaling room without a server: tabs of one browser exchange signals over a BroadcastChannel. Links begin relayed
+ * over additional channels, with the same proof of the secret and sealed frames, and move to WebRTC as usual.
  *
  * Each tab in the room holds a Web Lock named after its node. A new tab finds the others by querying the locks, and
  * announces itself with `here`. Each tab also requests every other tab's lock, which is granted when that tab goes
@@ -25,7 +25,7 @@ import {
 } from "../wire/room-messages.ts";
 import { missingHere } from "./page-checks.ts";
 import type { SignalingClientOptions } from "./signaling-client.ts";
-import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
+import { type Signaling, SignalingError, type SignalingHandlers, roomLockName } from "./signaling.ts";
 
 const RETRY_MS = 10_000;
 const PER_SECOND = 20;
@@ -272,7 +272,7 @@ export class SameBrowserRoom implements Signaling {
   }
 
   #lockOf(node: string): string {
-    return `tabring-room/${this.#options.cluster}/${node}`;
+    return roomLockName(this.#options.cluster, node);
   }
 
   #nodeOf(lock: string): NodeId | undefined {

@@ -67,3 +67,6 @@ export interface Signaling {
 
 /** Denotes this browser's room in a list of server addresses. */
 export const SAME_BROWSER = "same-browser";
+
+/** The Web Lock that a node holds while it is in its browser's own room. */
+export const roomLockName = (cluster: string, node: string): string => `tabring-room/${cluster}/${node}`;

@@ -7,7 +7,7 @@ import { deleteDB } from "idb";
 import { toHex } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
 import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
-import { inTime } from "./database-calls.ts";
+import { databaseNames } from "./database-calls.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
 import { deadline, pageClock } from "./page-clock.ts";
@@ -26,11 +26,9 @@ export function slotDatabaseName(cluster: string, slot: number): string {
 /** Lists the slots that have a database, grouped by cluster, in ascending order. */
 export async function clusterSlots(): Promise<Map<string, number[]>> {
   const slots = new Map<string, number[]>();
-  const factory = indexedDB as Partial<IDBFactory>;
   // Older browsers cannot list databases. Slots are then tried from 0, and opening one shows whether it has data.
-  const databases = (await inTime(Promise.resolve(factory.databases?.())).catch(() => undefined)) ?? [];
-  for (const { name } of databases) {
-    const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name ?? "") ?? [];
+  for (const name of await databaseNames()) {
+    const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name) ?? [];
     if (cluster === undefined || Number(slot) >= SLOTS_MAX) continue;
     slots.set(cluster, [...(slots.get(cluster) ?? []), Number(slot)]);
   }
@@ -39,14 +37,20 @@ export async function clusterSlots(): Promise<Map<string, number[]>> {
 }
 
 /**
- * Acquires the exclusive lock `name`, waiting up to `waitMs`. Resolves with a function that releases the lock, or with
- * undefined if the lock is held elsewhere.
+ * Acquires the exclusive lock `name`, waiting up to `waitMs` or stealing it. Resolves with a function that releases the
+ * lock, or with undefined if the lock is held elsewhere.
  */
-export async function takeLock(host: Host, name: string, waitMs: number): Promise<(() => Promise<void>) | undefined> {
+export async function takeLock(
+  host: Host,
+  name: string,
+  waitMs: number | "steal",
+  onStolen?: () => void,
+): Promise<(() => Promise<void>) | undefined> {
   if (heldHere.has(name)) return undefined;
   const waiting = new AbortController();
-  const options: LockOptions = waitMs === 0 ? { ifAvailable: true } : { signal: waiting.signal };
-  const stopTimer = waitMs === 0 ? () => {} : deadline(pageClock, waitMs, () => waiting.abort());
+  const options: LockOptions =
+    waitMs === "steal" ? { steal: true } : waitMs === 0 ? { ifAvailable: true } : { signal: waiting.signal };
+  const stopTimer = waitMs === "steal" || waitMs === 0 ? () => {} : deadline(pageClock, waitMs, () => waiting.abort());
   let free = (): void => {};
   let request: Promise<unknown> = Promise.resolve();
   const taken = await new Promise<boolean>((settle, refuse) => {
@@ -63,6 +67,7 @@ export async function takeLock(host: Host, name: string, waitMs: number): Promis
     request.catch((error: unknown) => (waiting.signal.aborted ? settle(false) : refuse(refusedLock(error))));
   }).finally(stopTimer);
   if (!taken) return undefined;
+  request.catch(() => onStolen?.());
   let freed: Promise<void> | undefined;
   const release = async (): Promise<void> => {
     free();

@@ -4,20 +4,21 @@ import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Identity, readIdentity } from "./identity.ts";
 import { SCHEMA_BEFORE } from "./indexeddb-storage.ts";
 import { usable } from "./page-checks.ts";
-import { clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
+import { claimSlot } from "./slot-takeover.ts";
+import { clusterSlots, slotDatabaseName } from "./slots.ts";
 
 /** Claims the slot of one of `nodes`, if it has data and no tab uses it. The claim is not resumed after a reload. */
 export async function claimSlotOf(cluster: string, nodes: readonly NodeId[] | "any"): Promise<Identity | undefined> {
   const host = usable({});
   for (const slot of (await clusterSlots()).get(cluster) ?? []) {
     const databaseName = slotDatabaseName(cluster, slot);
-    const release = await takeLock(host, databaseName, 0);
-    if (release === undefined) continue;
+    const claim = await claimSlot(host, databaseName, 0).catch(() => undefined);
+    if (claim === undefined) continue;
     // Probe without upgrading the schema. Skip a corrupt database and keep searching.
     const read = await readIdentity(host, databaseName, SCHEMA_BEFORE).catch(() => undefined);
     if (read?.hasData === true && (nodes === "any" || nodes.includes(read.identity.node)))
-      return { ...read.identity, slot, databaseName, origin: "taken-up", release };
-    await release();
+      return { ...read.identity, ...claim, slot, databaseName, origin: "taken-up" };
+    await claim.release();
   }
   return undefined;
 }
