@@ -162,3 +162,13 @@ test.each([
   await expect.poll(() => second.nodes().find(({ self }) => !self)?.link, { timeout: 15_000 }).toBe("relayed");
   expect((await second.bucket("notes").get("today")).value).toBe("milk");
 });
+
+test("a light client whose owner cannot be read works online, stores nothing, and asks for a reload", async () => {
+  await (await open({ found: true, cache: false })).bucket("notes").put("today", "milk");
+  FAULTS["open"]!(/owners$/, Infinity);
+  const light = await open({ light: true, cache: true });
+  await light.ready();
+  expect((await light.bucket("notes").get("today")).value).toBe("milk");
+  expect(light.status.diskRefusal).toContain("Reload the page");
+  expect(await indexedDB.databases()).not.toContainEqual({ name: `tabring/${invite.cluster}/device`, version: 1 });
+});

@@ -59,7 +59,7 @@ test("a guest's invite passes on a shared link and its sealing key, but no perso
 test("forgetCluster closes the guests, and leaves no database, person or login", async () => {
   const stores = [await open(grantOf("a")), await open(() => grantOf("a", "ada"))];
   // A link that no member has admitted has no cache yet.
-  expect(await databases()).toHaveLength(2);
+  expect(await databases()).toHaveLength(3);
   expect(await forgetCluster(cluster)).toMatchObject({ handedOver: true });
   await expect.poll(() => stores.map(({ status }) => status.state)).toEqual(["closed", "closed"]);
   await expect(open(offline)).rejects.toThrow("offline");

@@ -29,6 +29,7 @@ const spareCode = onDemand("spare seats", () => import("../store/tables/spare-ta
 
 export async function memberOpening(
   options: OpenStoreOptions,
+  namespace: string,
   secret: Uint8Array,
   parameters: ClusterParameters,
   closeBecause: CloseBecause,
@@ -41,16 +42,24 @@ export async function memberOpening(
   // The zone is in another database, which opens meanwhile. An error is thrown below, and releases the identity.
   const zone = Promise.resolve(options.zone ?? profileZone());
   zone.catch(() => undefined);
-  const identity = spare ?? (await claimIdentity({ cluster: options.cluster, version, mayClaim }));
+  const identity = spare ?? (await claimIdentity({ cluster: namespace, version, mayClaim }));
   // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
   const openSpare = (slot: Identity) =>
     PageStore.open(
       (close) =>
-        memberOpening({ ...options, found: false, persist: false }, secret, parameters, close, undefined, slot),
+        memberOpening(
+          { ...options, found: false, persist: false },
+          namespace,
+          secret,
+          parameters,
+          close,
+          undefined,
+          slot,
+        ),
       undefined,
     );
   if (spare === undefined)
-    reopeners.set(options.cluster, () => claimSlotOf(options.cluster, "any").then((slot) => slot && openSpare(slot)));
+    reopeners.set(namespace, () => claimSlotOf(namespace, "any").then((slot) => slot && openSpare(slot)));
   try {
     // The frozen tab that ran this node also has its place in the browser's room.
     if (identity.hasFormerHolder)
@@ -72,7 +81,7 @@ export async function memberOpening(
       invite: inviteOf(options),
       ...cacheLimits(),
       storage: new Journal(database, pageClock),
-      device: options.cache === false || spare ? undefined : new DeviceDatabase(options.cluster),
+      device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
       transport: transportOf(identity.node, options, secret, identity.nodeKey),
       // A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps.
       clock: new GuardedClock(pageClock, { toleranceMs: ABSENCE_MS_MAX }),
@@ -80,10 +89,10 @@ export async function memberOpening(
       zone: await zone,
       expects: options.quorum,
       // Without seeds, nodes cannot meet, so each node creates its own cluster and needs no claim.
-      ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(options.cluster, identity) }),
+      ...(options.seeds.length > 0 && { claimFounding: () => claimFounding(namespace, identity) }),
       inTurnOfTabs,
       isSpare: spare !== undefined,
-      spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, openSpare),
+      spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, namespace, openSpare),
       discard: () => discardIdentity(identity),
       abandon: () => {
         database.abandon();

@@ -8,9 +8,9 @@ import { toHex } from "../../base/bytes.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { preconnect } from "../../host/browser/late-transport.ts";
 import { lightId } from "../../host/browser/light-ids.ts";
-import { assertCluster, assertPage } from "../../host/browser/page-checks.ts";
+import { assertCluster, assertLocks, assertPage } from "../../host/browser/page-checks.ts";
 import { SAME_BROWSER } from "../../host/browser/signaling.ts";
-import { localSecret } from "../../host/browser/profile.ts";
+import { localSecret, storedLocalSecret } from "../../host/browser/profile.ts";
 import { LIGHT_CANARY, validateCanaryInterval } from "../store/canary.ts";
 import {
   type ClusterParameters,
@@ -25,10 +25,11 @@ import { WrongSecretError } from "../../base/errors.ts";
 import { loadLightClient, loadMember } from "../../host/driver/driver.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
-import { type MakeOpening, type Opening, PageStore } from "./page-store.ts";
+import { type MakeOpening, PageStore } from "./page-store.ts";
 import { WATCHED_LOGIN, loginListeners } from "../store/access/page-logins.ts";
 import { addCourier } from "./couriers.ts";
 import { lightParts } from "./light-parts.ts";
+import { claimNamespace, fingerprintInPage, recordedNamespace, unusableDisk, whileOwner } from "./own-namespace.ts";
 import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
 import { newCluster, parseSecret, random } from "../store/access/secret.ts";
 import { SharedStores } from "./shared-stores.ts";
@@ -64,7 +65,9 @@ const stores = new SharedStores<TabringStore>();
  *   is invalid;
  * - an `InsecureContextError` or `StorageError` if this page cannot run a node, for example over plain HTTP;
  * - an `AccessError` if `grant` yields no grant, or the login's own error if this browser has no earlier grant;
- * - a `NotReadyError` if the code for a member, a light client or a guest cannot be loaded;
+ * - a `NotReadyError` if the code for a member, a light client or a guest cannot be loaded, or if this browser has data
+ *   under another secret, and no server is reachable to say whether this one has replaced it;
+ * - a `WrongSecretError` if this browser has data of an earlier release that is not of the link's cluster;
  * - the abort reason if `signal` aborts.
  */
 export function openStore(
@@ -95,8 +98,9 @@ async function openAnyRole(
     const full = isLocal
       ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
       : withDefaults;
+    const isNewSecret = isLocal && full.secret === withDefaults.secret;
     const name = JSON.stringify([cluster, full.secret, light, full.seal]);
-    return stores.open(name, () => openOwn(full, parameters).then(announce), full.shared === true, signal);
+    return stores.open(name, () => openOwn(full, parameters, isNewSecret).then(announce), full.shared === true, signal);
   });
 }
 
@@ -179,29 +183,59 @@ export function parseParameters(options: Omit<OpenStoreOptions, "secret">): Clus
   return parameters;
 }
 
-function openOwn(options: OpenStoreOptions, parameters: ClusterParameters): Promise<TabringStore> {
+async function openOwn(
+  options: OpenStoreOptions,
+  parameters: ClusterParameters,
+  isNewSecret: boolean,
+): Promise<TabringStore> {
+  const { cluster, light = false, cache = !light } = options;
   const secret = parseSecret(options.secret)!;
-  if (options.light === true && options.cache === true && options.persist !== false) void askToPersist();
-  if (options.cache ?? options.light !== true)
-    addCourier(options.cluster, "secret", {
-      open: () => PageStore.open(() => lightOpening({ ...options, cache: true }, secret), undefined),
+  // This reports a page that cannot be a node before its storage is touched.
+  if (!light) await assertLocks();
+  const key = await fingerprintInPage(secret);
+  const claiming = (light && !cache ? recordedNamespace : claimNamespace)({
+    cluster,
+    seeds: options.seeds,
+    kind: "secret",
+    key,
+    isNew: isNewSecret,
+    async earlierKeys() {
+      const local = isNewSecret ? undefined : await storedLocalSecret(cluster);
+      return local === undefined ? [] : [await fingerprintInPage(parseSecret(local)!)];
+    },
+    async probe() {
+      const opening = await lightOpening(options, secret, {});
+      const store = await PageStore.open(() => Promise.resolve(opening), undefined);
+      return { store, transport: opening.transport };
+    },
+  });
+  const place = light ? await claiming.catch(unusableDisk) : await claiming;
+  const disk = () => (typeof place === "string" ? new DeviceDatabase(place) : place);
+  if (light && cache && options.persist !== false) void askToPersist();
+  if (cache && typeof place === "string")
+    addCourier(place, "secret", {
+      open: () => PageStore.open(() => lightOpening(options, secret, { device: disk() }), undefined),
     });
   const make: MakeOpening = async (closeBecause, before) =>
-    options.light === true
-      ? lightOpening(options, secret)
-      : (await memberCode()).memberOpening(options, secret, parameters, closeBecause, before);
-  return PageStore.open(make, options.canaryMs);
+    light || typeof place !== "string"
+      ? lightOpening(options, secret, { [cache ? "device" : "unusedDevice"]: disk() })
+      : (await memberCode()).memberOpening(options, place, secret, parameters, closeBecause, before);
+  const isStored = typeof place === "string" && (cache || !light);
+  return PageStore.open(
+    isStored ? whileOwner({ kind: "secret", key, namespace: place }, make) : make,
+    options.canaryMs,
+  );
 }
 
 /** A light client gets a new node id each time it opens. */
-async function lightOpening(options: OpenStoreOptions, secret: Uint8Array): Promise<Opening> {
+async function lightOpening(
+  options: OpenStoreOptions,
+  secret: Uint8Array,
+  disks: Pick<StoreParts, "device" | "unusedDevice">,
+) {
   const node = lightId(toHex(random(16)));
-  const parts: StoreParts = {
-    ...(await lightParts(options)),
-    node,
-    invite: inviteOf(options),
-    [options.cache === true ? "device" : "unusedDevice"]: new DeviceDatabase(options.cluster),
-    transport: transportOf(node, options, secret),
-  };
-  return { parts, found: undefined };
+  const shared = await lightParts(options);
+  const transport = transportOf(node, options, secret);
+  const parts: StoreParts = { ...shared, ...disks, node, invite: inviteOf(options), transport };
+  return { parts, found: undefined, transport };
 }

@@ -10,8 +10,11 @@ import { defaultParameters } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { encodeMeta } from "../wire/record.ts";
+import { heldHere } from "./held-locks.ts";
 import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./identity.ts";
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
+import { usable } from "./page-checks.ts";
+import { claimSlot } from "./slot-takeover.ts";
 import { forgetCluster, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
 
 /** A fake sessionStorage for one tab, independent of the tab that runs the tests. */
@@ -212,6 +215,27 @@ describe("claimIdentity", () => {
     frame.remove();
     for (let gone = false; !gone;) gone = !(await navigator.locks.query()).held?.some((lock) => lock.name === name);
     expect(await claim(cluster)).toMatchObject({ slot: 0, origin: "taken-up", node: before.node });
+  });
+
+  test("a tab that has lost its slot can write nothing more, and the slot's new holder can", async () => {
+    const frozen = await claim(freshCluster());
+    const before = new IndexedDbStorage(frozen);
+    await before.open();
+    const write = (value: number) => [{ store: "records", key: "k", value: Uint8Array.of(value) } as const];
+    await before.commit(write(1), "relaxed");
+    // The thief is another page.
+    heldHere.delete(frozen.databaseName);
+    const thief = (await claimSlot(usable({}), frozen.databaseName, "steal"))!;
+    await frozen.stolen;
+    await expect(before.commit(write(2), "relaxed")).rejects.toThrow("ConstraintError");
+    await expect(before.append([], "relaxed", [9, Uint8Array.of(2)])).rejects.toThrow("ConstraintError");
+    const after = new IndexedDbStorage({ ...frozen, ...thief });
+    await after.open();
+    const range = { after: "", before: "z", countMax: 9, bytesMax: 99 };
+    expect((await after.scan("records", range)).entries).toEqual([["k", Uint8Array.of(1)]]);
+    expect(await after.readRows(2, Infinity)).toEqual([]);
+    await after.commit(write(3), "relaxed");
+    await Promise.all([before.close(), after.close(), thief.release()]);
   });
 
   test("if the data is deleted, the identity is gone too", async () => {

@@ -27,6 +27,7 @@ import {
   type NodeDatabase,
   storageErrorOf,
 } from "./indexeddb-storage.ts";
+import { clusterOf } from "./namespaces.ts";
 import { type Host, type IdentityHost, assertCluster, usable } from "./page-checks.ts";
 import { type SlotClaim, claimSlot, takeOverSlot } from "./slot-takeover.ts";
 import { PREFIX, SLOTS_MAX, clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
@@ -63,6 +64,7 @@ export interface Identity extends SlotClaim {
  */
 export async function claimIdentity(
   options: {
+    /** The cluster's namespace in this browser; see `namespaces.ts`. */
     readonly cluster: string;
     readonly version?: number | undefined;
     /** Excludes existing nodes. */
@@ -70,7 +72,7 @@ export async function claimIdentity(
   } & IdentityHost,
 ): Promise<Identity> {
   const { cluster } = options;
-  assertCluster(cluster);
+  assertCluster(clusterOf(cluster));
   const host = usable(options);
 
   const remembered = rememberedSlot(host, cluster);

@@ -104,6 +104,10 @@ export class LateTransport implements Transport {
     await (this.#real ?? this.#room)?.close();
   }
 
+  linkOf(peer: NodeId): ReturnType<WebRtcTransport["linkOf"]> {
+    return this.#real?.linkOf(peer);
+  }
+
   get servers(): Transport["servers"] {
     return this.#real?.servers;
   }

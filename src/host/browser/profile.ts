@@ -2,7 +2,7 @@
 
 import type { DBSchema, IDBPDatabase } from "idb";
 import { StorageError } from "../../base/errors.ts";
-import { inTime, openInTime, retried } from "./database-calls.ts";
+import { databaseNames, inTime, openInTime, retried } from "./database-calls.ts";
 import { type IdentityHost, assertLocks } from "./page-checks.ts";
 
 const PROFILE_DATABASE = "tabring/profile";
@@ -69,7 +69,22 @@ export function zoneOfMemberTabs(): (onKnown: () => void) => string | undefined 
   };
 }
 
-export const secretName = (cluster: string): string => `secret/${cluster}`;
+const secretName = (cluster: string): string => `secret/${cluster}`;
+
+/** The secret that `localSecret` has generated, if any. This creates no database. */
+export async function storedLocalSecret(cluster: string): Promise<string | undefined> {
+  if (!(await mayHaveProfile())) return undefined;
+  return withProfile((database) => database.get("profile", secretName(cluster)));
+}
+
+export async function forgetLocalSecret(cluster: string): Promise<void> {
+  if (await mayHaveProfile()) await withProfile((database) => database.delete("profile", secretName(cluster)));
+}
+
+/** Older browsers cannot list databases. */
+async function mayHaveProfile(): Promise<boolean> {
+  return !("databases" in indexedDB) || (await databaseNames()).includes(PROFILE_DATABASE);
+}
 
 /**
  * Returns the secret of a cluster that was opened without one. It is stored next to the data, because any code running

@@ -11,7 +11,8 @@ import { databaseNames } from "./database-calls.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
 import { deadline, pageClock } from "./page-clock.ts";
-import { withProfile, profileString, secretName } from "./profile.ts";
+import { profileString } from "./profile.ts";
+import { clusterOf } from "./namespaces.ts";
 import { heldHere } from "./held-locks.ts";
 
 export const SLOTS_MAX = 256;
@@ -23,12 +24,12 @@ export function slotDatabaseName(cluster: string, slot: number): string {
   return `${PREFIX}${cluster}/${slot}`;
 }
 
-/** Lists the slots that have a database, grouped by cluster, in ascending order. */
+/** Lists the slots that have a database, grouped by namespace (`namespaces.ts`), in ascending order. */
 export async function clusterSlots(): Promise<Map<string, number[]>> {
   const slots = new Map<string, number[]>();
   // Older browsers cannot list databases. Slots are then tried from 0, and opening one shows whether it has data.
   for (const name of await databaseNames()) {
-    const [, cluster, slot] = /^tabring\/([A-Za-z0-9_-]{1,64})\/([0-9]{1,3})$/.exec(name) ?? [];
+    const [, cluster, slot] = /^tabring\/([\w-]{1,64}(?:\.\w+)?)\/([0-9]{1,3})$/.exec(name) ?? [];
     if (cluster === undefined || Number(slot) >= SLOTS_MAX) continue;
     slots.set(cluster, [...(slots.get(cluster) ?? []), Number(slot)]);
   }
@@ -102,7 +103,7 @@ export async function profileZone(options: IdentityHost = {}): Promise<string> {
 export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
   parseOptions("knownClusters", options, HOST_OPTIONS);
   usable(options);
-  return [...(await clusterSlots()).keys()].sort();
+  return [...new Set([...(await clusterSlots()).keys()].map(clusterOf))].sort();
 }
 
 /** Validates the arguments of `forgetCluster`, and throws if they are invalid. */
@@ -112,7 +113,7 @@ export function checkForgetting(cluster: string, options: IdentityHost): void {
   parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
 }
 
-/** Deletes the slots of a cluster that no tab is using. The public `forgetCluster` lets their nodes leave first. */
+/** Deletes the slots of a namespace that no tab is using. The public `forgetCluster` lets their nodes leave first. */
 export async function forgetCluster(
   cluster: string,
   options: IdentityHost = {},
@@ -143,8 +144,6 @@ export async function forgetCluster(
       await release();
     }
   }
-  // A tab that still has the cluster open needs its secret.
-  if (held.length === 0) await withProfile((database) => database.delete("profile", secretName(cluster)));
   if (held.length === 0) await forgetDevice(cluster);
   return { deleted, held };
 }

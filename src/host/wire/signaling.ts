@@ -66,11 +66,14 @@ export const signalingErrorCodes = [
 ] as const;
 export type SignalingErrorCode = (typeof signalingErrorCodes)[number];
 
+const cluster = text(1, Infinity, /^[A-Za-z0-9_-]{1,64}$/);
 const clientMessage = variant(
   {
-    join: { protocol, cluster: text(1, Infinity, /^[A-Za-z0-9_-]{1,64}$/), node },
+    join: { protocol, cluster, node },
     signal: { to: node, session, payload },
     leave: {},
+    /** Sent in place of a join; see `secret-succession.ts`, which also has the reply. */
+    succession: { cluster, challenge: text(64, 64, /^[0-9a-f]*$/), pins: list(64, text(32, 32)) },
   },
   "refused",
 );

@@ -7,11 +7,13 @@
  * Limit: remembers the last REMEMBERED_MAX labels and secrets.
  */
 
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import * as v from "valibot";
 import type { Invite } from "../../api.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";
+import { memberKeys, pinOf } from "../../host/wire/grant.ts";
+import { fingerprintOf } from "../../host/wire/secret-succession.ts";
 import { decodeTableRow, encodeTableRow } from "../../host/driver/table-row.ts";
 
 /** A key in the `meta` store. Earlier releases leave it alone. */
@@ -20,8 +22,9 @@ const REMEMBERED_MAX = 1_024;
 const OPTION = "--new-secret (the option `newSecret`)";
 
 const historySchema = v.object({
-  /** The hashes of the replaced secrets. */
+  /** The fingerprints of the replaced secrets. With `memberKeys`, they prove the change to browsers. */
   retired: v.array(v.string()),
+  memberKeys: v.optional(v.record(v.string(), v.string())),
   labels: v.array(v.string()),
   /** Set if the last change had no label, until the server starts without the option. */
   unlabelled: v.optional(v.picklist(["generated", "invited"])),
@@ -62,12 +65,16 @@ export function firstHistory({ newSecret, invite }: SecretOptions, folder: strin
 }
 
 /** Returns the secret and the history with which the server starts. @throws InvalidArgumentError */
-export function planSecret(secret: string, history: SecretHistory, options: SecretOptions): SecretPlan {
+export function planSecret(
+  { cluster, secret }: Pick<Invite, "cluster" | "secret">,
+  history: SecretHistory,
+  options: SecretOptions,
+): SecretPlan {
   const { newSecret = false, invite } = options;
   const { retired, labels, unlabelled } = history;
   if (invite !== undefined && isRetired(history, invite.secret))
     throw refusal("The invite has a secret that this server has replaced", "Use the current link, or omit the invite");
-  const unchanged = { secret, history: unlabelled === undefined ? history : { retired, labels } };
+  const unchanged = { secret, history: unlabelled === undefined ? history : { ...history, unlabelled: undefined } };
   if (newSecret === false) return unchanged;
   if (invite === undefined || invite.secret === secret) {
     const notice = `The secret is unchanged, because this ${OPTION} has already taken effect.`;
@@ -85,10 +92,13 @@ export function planSecret(secret: string, history: SecretHistory, options: Secr
           "such as --new-secret=2",
       );
   }
+  const { publicKey, privateKey } = memberKeys({ cluster, secret: Buffer.from(secret, "base64url") });
+  const keys = { ...history.memberKeys, [pinOf(publicKey)]: Buffer.from(privateKey).toString("base64url") };
   return {
     secret: invite?.secret ?? randomBytes(32).toString("base64url"),
     history: {
       retired: [...retired, hashOf(secret)].slice(-REMEMBERED_MAX),
+      memberKeys: Object.fromEntries(Object.entries(keys).slice(-REMEMBERED_MAX)),
       labels: newSecret === true ? labels : [...labels, newSecret].slice(-REMEMBERED_MAX),
       ...(newSecret === true && { unlabelled: invite === undefined ? "generated" : "invited" }),
     },
@@ -100,7 +110,7 @@ export function planSecret(secret: string, history: SecretHistory, options: Secr
 }
 
 function hashOf(secret: string): string {
-  return createHash("sha256").update("tabring retired 1").update(secret, "base64url").digest("base64url");
+  return fingerprintOf(Buffer.from(secret, "base64url"));
 }
 
 function refusal(fault: string, advice: string): InvalidArgumentError {
