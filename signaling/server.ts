@@ -26,6 +26,7 @@ import {
   type SignalingErrorCode,
 } from "../src/host/wire/signaling.ts";
 import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
+import { type FormerSecrets, NO_SUCCESSION, successionProver } from "../src/host/wire/secret-succession.ts";
 import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
 import { Admission, type AdmissionOptions, type JoinRequest } from "./rooms/admission.ts";
 import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
@@ -38,7 +39,7 @@ export type ConnectionCounts = Readonly<Record<Place["rank"], number>>;
 /** A signaling server that is accepting WebSockets. */
 export interface RunningSignaling {
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
-  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array): SeedRoom;
+  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, former?: FormerSecrets): SeedRoom;
   countConnections(): ConnectionCounts;
   /** Stops accepting WebSockets and closes all of them immediately. The HTTP server stays open. */
   close(): void;
@@ -103,7 +104,7 @@ export function serveSignaling(http: Server, options: SignalingOptions): Running
   };
   const stopUpgrades = onWebSocketUpgrade(http, onUpgrade);
   return {
-    attachSeed: (cluster, seed, secret) => signaling.attachSeed(cluster, seed, secret),
+    attachSeed: (...given) => signaling.attachSeed(...given),
     countConnections: () => signaling.countConnections(),
     close: () => {
       stopUpgrades();
@@ -136,6 +137,7 @@ class Signaling {
   readonly #outside = new Set<Connection>();
   /** At most one seed per cluster. Only the hosting process adds seeds, never a client. */
   readonly #seeds = new Map<string, SeedListeners>();
+  readonly #provers = new Map<string, ReturnType<typeof successionProver>>();
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
 
@@ -177,9 +179,10 @@ class Signaling {
     socket.on("close", () => this.#onClose(connection));
   }
 
-  attachSeed(cluster: string, seed: NodeId, secret: Uint8Array | undefined): SeedRoom {
+  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, former?: FormerSecrets): SeedRoom {
     assert(!this.#seeds.has(cluster), `cluster ${cluster} has a seed already`);
     this.#seeds.set(cluster, SILENT_SEED);
+    if (secret && former) this.#provers.set(cluster, successionProver({ cluster, secret }, former));
     this.#perform(this.#rooms.attachSeed(cluster, seed));
     const isAdmitted = (guest: NodeId): boolean => this.#seeds.get(cluster)?.isAdmitted?.(guest) === true;
     this.#perform(this.#admission.addOwn(cluster, { secret, isAdmitted }));
@@ -256,6 +259,11 @@ class Signaling {
         if (message.session === TICKET_SESSION) return this.#onTicket(connection, message.payload);
         if (this.#isBacklogged(connection, message.to)) return;
         return this.#perform(this.#rooms.signal(connection.id, message.to, message.session, message.payload));
+      case "succession":
+        // A server that is still starting does not know its secrets, and must not seem to have none.
+        if (this.#provers.size > 0)
+          this.#send(connection, JSON.stringify(this.#provers.get(message.cluster)?.(message) ?? NO_SUCCESSION));
+        return connection.socket.close(1000);
       case "leave":
         this.#leave(connection);
         this.#putOutside(connection);

@@ -200,7 +200,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   const closeRest = () => Promise.resolve(endpoint?.close()).then(() => server.close());
   const close = () => (closed ??= closeNode().finally(closeRest));
   try {
-    const { storage, node, nodeKey, cluster, secret, servers } = await openDataFolder(own);
+    const { storage, node, nodeKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
     const reactions = await openReactions(storage, own, notice);
     stuckReactions = reactions.stuck;
@@ -221,7 +221,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
         .close()
         .finally(closeClock)
         .finally(() => storage.close());
-    const attach = () => server.attachSeed(cluster, node, secretBytes);
+    const attach = () => server.attachSeed(cluster, node, secretBytes, formerSecrets);
     const rooms = new ClusterRooms(attach, cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const peer = own.peerAddress === undefined ? undefined : signalAddressOf(String(own.peerAddress));

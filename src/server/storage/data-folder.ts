@@ -59,6 +59,7 @@ export interface DataFolder {
   readonly nodeKey: string;
   readonly cluster: string;
   readonly secret: string;
+  readonly formerSecrets: SecretHistory;
   /** The addresses of the cluster's other servers. Undefined if this server may bootstrap the cluster. */
   readonly servers: readonly string[] | undefined;
 }
@@ -89,7 +90,9 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     await storage.close();
     throw error;
   }
-  const [serverBytes] = await storage.read([{ store: "meta", key: SERVERS_KEY }]);
+  const [serverBytes, historyRow] = await storage.read(
+    [SERVERS_KEY, SECRETS_KEY].map((key) => ({ store: "meta", key })),
+  );
   await changeEncryption(storage, folder, onNotice).catch((error: unknown) =>
     onNotice(`The encryption of the cluster's secret in ${folder} was not changed: ${causeOf(error)}`),
   );
@@ -108,6 +111,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     nodeKey: nodeKeyOf(identity),
     cluster,
     secret,
+    formerSecrets: parseHistory(historyRow),
     servers: bootstraps ? undefined : servers,
   };
 }
@@ -182,7 +186,7 @@ async function changeSecret(storage: FileStorage, options: DataFolderOptions): P
   const stored = (await storedIdentity(storage, folder)).identity!;
   const before = parseHistory(historyRow);
   const current = currentSecret(stored, await readIdentityFile(folder), before);
-  const { secret, history, notice } = planSecret(current, before, options);
+  const { secret, history, notice } = planSecret({ ...stored, secret: current }, before, options);
   const writes = history === before ? [] : [historyWrite(history)];
   if (secret !== stored.secret) {
     writes.push(identityWrite({ ...stored, secret }, await keyForWriting(folder)));
