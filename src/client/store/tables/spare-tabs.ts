@@ -7,11 +7,11 @@ import type { Spares, StoreHost } from "../parts.ts";
 import { SpareSeats } from "./spare-seats.ts";
 
 /** `open` runs a node on a claimed slot, and frees the slot if it fails. */
-export function spareTabs(host: StoreHost, open: (identity: Identity) => Promise<Store>): Spares {
+export function spareTabs(host: StoreHost, namespace: string, open: (identity: Identity) => Promise<Store>): Spares {
   return new SpareSeats(host, async (nodes) => {
-    const { cluster, cutKeeper } = host.parts();
+    const { cutKeeper } = host.parts();
     const allowed = nodes.filter((node) => cutKeeper?.mayClaim(node, true) ?? true);
-    const identity = allowed.length === 0 ? undefined : await claimSlotOf(cluster, allowed);
+    const identity = allowed.length === 0 ? undefined : await claimSlotOf(namespace, allowed);
     if (identity === undefined) return undefined;
     const store = await open(identity);
     return {
