@@ -2,6 +2,7 @@
 
 import type { Store } from "../../api.ts";
 import type { IdentityHost } from "../../host/browser/page-checks.ts";
+import { forgetOwners, namespacesOf } from "../../host/browser/namespaces.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
 import { serverMemory } from "../../host/browser/server-memory.ts";
 import { checkForgetting, clusterSlots, forgetCluster as deleteSlots } from "../../host/browser/slots.ts";
@@ -41,6 +42,14 @@ export async function forgetCluster(
   options: IdentityHost = {},
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[]; readonly handedOver: boolean }> {
   checkForgetting(cluster, options);
+  const results = await Promise.all((await namespacesOf(cluster)).map((each) => forgetNamespace(each, options)));
+  const slots = (which: "deleted" | "held") => [...new Set(results.flatMap((it) => it[which]))].sort((a, b) => a - b);
+  // A tab that still has the cluster open needs its secret.
+  if (slots("held").length === 0) await forgetOwners(cluster);
+  return { deleted: slots("deleted"), held: slots("held"), handedOver: results.every((it) => it.handedOver) };
+}
+
+async function forgetNamespace(cluster: string, options: IdentityHost): ReturnType<typeof forgetCluster> {
   const [couriers, reopen] = [takeCouriers(cluster), takeReopener(cluster)];
   const [isDelivered, areGuestsDelivered] = await Promise.all([
     deliverOutbox(cluster, couriers.find(({ person }) => person === undefined)?.open),
