@@ -15,15 +15,12 @@ import { clusterSlots, slotDatabaseName } from "../../host/browser/slots.ts";
 import {
   type SuccessionReply,
   type SuccessionRequest,
-  fingerprintOf,
   parseSuccessionReply,
   successionCheck,
 } from "../../host/wire/secret-succession.ts";
 import { pause } from "../offline/kept-requests.ts";
 import { random } from "../store/access/secret.ts";
 import type { Claimant } from "./own-namespace.ts";
-
-export { fingerprintOf };
 
 /** A new secret has to wait for its proof, however slow the line. */
 const PROOF_MS = 15_000;

@@ -19,6 +19,7 @@ import { random } from "../store/access/secret.ts";
 const OWNERS_MAX = 64;
 const REPLACED = "the cluster has a new secret, which another tab has opened";
 
+const fingerprintCode = onDemand("pages on plain HTTP", () => import("../../host/wire/fingerprint.ts"));
 const otherSecretCode = onDemand("links with another secret", () => import("./other-secret.ts"));
 
 export interface Claimant extends Pick<Owner, "kind" | "key"> {
@@ -39,7 +40,7 @@ export interface Probe {
 
 /** Equals `fingerprintOf`, whose code a page needs at startup only if it lacks WebCrypto. */
 export async function fingerprintInPage(secret: Uint8Array): Promise<string> {
-  if (!globalThis.isSecureContext) return (await otherSecretCode()).fingerprintOf(secret);
+  if (!globalThis.isSecureContext) return (await fingerprintCode()).fingerprintOf(secret);
   const labelled = Uint8Array.of(...utf8Encode("tabring retired 1"), ...secret);
   return toBase64Url(new Uint8Array(await crypto.subtle.digest("SHA-256", labelled)));
 }
@@ -82,7 +83,10 @@ async function claim(claimant: Claimant): Promise<string> {
   if (listed !== undefined && listed.doubt !== "secret") own = { ...listed, doubt: undefined };
   else if (owners.length === 0 && !hasUnownedData) own = { kind, key, namespace: cluster };
   else {
-    const verdict = await (await otherSecretCode()).judge(claimant, owners, hasUnownedData);
+    // A service worker may not have stored this chunk, and a recorded owner must open offline.
+    const code = await otherSecretCode().catch(known && (() => undefined));
+    if (code === undefined) return known!.namespace;
+    const verdict = await code.judge(claimant, owners, hasUnownedData);
     own = { kind, key, namespace: verdict.namespace ?? listed?.namespace ?? fresh, doubt: verdict.doubt };
   }
 

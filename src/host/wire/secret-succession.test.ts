@@ -1,13 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { toBase64Url } from "../../base/base64.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import { memberKeys, pinOf } from "./grant.ts";
-import {
-  NO_SUCCESSION,
-  fingerprintOf,
-  parseSuccessionReply,
-  successionCheck,
-  successionProver,
-} from "./secret-succession.ts";
+import { NO_SUCCESSION, parseSuccessionReply, successionCheck, successionProver } from "./secret-succession.ts";
 import { parseClientMessage } from "./signaling.ts";
 
 const cluster = "shop";

@@ -2,8 +2,8 @@
  * How a server proves that its secret has replaced the one under which a browser keeps its data. Anybody can write a
  * link with a cluster's id and another secret, so a browser hands its data to a new secret only after this proof.
  *
- * A browser knows a secret by its fingerprint, or as a guest by the pin in its grant (`grant.ts`). Each proof is an HMAC
- * of the current fingerprint or pin, so it is useless for any other secret and can be sent to anybody:
+ * A browser knows a secret by its fingerprint, or as a guest by the pin in its grant (`grant.ts`). Each proof is an
+ * HMAC of the current fingerprint or pin, so it is useless for any other secret and can be sent to anybody:
  *
  *     fingerprint   the key is the former fingerprint, which is never sent
  *     pin           every guest knows a pin, so the key is the X25519 secret of the former members' key and a challenge
@@ -14,10 +14,10 @@
 
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { concatBytes } from "@noble/hashes/utils.js";
-import { fromBase64Url, toBase64Url } from "../../base/base64.ts";
+import { fromBase64Url } from "../../base/base64.ts";
 import { fromHex, toHex, utf8Encode } from "../../base/bytes.ts";
 import { fitting, list, object, oneOf, or, text } from "../../core/dynamo/protocol/shapes.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 import { type GrantIssuer, memberKeys, pinOf } from "./grant.ts";
 import type { ClientMessage } from "./signaling.ts";
 import { x25519 } from "./x25519.ts";
@@ -42,10 +42,6 @@ export interface FormerSecrets {
   readonly retired: readonly string[];
   /** The members' private keys in base64url, by their pins. */
   readonly memberKeys?: Readonly<Record<string, string>> | undefined;
-}
-
-export function fingerprintOf(secret: Uint8Array): string {
-  return toBase64Url(sha256(concatBytes(utf8Encode("tabring retired 1"), secret)));
 }
 
 /** Returns the function with which a server answers. */

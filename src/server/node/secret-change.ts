@@ -13,7 +13,7 @@ import type { Invite } from "../../api.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";
 import { memberKeys, pinOf } from "../../host/wire/grant.ts";
-import { fingerprintOf } from "../../host/wire/secret-succession.ts";
+import { fingerprintOf } from "../../host/wire/fingerprint.ts";
 import { decodeTableRow, encodeTableRow } from "../../host/driver/table-row.ts";
 
 /** A key in the `meta` store. Earlier releases leave it alone. */
