@@ -114,7 +114,7 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
       const { store } = window.tabring!;
       const holders = new Map<string, string[]>();
       for (const { name } of await indexedDB.databases()) {
-        if (name?.startsWith(`tabring/${store.status.cluster}/`) !== true || name.endsWith("/device")) continue;
+        if (name?.startsWith(`tabring/${store.status.cluster}/`) !== true || !/\/\d+$/.test(name)) continue;
         const database = await done(indexedDB.open(name));
         const stores = database.transaction(["identity", "records", "journal"]);
         const { publicKey } = (await done(stores.objectStore("identity").get("node"))) as { publicKey: CryptoKey };

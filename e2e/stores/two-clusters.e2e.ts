@@ -62,9 +62,9 @@ test("two clusters of one origin share nothing", async () => {
   for (const tab of first) expect((await tab.get("carts/ada")).values).toEqual(["of the first"]);
   for (const tab of second) expect((await tab.get("carts/ada")).values).toEqual(["of the second"]);
 
-  // There is one database for each node and one for the cache and outbox, each named after its cluster.
-  expect(await databasesOf(founder, firstName)).toHaveLength(4);
-  expect(await databasesOf(founder, secondName)).toHaveLength(4);
+  // Each node has a database, and so have the cache with the outbox, and the record of their owner.
+  expect(await databasesOf(founder, firstName)).toHaveLength(5);
+  expect(await databasesOf(founder, secondName)).toHaveLength(5);
 });
 
 test("without the right secret a tab gets a named error and no data", async () => {
