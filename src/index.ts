@@ -32,6 +32,6 @@ export type { RequestReport } from "./core/dynamo/protocol/message.ts";
 export type { ArchivePart } from "./host/wire/archive.ts";
 export * from "./base/errors.ts";
 export { SignalingError } from "./host/browser/signaling.ts";
-export { forgetCluster } from "./client/open/forget-cluster.ts";
+export { type ForgetOptions, type Forgotten, forgetCluster } from "./client/open/forget-cluster.ts";
 export { InsecureContextError, InvalidClusterError } from "./host/browser/page-checks.ts";
 export { knownClusters } from "./host/browser/slots.ts";

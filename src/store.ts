@@ -570,7 +570,8 @@ export class TabringStore implements Store {
       this.#expectedLinks.members(closure === undefined ? node : undefined, this.#parts),
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
-    return plainCopy({ ...(this.#parts.guest?.status(status, backlog, closure?.why) ?? status), ...this.#outdated });
+    const own = this.#parts.guest?.status(status, backlog, closure?.why) ?? status;
+    return plainCopy({ ...own, ...this.#outdated, persistent: this.#parts.persistent?.(this.#host.statusChanged) });
   }
 
   on<Name extends keyof StoreEvents>(

@@ -80,7 +80,9 @@
   async function forget(cluster: string): Promise<void> {
     try {
       const { forgetCluster } = await store();
-      const { held } = await forgetCluster(cluster);
+      const question = `This browser may have the only copy of the data of ${cluster}. Delete it for good?`;
+      const { held, declined } = await forgetCluster(cluster, { confirm: () => confirm(question) });
+      if (declined) return;
       if (held.length === 0) await Promise.all([forgetInvite(cluster), forgetSeats(cluster), taught.forget(cluster)]);
       const holds = held.length === 1 ? "holds its" : "hold their";
       if (held.length === 0) forgotten = `This browser has forgotten ${cluster}.`;

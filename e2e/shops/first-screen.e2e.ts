@@ -237,3 +237,25 @@ test("without a server, three tabs sell the rare book by a majority @long", asyn
     await files.close();
   }
 });
+
+test("the start page asks before it forgets a shop's only copy", async () => {
+  const files = await serveStaticFiles();
+  try {
+    const founder = (await openDevice(tabring, { link: files.address })).tabs[0]!;
+    const { page } = founder;
+    await page.getByTestId("start-same-browser").click();
+    await founder.stocked();
+    await page.goto("about:blank");
+    await page.goto(files.address);
+    const forget = page.getByRole("button", { name: /^Forget / });
+    for (const answer of ["dismiss", "accept"] as const) {
+      const asked = page.waitForEvent("dialog").then((dialog) => dialog[answer]().then(() => dialog.message()));
+      await forget.click();
+      expect(await asked).toContain("only copy");
+    }
+    await expect(page.getByText("This browser has forgotten")).toBeVisible();
+    await expect(forget).toHaveCount(0);
+  } finally {
+    await files.close();
+  }
+});

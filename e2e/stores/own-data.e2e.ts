@@ -112,7 +112,7 @@ for (const [kind, linkTo] of Object.entries(LINKS)) {
     await close(after);
     const names = await page.evaluate(async (cluster) => {
       await window.closeAll!();
-      await window.forgetCluster!(cluster);
+      await window.forgetCluster!(cluster, { discardUnsent: true });
       return (await indexedDB.databases()).filter(({ name }) => name!.includes(cluster));
     }, link.cluster);
     expect(names).toEqual([]);

@@ -125,14 +125,14 @@ kept("`forgetCluster` at a logout hands the data over and leaves no member behin
   ]);
 });
 
-unkept("`forgetCluster` says when no member was there to take the data", async ({ tabring }) => {
+unkept("`forgetCluster` discards the only copy if it is told to, and says so", async ({ tabring }) => {
   const page = await arrive(tabring);
   await expect.poll(() => stateOf(page), PATIENT).toBe("online");
   const forgotten = await page.evaluate(async () => {
     const { store } = window.tabring!;
     await store.put("raw/only-here", new Uint8Array([7]));
     await window.closeAll!();
-    return window.forgetCluster!(store.status.cluster);
+    return window.forgetCluster!(store.status.cluster, { discardUnsent: true });
   });
   expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: false });
 });

@@ -489,22 +489,31 @@ export class WriteTooOldError extends TabringError {
   }
 }
 
-/** `signOut` would have lost writes that are only on this device. Nothing was changed, and the store is still open. */
+/** `signOut` or `forgetCluster` would have deleted what may exist only on this device, and has kept it. */
 export class UnsentWritesError extends TabringError {
   /** The number of writes that are waiting to be sent, as in `unspread`. */
   readonly unsent: number;
   /** The number of writes that members refused, as in `refusedWrites`. */
   readonly refused: number;
-  constructor(unsent: number, refused: number) {
+  /** For `forgetCluster`, the number of this browser's nodes whose data no other member has taken over. */
+  readonly replicas: number;
+  /** `replicas` is undefined for `signOut`. */
+  constructor(unsent: number, refused: number, replicas?: number) {
     // A refused write is never sent again by itself, so waiting would not help.
     const remedy = refused > 0 ? "Retry or discard each of `refusedWrites`" : "Sign out when they have been sent";
+    const writes = `${unsent} unsent and ${refused} refused`;
     super(
       "unsent-writes",
-      `Signing out would lose writes that are on this device: ${unsent} unsent and ${refused} refused. Nothing was ` +
-        `changed. ${remedy}, or pass \`discardUnsent: true\` to delete them.`,
+      replicas === undefined
+        ? `Signing out would lose writes that are on this device: ${writes}. Nothing was changed. ${remedy}, or pass ` +
+            "`discardUnsent: true` to delete them."
+        : `This browser may have the only copy of the cluster's data: ${writes} writes, and ${replicas} replicas that ` +
+            "no member has taken over. They were kept. Open the store while another member is online and retry, or " +
+            "pass `confirm` or `discardUnsent: true` to delete them.",
     );
     this.unsent = unsent;
     this.refused = refused;
+    this.replicas = replicas ?? 0;
   }
 }
 

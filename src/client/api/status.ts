@@ -63,6 +63,11 @@ export interface StoreStatus {
    * is negative for a jump back. See `docs/troubleshooting.md`.
    */
   readonly clockJumpMs?: number;
+  /**
+   * In a page: whether the browser has promised not to evict the site's data. While it is false, data that only this
+   * device has may be deleted without notice. Undefined until the browser has answered, and outside a page.
+   */
+  readonly persistent?: boolean | undefined;
   /** Why the browser rejected a STUN or TURN server, or WebRTC altogether. Undefined if it did not. */
   readonly rtcRefusal?: string | undefined;
   /** The id of this node. */

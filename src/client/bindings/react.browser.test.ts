@@ -11,7 +11,7 @@ import type { Store } from "../../api.ts";
 import { NotReadyError, WrongSecretError } from "../../base/errors.ts";
 import { add, counter } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
-import { takeCouriers } from "../open/couriers.ts";
+import { couriers } from "../open/couriers.ts";
 import { forgetCluster } from "../open/forget-cluster.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { newCluster, openStore } from "../open/open-store.ts";
@@ -292,7 +292,7 @@ async function diaryApp(props: (user: string | null, login: () => Promise<string
     app.root.unmount();
     for (const { store } of app.rendered) await store.close();
     // Without couriers, no time is spent on delivering the outboxes.
-    takeCouriers(cluster);
+    couriers.delete(cluster);
     await forgetCluster(cluster);
   });
   await eventually(() => app.element.textContent).toBe("rendered");

@@ -13,17 +13,10 @@ export interface Courier {
   readonly open: () => Promise<Store>;
 }
 
-const couriers = new Map<string, (Courier & { readonly name: string })[]>();
+export const couriers = new Map<string, (Courier & { readonly name: string })[]>();
 
 /** Replaces an earlier courier of the same name. */
 export function addCourier(cluster: string, name: string, courier: Courier): void {
   const others = couriers.get(cluster)?.filter((each) => each.name !== name) ?? [];
   couriers.set(cluster, [{ ...courier, name }, ...others].slice(0, COURIERS_MAX));
-}
-
-/** Removes and returns the couriers of a cluster. */
-export function takeCouriers(cluster: string): readonly Courier[] {
-  const taken = couriers.get(cluster) ?? [];
-  couriers.delete(cluster);
-  return taken;
 }

@@ -3,40 +3,36 @@
  * is not a lazy chunk, because signing out must work offline.
  */
 
-import { deleteDatabase, inTime } from "../../host/browser/database-calls.ts";
+import { UnsentWritesError } from "../../base/errors.ts";
+import { databaseNames, deleteDatabase } from "../../host/browser/database-calls.ts";
 import { forgetDevice } from "../../host/browser/device-database.ts";
-import { deliverOutbox } from "./last-delivery.ts";
-import type { Courier } from "./couriers.ts";
+import { couriers } from "./couriers.ts";
 import { guestDatabaseName, updateKeyring } from "./guest-database.ts";
+import { backlogOf } from "./last-delivery.ts";
 
-/** Closes the guests' stores in all tabs. Resolves with false if writes that no member has were deleted. */
-export async function forgetGuests(cluster: string, couriers: readonly Courier[]): Promise<boolean> {
-  // The login goes first, so that nobody can start offline as this user if the page closes during the delivery.
+/** The persons that may have data. The keyring may have failed to record one, and older browsers list no databases. */
+export async function guestsOf(cluster: string): Promise<string[]> {
+  const record = await updateKeyring(cluster, (stored) => stored).catch(() => undefined);
+  const prefix = `tabring/${cluster}/device/`;
+  const listed = (await databaseNames()).flatMap((name) => (name.startsWith(prefix) ? name.slice(prefix.length) : []));
+  const opened = couriers.get(cluster)?.flatMap(({ person }) => person ?? []) ?? [];
+  return [...new Set([...(record?.persons ?? []), ...opened, ...listed])];
+}
+
+/** Closes the guests' stores in all tabs, and deletes their data. */
+export async function forgetGuests(cluster: string, discardsUnsent: boolean): Promise<void> {
+  const persons = await guestsOf(cluster);
+  // The login goes first, so that nobody can start offline as this user if the page closes now.
   const record = await updateKeyring(cluster, (old) => ({ ...old, login: undefined })).catch(() => undefined);
-  const known = [...(record?.persons ?? []), ...couriers.flatMap(({ person }) => person ?? [])];
-  const persons = new Set([...known, ...(await personsWithDatabase(cluster))]);
-  if (record === undefined && persons.size === 0) return true;
+  if (record === undefined && persons.length === 0) return;
   const channel = new BroadcastChannel(guestDatabaseName(cluster));
   channel.postMessage("forgotten");
   channel.close();
-  const delivered = await Promise.all(
-    [...persons].map(async (person) => {
-      const own = couriers.filter((courier) => courier.person === person).map(({ open }) => open);
-      // Each courier delivers the writes of its own role, and reports on the whole outbox.
-      const openers = own.length > 0 ? own : [undefined];
-      const reports = await Promise.all(openers.map((open) => deliverOutbox(cluster, open, person)));
-      await forgetDevice(cluster, person);
-      return reports.includes(true);
-    }),
-  );
+  for (const person of persons) {
+    // Another tab may have written since the caller has checked.
+    const { unsent, refused } = discardsUnsent ? { unsent: 0, refused: 0 } : await backlogOf(cluster, person);
+    if (unsent + refused > 0) throw new UnsentWritesError(unsent, refused, 0);
+    await forgetDevice(cluster, person);
+  }
   await deleteDatabase(guestDatabaseName(cluster));
-  return !delivered.includes(false);
-}
-
-/** Finds the persons that the keyring has failed to record. Older browsers cannot list databases. */
-async function personsWithDatabase(cluster: string): Promise<string[]> {
-  const prefix = `tabring/${cluster}/device/`;
-  const factory = globalThis.indexedDB as Partial<IDBFactory> | undefined;
-  const databases = (await inTime(Promise.resolve(factory?.databases?.())).catch(() => undefined)) ?? [];
-  return databases.flatMap(({ name = "" }) => (name.startsWith(prefix) ? name.slice(prefix.length) : []));
 }

@@ -5,7 +5,7 @@ import type { GuestStoreOptions } from "../../api.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { linkDisk } from "../offline/link-disk.ts";
 import { issueGrant, personOfUser } from "../../host/wire/grant.ts";
-import { takeCouriers } from "./couriers.ts";
+import { couriers } from "./couriers.ts";
 import { forgetCluster } from "./forget-cluster.ts";
 import { updateKeyring } from "./guest-database.ts";
 import { openStore } from "./open-store.ts";
@@ -15,7 +15,8 @@ let cluster: string;
 beforeEach(() => void ({ cluster } = newCluster()));
 afterEach(async () => {
   vi.restoreAllMocks();
-  await forgetCluster(cluster);
+  couriers.delete(cluster);
+  await forgetCluster(cluster, { discardUnsent: true });
 });
 
 const secret = new Uint8Array(32);
@@ -141,13 +142,18 @@ test("a page whose user signs out while it is away is signed out when it is rest
   await expect.poll(() => away.status).toMatchObject({ state: "closed", signedOut: true });
 });
 
-test("forgetCluster reports a link's unsent write as lost", async () => {
+test("forgetCluster keeps a link's unsent write and its open store, unless the user confirms", async () => {
   const grant = grantOf("a");
-  const person = (await open(grant)).status.person!;
+  const store = await open(grant);
+  const person = store.status.person!;
   const disk = linkDisk(new DeviceDatabase(cluster, person), "terms", () => false);
   await disk.write([["outbox/notes/a", { write: {}, isStored: false }]], false).finally(() => disk.close());
-  takeCouriers(cluster);
-  expect(await forgetCluster(cluster)).toMatchObject({ handedOver: false });
+  couriers.delete(cluster);
+  await expect(forgetCluster(cluster)).rejects.toMatchObject({ name: "UnsentWritesError", unsent: 1, replicas: 0 });
+  expect(await forgetCluster(cluster, { confirm: () => false })).toMatchObject({ declined: true });
+  expect(store.status.signedOut).toBeUndefined();
+  expect(await forgetCluster(cluster, { confirm: ({ unsent }) => unsent === 1 })).toMatchObject({ handedOver: false });
+  expect(await databases()).toEqual([]);
 });
 
 /** An application whose session is in a cookie that only its server can end. */

@@ -16,6 +16,7 @@ import { lightParts } from "./light-parts.ts";
 import { claimNamespace, recordLogin, unusableDisk, whileOwner } from "./own-namespace.ts";
 import type { DeviceDisk } from "../../host/driver/device-disk.ts";
 import { type SeededOptions, withKnownLogin } from "./page-login.ts";
+import { persistence } from "./persistence.ts";
 import type { LoginListener } from "../store/access/page-logins.ts";
 import { type MakeOpening, type Opening, PageStore } from "./page-store.ts";
 import { random } from "../store/access/secret.ts";
@@ -130,7 +131,8 @@ function openGuest(
       channel.close();
       logins.close();
     };
-    return { parts: { ...parts, onClosed }, found };
+    // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
+    return { parts: { ...parts, onClosed, persistent: persistence(options.persist !== false) }, found };
   };
   // A login gets a grant under the new secret by itself.
   const { login, grant } = guest.credentials;

@@ -20,10 +20,13 @@ import { ABSENCE_MS_MAX, GuardedClock } from "../../host/driver/guarded-clock.ts
 import { Journal } from "../../host/driver/journal.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
 import type { StoreParts } from "../store/parts.ts";
-import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
+import { inviteOf, transportOf } from "./page-parts.ts";
+import { persistence } from "./persistence.ts";
 import { type CloseBecause, type Opening, PageStore } from "./page-store.ts";
 import { reopeners } from "./reopeners.ts";
 import { random } from "../store/access/secret.ts";
+
+export { isMember } from "../../host/browser/identity.ts";
 
 const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
 
@@ -81,6 +84,7 @@ export async function memberOpening(
       invite: inviteOf(options),
       ...cacheLimits(),
       storage: new Journal(database, pageClock),
+      persistent: persistence(options.persist !== false),
       device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
       transport: transportOf(identity.node, options, secret, identity.nodeKey),
       // A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps.
@@ -100,7 +104,6 @@ export async function memberOpening(
       },
       onClosed: () => identity.release(),
     };
-    if (options.persist !== false) void askToPersist();
     // If another tab took this page's node while the page was away, the new node joins the existing cluster.
     const mayCreate = options.found === true && (before === undefined || before === identity.node);
     return { parts, found: mayCreate ? parameters : undefined, displaced: spare ? undefined : identity.stolen };

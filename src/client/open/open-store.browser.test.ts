@@ -4,7 +4,7 @@
 
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { claimFounding } from "../../host/browser/identity.ts";
-import { forgetCluster } from "../../host/browser/slots.ts";
+import { deleteSlots } from "../../host/browser/slots.ts";
 import type { OpenStoreOptions } from "../../api.ts";
 import { inviteLink, parseInvite } from "./invite.ts";
 import { newCluster, openStore } from "./open-store.ts";
@@ -65,7 +65,7 @@ async function expectNothingLeft(): Promise<void> {
   expect((await locks()).filter((name) => !name.startsWith("tabring-room/"))).toEqual([]);
   await expect.poll(locks, { timeout: 60_000 }).toEqual([]);
   // An open connection would block the deletion of its database.
-  expect((await forgetCluster(options.cluster)).held).toEqual([]);
+  expect((await deleteSlots(options.cluster)).held).toEqual([]);
 }
 
 describe("a step that fails while a store opens leaves nothing open", () => {

@@ -30,7 +30,8 @@ import { WATCHED_LOGIN, loginListeners } from "../store/access/page-logins.ts";
 import { addCourier } from "./couriers.ts";
 import { lightParts } from "./light-parts.ts";
 import { claimNamespace, fingerprintInPage, recordedNamespace, unusableDisk, whileOwner } from "./own-namespace.ts";
-import { askToPersist, inviteOf, transportOf } from "./page-parts.ts";
+import { inviteOf, transportOf } from "./page-parts.ts";
+import { persistence } from "./persistence.ts";
 import { newCluster, parseSecret, random } from "../store/access/secret.ts";
 import { SharedStores } from "./shared-stores.ts";
 import { untilAborted } from "../../host/driver/until-aborted.ts";
@@ -41,7 +42,7 @@ import type { TabringStore } from "../../store.ts";
 export { newCluster, parseSecret };
 
 const guestCode = onDemand("guests", () => import("./open-guest.ts"));
-const memberCode = onDemand("members", () => import("./open-member.ts"));
+export const memberCode = onDemand("members", () => import("./open-member.ts"));
 
 const stores = new SharedStores<TabringStore>();
 
@@ -119,8 +120,6 @@ async function openGuest(given: GuestStoreOptions | LoginStoreOptions): Promise<
     if (typeof options.grant === "function" && !(WATCHED_LOGIN in options.grant))
       for (const listener of loginListeners) listener(options.cluster, identified);
     const { name, open } = await identified;
-    // Even without a cache, eviction would cost the guest of a shared link its key, which is its identity.
-    if (options.persist !== false) void askToPersist();
     return stores.open(name, () => open().then(announce), shared, signal);
   });
 }
@@ -211,14 +210,16 @@ async function openOwn(
   });
   const place = light ? await claiming.catch(unusableDisk) : await claiming;
   const disk = () => (typeof place === "string" ? new DeviceDatabase(place) : place);
-  if (light && cache && options.persist !== false) void askToPersist();
   if (cache && typeof place === "string")
     addCourier(place, "secret", {
       open: () => PageStore.open(() => lightOpening(options, secret, { device: disk() }), undefined),
     });
   const make: MakeOpening = async (closeBecause, before) =>
     light || typeof place !== "string"
-      ? lightOpening(options, secret, { [cache ? "device" : "unusedDevice"]: disk() })
+      ? lightOpening(options, secret, {
+          [cache ? "device" : "unusedDevice"]: disk(),
+          persistent: persistence(cache && options.persist !== false),
+        })
       : (await memberCode()).memberOpening(options, place, secret, parameters, closeBecause, before);
   const isStored = typeof place === "string" && (cache || !light);
   return PageStore.open(
@@ -231,7 +232,7 @@ async function openOwn(
 async function lightOpening(
   options: OpenStoreOptions,
   secret: Uint8Array,
-  disks: Pick<StoreParts, "device" | "unusedDevice">,
+  disks: Pick<StoreParts, "device" | "unusedDevice" | "persistent">,
 ) {
   const node = lightId(toHex(random(16)));
   const shared = await lightParts(options);

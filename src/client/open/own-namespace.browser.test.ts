@@ -34,7 +34,7 @@ test.each([
   expect(await visit(other!, "other")).toEqual([]);
   expect([await visit(own!, "own"), await visit(other!, "other")]).toEqual([["own"], ["other"]]);
   expect((await knownClusters()).filter((id) => id.includes(cluster))).toEqual([cluster]);
-  await forgetCluster(cluster);
+  await forgetCluster(cluster, { discardUnsent: true });
   expect((await indexedDB.databases()).filter(({ name }) => name!.includes(cluster))).toEqual([]);
 });
 

@@ -22,11 +22,3 @@ export function transportOf(
   const links = { seeds: [...seeds], iceServers, announcesCuts: cutKeeperOf(options) !== undefined };
   return new LateTransport({ self, cluster, secret, nodeKey, ...links, random, clock: pageClock });
 }
-
-export async function askToPersist(): Promise<void> {
-  try {
-    await navigator.storage.persist();
-  } catch {
-    // This browser or frame does not allow persistent storage. The store works without it.
-  }
-}

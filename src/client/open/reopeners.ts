@@ -7,9 +7,3 @@ export type Reopener = () => Promise<Store | undefined>;
 
 /** One reopener per cluster, with the options of this page's last member. The secret is kept only in memory. */
 export const reopeners = new Map<string, Reopener>();
-
-export function takeReopener(cluster: string): Reopener | undefined {
-  const reopener = reopeners.get(cluster);
-  reopeners.delete(cluster);
-  return reopener;
-}

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { OpenStoreOptions } from "../../api.ts";
-import { forgetCluster } from "../../host/browser/slots.ts";
+import { forgetCluster } from "../open/forget-cluster.ts";
 import { WrongSecretError } from "../../base/errors.ts";
 import { openOptions } from "./open-options.ts";
 import { newCluster, openStore, parseSecret } from "../open/open-store.ts";

@@ -159,6 +159,8 @@ export interface StoreParts extends Configured {
   readonly inTurnOfTabs?: <Result>(name: string, work: () => Promise<Result>, waitMs?: Millis) => Promise<Result>;
   /** Only a server has one. */
   readonly tableArchive?: ArchivePort;
+  /** Returns `status.persistent`, and calls `onChange` when that changes. */
+  readonly persistent?: (onChange: () => void) => boolean | undefined;
   /** A server passes `removeLeftovers`, so that pages need not load that code. */
   readonly onLeftovers?: (store: Store, host: StoreHost, keys: readonly Key[]) => void;
   /** A server passes `reviewQuota`, for the same reason. */

@@ -31,7 +31,8 @@ const WHILE_LOST_MS = 500;
 type Work<Result> = (database: IDBPDatabase) => Promise<Result>;
 
 const messageOf = (error: Error): string => (error instanceof LostDatabaseError ? error.message : String(error));
-const nameOf = (cluster: string, person?: string): string => `tabring/${cluster}/device${person ? `/${person}` : ""}`;
+export const deviceName = (cluster: string, person?: string): string =>
+  `tabring/${cluster}/device${person ? `/${person}` : ""}`;
 
 export class DeviceDatabase implements DeviceDisk {
   readonly #name: string;
@@ -50,7 +51,7 @@ export class DeviceDatabase implements DeviceDisk {
   #cancelCheck: (() => void) | undefined;
 
   constructor(cluster: string, person?: string) {
-    this.#name = nameOf(cluster, person);
+    this.#name = deviceName(cluster, person);
   }
 
   open(listener: DeviceListener): void {
@@ -219,6 +220,6 @@ export class DeviceDatabase implements DeviceDisk {
 
 /** Deletes the cache and the outbox. */
 export async function forgetDevice(cluster: string, person?: string): Promise<void> {
-  await deleteDatabase(nameOf(cluster, person));
-  await forgetBlobs(nameOf(cluster, person));
+  await deleteDatabase(deviceName(cluster, person));
+  await forgetBlobs(deviceName(cluster, person));
 }

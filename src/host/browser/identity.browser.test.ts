@@ -15,7 +15,7 @@ import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
 import { usable } from "./page-checks.ts";
 import { claimSlot } from "./slot-takeover.ts";
-import { forgetCluster, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
+import { deleteSlots, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
 
 /** A fake sessionStorage for one tab, independent of the tab that runs the tests. */
 function tabMemory(copyOf: Record<string, string> = {}) {
@@ -42,7 +42,7 @@ async function claim(cluster: string, session = tabMemory(), reloaded = false): 
 
 afterEach(async () => {
   for (const identity of claims.splice(0)) await identity.release();
-  for (const cluster of clusters.splice(0)) expect((await forgetCluster(cluster)).held).toEqual([]);
+  for (const cluster of clusters.splice(0)) expect((await deleteSlots(cluster)).held).toEqual([]);
 });
 
 /** The view of a node that has met its cluster. */
@@ -305,15 +305,15 @@ describe("claimFounding", () => {
   });
 });
 
-test("knownClusters lists those with a database; forgetCluster keeps slots in use and other clusters", async () => {
+test("knownClusters lists those with a database; deleteSlots keeps slots in use and other clusters", async () => {
   const [kept, forgotten] = [freshCluster(), freshCluster()];
   await (await claim(kept)).release();
   const inUse = await claim(forgotten);
   await (await claim(forgotten)).release();
   expect(await knownClusters()).toEqual(expect.arrayContaining([kept, forgotten]));
-  expect(await forgetCluster(forgotten)).toEqual({ deleted: [1], held: [0] });
+  expect(await deleteSlots(forgotten)).toEqual({ deleted: [1], held: [0] });
   await inUse.release();
-  expect(await forgetCluster(forgotten)).toEqual({ deleted: [0], held: [] });
+  expect(await deleteSlots(forgotten)).toEqual({ deleted: [0], held: [] });
   const known = await knownClusters();
   expect(known).toContain(kept);
   expect(known).not.toContain(forgotten);

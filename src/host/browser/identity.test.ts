@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import "fake-indexeddb/auto";
 import { claimIdentity } from "./identity.ts";
 import { InsecureContextError, InvalidClusterError } from "./page-checks.ts";
-import { forgetCluster, knownClusters } from "./slots.ts";
+import { deleteSlots, knownClusters } from "./slots.ts";
 
 const locks = { request: () => Promise.reject(new Error("not asked")) } as unknown as LockManager;
 
@@ -38,7 +38,7 @@ describe("the error gives the cause and the remedy when a page cannot run a node
     vi.stubGlobal("indexedDB", undefined);
     await expect(claimIdentity({ cluster: "shop", locks })).rejects.toThrow(/no IndexedDB/);
     await expect(knownClusters({ locks })).rejects.toBeInstanceOf(InsecureContextError);
-    await expect(forgetCluster("shop", { locks })).rejects.toBeInstanceOf(InsecureContextError);
+    await expect(deleteSlots("shop", { locks })).rejects.toBeInstanceOf(InsecureContextError);
   });
 });
 

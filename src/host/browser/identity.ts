@@ -167,7 +167,8 @@ export async function claimFounding(
   return release;
 }
 
-async function isMember(databaseName: string): Promise<boolean> {
+/** Whether the node has met its cluster. */
+export async function isMember(databaseName: string): Promise<boolean> {
   try {
     return (await storedView(databaseName)) !== undefined;
   } catch (error) {

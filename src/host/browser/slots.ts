@@ -6,7 +6,7 @@
 import { deleteDB } from "idb";
 import { toHex } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
-import { ANY, TEXT, parseArgument, parseOptions } from "../driver/arguments.ts";
+import { ANY, parseOptions } from "../driver/arguments.ts";
 import { databaseNames } from "./database-calls.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
@@ -18,7 +18,7 @@ import { heldHere } from "./held-locks.ts";
 export const SLOTS_MAX = 256;
 export const PREFIX = "tabring/";
 
-const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
+export const HOST_OPTIONS = { locks: ANY, subtle: ANY, session: ANY, reloaded: ANY };
 
 export function slotDatabaseName(cluster: string, slot: number): string {
   return `${PREFIX}${cluster}/${slot}`;
@@ -106,19 +106,26 @@ export async function knownClusters(options: IdentityHost = {}): Promise<string[
   return [...new Set([...(await clusterSlots()).keys()].map(clusterOf))].sort();
 }
 
-/** Validates the arguments of `forgetCluster`, and throws if they are invalid. */
-export function checkForgetting(cluster: string, options: IdentityHost): void {
-  parseArgument("The cluster to forget", cluster, TEXT, "Nothing was deleted.");
-  // Deletion is irreversible, so an unknown option such as `dryRun` must not be silently ignored.
-  parseOptions("forgetCluster", options, HOST_OPTIONS, "Nothing was deleted.", "refused");
+/** The slots of a namespace that have a database, and that no tab is using. */
+export async function freeSlots(cluster: string, options: IdentityHost): Promise<number[]> {
+  const free = [];
+  for (const slot of (await clusterSlots()).get(cluster) ?? []) {
+    const release = await takeLock(usable(options), slotDatabaseName(cluster, slot), 0);
+    await release?.();
+    if (release !== undefined) free.push(slot);
+  }
+  return free;
 }
 
-/** Deletes the slots of a namespace that no tab is using. The public `forgetCluster` lets their nodes leave first. */
-export async function forgetCluster(
+/**
+ * Deletes the slots of a namespace that no tab is using, whatever they contain. With `only`, the others count as held.
+ * The cache and the outbox go with the last slot.
+ */
+export async function deleteSlots(
   cluster: string,
   options: IdentityHost = {},
+  only?: readonly number[],
 ): Promise<{ readonly deleted: readonly number[]; readonly held: readonly number[] }> {
-  checkForgetting(cluster, options);
   // A page served over plain HTTP has no slots, but a light client may have left its cache there.
   if (globalThis.isSecureContext === false) return forgetDevice(cluster).then(() => ({ deleted: [], held: [] }));
   const host = usable(options);
@@ -126,7 +133,7 @@ export async function forgetCluster(
   const held: number[] = [];
   for (const slot of (await clusterSlots()).get(cluster) ?? []) {
     const name = slotDatabaseName(cluster, slot);
-    const release = await takeLock(host, name, 0);
+    const release = only?.includes(slot) === false ? undefined : await takeLock(host, name, 0);
     if (release === undefined) {
       held.push(slot);
       continue;

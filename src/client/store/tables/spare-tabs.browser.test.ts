@@ -1,7 +1,7 @@
 /** Spare voters with the browser's real locks and databases. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { forgetCluster } from "../../../host/browser/slots.ts";
+import { deleteSlots } from "../../../host/browser/slots.ts";
 import { newCluster, openStore } from "../../open/open-store.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -28,5 +28,5 @@ test("after three stores close together, one reads their table and releases the 
   await expect.poll(held, { timeout: PATIENT.timeoutMs }).toHaveLength(1);
   expect(alone.status).toMatchObject({ members: 3, tables: { needed: 1, available: true, oneZone: true } });
   await alone.close();
-  expect(await forgetCluster(cluster)).toEqual({ deleted: [0, 1, 2], held: [] });
+  expect(await deleteSlots(cluster)).toEqual({ deleted: [0, 1, 2], held: [] });
 });
