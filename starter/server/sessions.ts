@@ -29,7 +29,8 @@ export async function userOf(store: Store, { headers: { cookie } }: Request): Pr
   if (stamp === undefined && !reached) throw new Error("Too few servers are reachable to check a session.");
   const [user = ""] = account.split(".");
   if (stamp !== undefined && (await hasStamp(store, nameOf(user), stamp))) return user;
-  throw new Refusal(401, "Your session has ended. Reload the page and sign in again.");
+  // The status 410 tells the page that the password was changed, or the account deleted.
+  throw new Refusal(stamp === undefined ? 401 : 410, "Your session has ended. Reload the page and sign in again.");
 }
 
 async function hasStamp(store: Store, name: string, stamp: string): Promise<boolean> {

@@ -101,8 +101,8 @@ function DeleteAccount({ user, onEnded }: Props) {
         ))}
       </ul>
       <small>
-        Remaining groups keep your amounts, without titles or your name. Unsent changes are lost. Sign out on your other
-        devices first, to erase their copies.
+        Remaining groups keep your amounts, without titles or your name. Unsent changes are lost. Your other devices
+        erase their copies when they next connect.
       </small>
       <div className="row">
         <button className="danger" disabled={isBusy} onClick={() => run(() => remove(preview.password))}>

@@ -1,5 +1,6 @@
 import type { SubmitEvent } from "react";
 import { fieldsOf, useAction } from "./action.tsx";
+import { LeftData } from "./LeftData.tsx";
 import { post } from "./session.ts";
 
 export function SignIn({ notice, onSignedIn }: { notice: string | undefined; onSignedIn: () => void }) {
@@ -31,6 +32,7 @@ export function SignIn({ notice, onSignedIn }: { notice: string | undefined; onS
           </button>
         </div>
       </form>
+      <LeftData />
     </main>
   );
 }

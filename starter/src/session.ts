@@ -2,7 +2,9 @@
 
 import type { Grant } from "tabring";
 import { cookieOf } from "../shared/data.ts";
+import { noteData, removeData } from "./LeftData.tsx";
 
+const NO_ACCOUNT = "account=; Path=/; Max-Age=0";
 const TIMEOUT_MS = 10_000;
 /** A page that starts waits this long for a grant, and then goes on with the last one. */
 const GRANT_TIMEOUT_MS = 4_000;
@@ -38,16 +40,30 @@ export async function post<Result>(path: string, body: object, timeoutMs = TIMEO
 /** Tabring calls this when it needs a grant. Null means signed out, and an error means offline. */
 export async function fetchGrant(user: string): Promise<Grant | null> {
   // Another tab may have signed out, or signed in as somebody else.
-  if (readAccount()?.user !== user) return null;
-  return post<Grant>("grant", {}, GRANT_TIMEOUT_MS).catch((error: Error) => {
-    if (error.cause === 401) return null;
+  const account = readAccount();
+  if (account?.user !== user) return null;
+  try {
+    const grant = await post<Grant>("grant", {}, GRANT_TIMEOUT_MS);
+    noteData(user, grant.cluster);
+    return grant;
+  } catch (error) {
+    const status = (error as Error).cause;
+    // The user may have changed the password because this device is lost. Unsent changes make the removal fail, and the
+    // sign-in page then offers it. A session that the server merely lacks removes nothing: after a restore, this device
+    // may have the only copy of recent changes.
+    if (status === 410 && readAccount()?.cookie === account.cookie) {
+      document.cookie = NO_ACCOUNT;
+      removeData().catch(() => undefined);
+    }
+    if (status === 401 || status === 410) return null;
     throw error;
-  });
+  }
 }
 
 /** The session is useless without its cookie, so it ends even if the server cannot be told. */
 export function endSession(): void {
-  const account = readAccount()?.cookie;
-  document.cookie = "account=; Path=/; Max-Age=0";
+  const { user, cookie: account } = readAccount() ?? {};
+  if (user !== undefined) noteData(user, undefined);
+  document.cookie = NO_ACCOUNT;
   post("sign-out", { account }).catch(() => undefined);
 }

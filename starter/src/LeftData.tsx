@@ -1,0 +1,55 @@
+/** Removes the data of users whose sessions have ended without a sign-out on this device, or offers to. */
+
+import { useSyncExternalStore } from "react";
+import { forgetCluster, type ForgetOptions } from "tabring";
+import { nameOf } from "../shared/data.ts";
+import { useAction } from "./action.tsx";
+
+/** An item in localStorage for each user with data in this browser. Its value is the cluster. */
+const PREFIX = "data-of/";
+const listeners = new Set<() => void>();
+const items = () => Object.keys(localStorage).filter((item) => item.startsWith(PREFIX));
+
+export function noteData(user: string, cluster: string | undefined): void {
+  if (cluster === undefined) localStorage.removeItem(PREFIX + user);
+  else localStorage.setItem(PREFIX + user, cluster);
+  for (const listener of listeners) listener();
+}
+
+/** Deletes the data of all users. Rejects, unless the options say otherwise, while there are unsent changes. */
+export async function removeData(options?: ForgetOptions): Promise<void> {
+  for (const item of items()) {
+    const cluster = localStorage.getItem(item);
+    if (cluster !== null && (await forgetCluster(cluster, options)).declined) return;
+    noteData(item.slice(PREFIX.length), undefined);
+  }
+}
+
+function subscribe(listener: () => void) {
+  listeners.add(listener);
+  addEventListener("storage", listener);
+  return () => {
+    listeners.delete(listener);
+    removeEventListener("storage", listener);
+  };
+}
+
+export function LeftData() {
+  const names = useSyncExternalStore(subscribe, () =>
+    items()
+      .map((item) => nameOf(item.slice(PREFIX.length)))
+      .join(", "),
+  );
+  const { run, isBusy, alert } = useAction();
+  const remove = () => removeData({ confirm: () => confirm("Some changes are only on this device. Lose them?") });
+  if (names === "") return null;
+  return (
+    <section className="card" aria-label="Data in this browser">
+      <p>This browser still has the data of {names}. Sign in to send any unsent changes, or remove the data.</p>
+      {alert}
+      <button disabled={isBusy} onClick={() => run(remove)}>
+        Remove the data
+      </button>
+    </section>
+  );
+}
