@@ -1,10 +1,10 @@
 /** The value of `--ice`: STUN addresses, or a JSON file with STUN and TURN servers. */
 
 import { existsSync } from "node:fs";
-import { type ParseError, parse, printParseErrorCode } from "jsonc-parser";
 import type { IceServer, IceServers } from "../src/api.ts";
 import { checkIceServers } from "../src/host/wire/ice-list.ts";
 import { decodeText, readUserFile } from "../src/server/user-files.ts";
+import { parseJson } from "./json-text.ts";
 
 export const ICE_FLAG_ADVICE =
   "Use --ice stun:HOST,stun:HOST. TURN needs a password, so pass a JSON file with up to 16 servers, such as " +
@@ -31,33 +31,13 @@ export function iceServersOfFlag(value: string): IceServers {
 
 function readIceFile(path: string): IceServer[] {
   try {
-    const list = checkIceServers(unwrapped(parseJson(decodeText(readUserFile(path), "strict"))));
+    const list = checkIceServers(unwrapped(parseJson(decodeText(readUserFile(path), "strict"), "lenient")));
     if (typeof list === "string") throw new Error(list);
     return list;
   } catch (error) {
     const { message } = error as Error;
     throw new Error(`The --ice file is invalid. In ${JSON.stringify(path)}: ${message}`, { cause: error });
   }
-}
-
-/**
- * Allows comments and trailing commas. `JSON.parse` is avoided: its errors have no line number and may quote passwords.
- */
-function parseJson(text: string): unknown {
-  if (text.trim() === "") throw new Error("the file is empty");
-  const errors: ParseError[] = [];
-  const value: unknown = parse(text, errors, { allowTrailingComma: true });
-  const [first] = errors;
-  if (first === undefined) return value;
-  const lines = text.slice(0, first.offset).split(/\r\n?|\n/);
-  const what =
-    first.offset >= text.trimEnd().length
-      ? "unexpected end of file"
-      : printParseErrorCode(first.error)
-          .replace(/\B[A-Z]/g, " $&")
-          .toLowerCase()
-          .replace("invalid symbol", "names and strings need straight double quotes");
-  throw new Error(`the JSON is invalid at line ${lines.length}, column ${lines.at(-1)!.length + 1} (${what})`);
 }
 
 /** Accepts a whole `RTCConfiguration` or a single server, as TURN providers and tutorials often supply them. */

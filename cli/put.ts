@@ -13,6 +13,7 @@ import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command, Flags } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { conflict, hasSoleServer, notFound, read, readKey } from "./get.ts";
+import { parseJson } from "./json-text.ts";
 import { shownName } from "./printable.ts";
 import { noteTable } from "./tables.ts";
 import { cipherOf, isJson, versionsOf } from "./values.ts";
@@ -20,6 +21,9 @@ import { cipherOf, isJson, versionsOf } from "./values.ts";
 /** A value has at most 1 MiB, but its text may arrive as UTF-16. */
 const INPUT_BYTES_MAX = 2 * 1_048_576 + 2;
 const EXPIRES_MS_MAX = 36_500 * 86_400_000;
+
+/** Begins with a bracket, a quote or a comment, or with a line that is a value. Anything else is taken for prose. */
+const MEANT_AS_JSON = /^\s*([[{"]|\/[/*]|(-?[\d.]+|true|false|null)[ \t,]*[\r\n])/;
 
 const REPLACING: Flags = {
   force: ["", "replace all siblings of a conflict"],
@@ -122,12 +126,19 @@ async function valueOf(call: Call): Promise<Uint8Array> {
   const [, given = "-"] = operands;
   const bytes = given === "-" ? await readInput(call) : Buffer.from(given);
   if ("raw" in flags) return bytes;
-  const text = given === "-" ? decodeInput(bytes) : given;
+  const text = given === "-" ? decodeInput(bytes) : given.replace(/^\uFEFF/, "");
   // `echo` and editors end their text with a line break that is not part of it.
   if ("text" in flags) return Buffer.from(JSON.stringify(given === "-" ? text.replace(/\r?\n$/, "") : text));
-  if (isJson(text)) return Buffer.from(text.trim());
+  // JSON has no raw line breaks in its strings, so this changes only the layout.
+  if (isJson(text)) return Buffer.from(text.trim().replace(/\r\n?/g, "\n"));
+  if (MEANT_AS_JSON.test(text))
+    try {
+      parseJson(text, "strict");
+    } catch (error) {
+      throw usageFailure(`The value cannot be stored: ${messageOf(error)}`, "Correct it, and run the command again");
+    }
   throw usageFailure(
-    `The value is ${bytes.length === 0 ? "empty" : "not JSON"}, so applications could not read it`,
+    `The value is ${text.trim() === "" ? "empty" : "not JSON"}, so applications could not read it`,
     "Use --text to store it as a string, or --raw to store its bytes",
   );
 }

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "./testing/command-run.ts";
-import { serveTrace } from "./trace.ts";
+import { serveTrace, traceIn } from "./trace.ts";
 
 const folder = await mkdtemp(join(tmpdir(), "tabring-trace-"));
 await writeFile(join(folder, "index.html"), "the viewer");
@@ -32,4 +32,10 @@ test("the viewer and the trace are served on loopback, and not under another hos
   const [response] = (await once(get(trace, { headers: { host: "other.test" } }), "response")) as [IncomingMessage];
   expect((await fetch(trace, { headers: { origin: "http://other.test" } })).status).toBe(403);
   expect(response.resume().statusCode).toBe(403);
+});
+
+test.each(["utf8", "utf16le"] as const)("a trace in %s with a byte order mark and CRLF is read", async (encoding) => {
+  const file = join(folder, `${encoding}.jsonl`);
+  await writeFile(file, '\uFEFF{"what":"tabring-trace"}\r\n{}\r\n', encoding);
+  expect(Buffer.from(traceIn(file)).toString()).toBe('{"what":"tabring-trace"}\n{}\n');
 });

@@ -1,7 +1,7 @@
 /** `tabring trace`: serves a test's trace and the page that shows it, until it is interrupted. */
 
 import { once } from "node:events";
-import { readUserFile } from "../src/server/user-files.ts";
+import { decodeText, readUserFile } from "../src/server/user-files.ts";
 import { usageFailure } from "./arguments.ts";
 import { builtFolder } from "./built-folder.ts";
 import type { Command } from "./command.ts";
@@ -38,11 +38,11 @@ of a test that uses tabring/playwright.
 };
 
 /** Checks only the beginning. The page checks the rest. */
-function traceIn(file: string): Uint8Array {
+export function traceIn(file: string): Uint8Array {
   const advice = `Pass the tabring-trace.jsonl of a failed test, not Playwright's own trace.zip`;
   let bytes: Uint8Array;
   try {
-    bytes = readUserFile(file);
+    bytes = Buffer.from(decodeText(readUserFile(file), "lenient").replace(/\r\n?/g, "\n").trimStart());
   } catch (error) {
     throw usageFailure(`${JSON.stringify(file)} cannot be opened: ${(error as Error).message}`, advice);
   }

@@ -1,10 +1,12 @@
 /** Keeps the plans of a solution's latest failures in a hidden file beside it. A check also works without the file. */
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { planSchema } from "../../app/lab/exercises/nodes/plan.ts";
+import { decodeText, readUserFile } from "../../src/server/user-files.ts";
+import { parseJson } from "../json-text.ts";
 import type { Terminal } from "../terminal.ts";
 
 const FAILURES_MAX = 20;
@@ -23,7 +25,8 @@ export class SavedFailures {
     this.#terminal = terminal;
     if (!existsSync(this.#path)) return;
     try {
-      this.all = v.parse(v.array(failureSchema), JSON.parse(readFileSync(this.#path, "utf8"))).slice(0, FAILURES_MAX);
+      const saved = parseJson(decodeText(readUserFile(this.#path), "strict"), "lenient");
+      this.all = v.parse(v.array(failureSchema), saved).slice(0, FAILURES_MAX);
     } catch {
       terminal.note(`${this.#path} cannot be read, so earlier failures are not replayed. You can delete it.`);
     }
