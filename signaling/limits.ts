@@ -10,7 +10,7 @@ export interface SignalingLimits extends RoomLimits {
   /** How long the peer has to complete the WebSocket closing handshake. */
   readonly closeWithinMs: number;
   readonly joinWithinMs: number;
-  /** How often sockets are checked. Only one that has been quiet for almost twice as long is pinged. */
+  /** The time between the pings of a silent socket. The first one follows 1.7 times as much silence. */
   readonly pingMs: number;
   /** After this many unanswered pings the socket is closed. */
   readonly pingsUnansweredMax: number;

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import type { NodeId } from "../src/core/dynamo/protocol/identifiers.ts";
 import { encodeRelay, type ServerMessage } from "../src/host/wire/signaling.ts";
@@ -217,6 +217,19 @@ describe("bad input", () => {
     dead.on("error", () => {});
     expect(await witness.next()).toEqual({ type: "present", node: ada });
     expect(await witness.next()).toEqual({ type: "absent", node: ada });
+  });
+
+  test("a socket whose page sends nothing is pinged before a load balancer's 30 seconds are over", async () => {
+    vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const server = await start();
+    vi.advanceTimersByTime(4_000);
+    const idle = await Client.joined(server, ada);
+    const pings = vi.fn();
+    idle.socket.on("ping", pings);
+    vi.advanceTimersByTime(28_000);
+    await idle.standing();
+    expect(pings).toHaveBeenCalledOnce();
   });
 
   test("a socket whose messages arrive is kept, even if its pongs do not", async () => {

@@ -62,6 +62,7 @@ interface Connection {
   readonly relayed: TokenBucket;
   strikes: number;
   pingsUnanswered: number;
+  pingedAt: number;
   /** When the last message or pong arrived. */
   heardAt: number;
   /** The join that is waiting for a decision. */
@@ -146,7 +147,7 @@ class Signaling {
     this.#relay = options.relay;
     this.#onFull = options.onFull;
     this.#admission = new Admission(this.#rooms, options);
-    this.#pingTimer = setInterval(() => this.#ping(), options.limits.pingMs);
+    this.#pingTimer = setInterval(() => this.#ping(), options.limits.pingMs / 10);
   }
 
   accept(socket: WebSocket): void {
@@ -159,6 +160,7 @@ class Signaling {
       relayed: new TokenBucket(relayedBytesPerSecond, relayedBytesBurst, now),
       strikes: 0,
       pingsUnanswered: 0,
+      pingedAt: -Infinity,
       heardAt: now,
       request: undefined,
       joinTimer: setTimeout(
@@ -431,14 +433,17 @@ class Signaling {
   }
 
   #ping(): void {
-    // A ping wakes a phone's radio. It still goes out within 45 s, after which a visiting server would hang up.
-    const quietSince = performance.now() - 1.8 * this.#limits.pingMs;
+    const now = performance.now();
     for (const connection of this.#connections.values()) {
-      if (connection.heardAt > quietSince) continue;
+      // A ping wakes a phone's radio, so the first one waits for 25.5 to 27 s. It must not wait for 30 s, after which
+      // some load balancers close the connection, and a hidden page's own timers may be a minute late.
+      if (now - connection.heardAt < 1.7 * this.#limits.pingMs) continue;
+      if (now - connection.pingedAt < this.#limits.pingMs) continue;
       if (connection.pingsUnanswered >= this.#limits.pingsUnansweredMax) connection.socket.terminate();
       // A socket that the server has paused cannot answer.
       else if (connection.pauseTimer === undefined) {
         connection.pingsUnanswered++;
+        connection.pingedAt = now;
         connection.socket.ping();
       }
     }

@@ -252,7 +252,7 @@ test("drained is called after a full buffer was read and has emptied", () => {
 });
 
 test.each([
-  ["within 40 seconds of its last message", false, 18_000],
+  ["within 35 seconds of its last message", false, 33_000],
   ["within seconds when the page wakes", true, 3_500],
 ])("a socket that looks open but carries nothing is replaced %s", (_, wakes, withinMs) => {
   const { client, sockets, latest, told, join, pass } = world();
@@ -265,6 +265,16 @@ test.each([
   pass(withinMs);
   expect(told.at(-1)).toEqual(["down"]);
   expect(sockets.map(({ closed }) => closed)).toEqual([true, false]);
+});
+
+test("an idle socket carries a message well within a load balancer's 30 seconds, again and again", () => {
+  const { latest, join, pass } = world();
+  join();
+  for (let round = 0; round < 4; round++) {
+    const { length } = latest().sent;
+    pass(27_000);
+    expect(latest().sent.length).toBeGreaterThan(length);
+  }
 });
 
 test("a silent link costs the socket only if the socket is silent too", () => {

@@ -5,7 +5,7 @@
  * States: connecting (up to 5 s for each step), joined, waiting to retry (250 ms, doubling up to 10 s, with 50%
  * jitter either way), suspended (no socket until `restart`, to simulate a server outage), closed.
  *
- * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 30 s
+ * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 25 s
  * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if
  * nothing comes back.
  *
@@ -61,7 +61,8 @@ const JOIN_WITHIN_MS = 5_000;
 const JOIN_SLOWLY_WITHIN_MS = 15_000;
 /** A load balancer may pick the frozen server again, so the first attempts get this long beyond the usual time. */
 const OPEN_BALANCED_WITHIN_MS = 2_000;
-const QUIET_MS = 30_000;
+/** Above the beat of an idle link, and below the 30 s after which some load balancers close an idle connection. */
+const QUIET_MS = 25_000;
 const ANSWER_MS = 10_000;
 /** How long the server has to answer after `wake`. */
 const WAKE_MS = 3_000;
