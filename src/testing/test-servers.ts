@@ -17,8 +17,8 @@ const CROWD = { lightPeersMax: 8_000, followedMax: 128_000, viewsPerSecond: 1_00
 /** The options of `startServer` that `testCluster` does not have. */
 const LACKING = `acceptClock address capacity connectionsMax dataBytesMax dataFolder dormantAfterMs dynamodb
   enforceCapacity host http https iceServers invite keep label leave listBytesMax merges metrics newSecret onFailure
-  onNotice ownClusterOnly peerAddress port quorum reactions reapAfterMs removeAfterMs replaces salvage spa staticFolder
-  tableLogOnly tableVotes writesProtocol`.split(/\s+/);
+  onNotice ownClusterOnly peerAddress port quorum reactions reapAfterMs removeAfterMs replaces salvage shareTurn spa
+  staticFolder tableLogOnly tableVotes writesProtocol`.split(/\s+/);
 
 const NO_HISTORY: JobResult = {
   reason: "no-server",

@@ -173,6 +173,7 @@ export class ServerRooms implements Signaling {
         if (!this.#routes.has(to)) this.#handlers?.undeliverable(to, session);
       },
       signal: (from, session, payload) => this.#handlers?.signal(from, session, payload),
+      offered: (iceServers) => this.#handlers?.offered?.(iceServers),
       relay: (from, payload) => this.#handlers?.relay(from, payload),
       drained: () => this.#handlers?.drained(),
       refused: (error) => {

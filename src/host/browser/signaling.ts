@@ -2,7 +2,7 @@
 
 import { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { ServerNews } from "../wire/signaling-news.ts";
+import type { IceServer, ServerNews } from "../wire/signaling-news.ts";
 import type { ServerChoice } from "./server-choice.ts";
 
 /** The server, or this browser's room, refused this node. The node's data is not affected. */
@@ -19,6 +19,8 @@ export interface SignalingHandlers {
   present(node: NodeId): void;
   absent(node: NodeId): void;
   signal(from: NodeId, session: string, payload: string): void;
+  /** The STUN and TURN servers of a server that has no node in this cluster. */
+  offered?(iceServers: readonly IceServer[]): void;
   /** The target of a signal or of a relay envelope is not in the room. */
   undeliverable(to: NodeId, session: string): void;
   relay(from: NodeId, payload: Uint8Array): void;

@@ -192,6 +192,7 @@ export class WebRtcTransport implements Transport {
       signal: (from, session, payload) => {
         if (/^\d{1,16}$/.test(session)) this.#onSignal(from, Number(session), payload, { kind: "server" });
       },
+      offered: (iceServers) => this.#ice.offered(iceServers),
       undeliverable: (to) => this.#onUndeliverable(to),
       relay: (from, payload) => this.#onRelay(from, payload),
       drained: () => {
