@@ -73,7 +73,7 @@ export async function serve(args: readonly string[]): Promise<void> {
   // On a machine with much memory, V8 lets the heap grow to four times the live objects before it collects them. The
   // flag affects the whole process, so `startServer` leaves it to the program.
   setFlagsFromString("--heap-growing-percent=50");
-  const { port, host, data, keep, staticFolder, invite, address, https = false, iceServers = [] } = settings;
+  const { port, host, data, keep, staticFolder, invite, address, https = false, iceServers } = settings;
   const pages = staticFolder ?? (isFolder(DEMO) ? DEMO : undefined);
   const server = await startServer({
     port,
@@ -85,7 +85,8 @@ export async function serve(args: readonly string[]): Promise<void> {
     newSecret: settings.newSecret,
     ownClusterOnly: settings.ownClusterOnly,
     https,
-    iceServers,
+    ...(iceServers && { iceServers }),
+    shareTurn: settings.shareTurn,
     spa: settings.spa === true,
     onNotice: say,
     onFailure: fail,

@@ -43,6 +43,7 @@ export interface Settings {
   /** If `true`, the server generates a self-signed certificate. */
   readonly https: Certificate | true | undefined;
   readonly iceServers: IceServers | undefined;
+  readonly shareTurn: true | undefined;
 }
 
 /** For each flag, the placeholder of its value and its help text. */
@@ -63,6 +64,7 @@ const FLAGS = {
   cert: ["FILE", "HTTPS certificate, in PEM format"],
   key: ["FILE", "private key of the certificate, in PEM format"],
   ice: ["SERVERS", "STUN and TURN servers for all tabs: stun:HOST,stun:HOST or a JSON file with a list"],
+  "share-turn": ["", "also give the TURN passwords of --ice to clusters that pages create, and so to any visitor"],
   ...NODE_FLAGS,
   help: ["", "print this help"],
   version: ["", "print the version"],
@@ -117,6 +119,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     peerAddress: given["peer-address"],
     https: certificateOf(given.cert, given.key) ?? (given.https === undefined ? undefined : true),
     iceServers: given.ice === undefined ? undefined : iceServersOf(given.ice),
+    shareTurn: given["share-turn"] === undefined ? undefined : true,
   };
 }
 

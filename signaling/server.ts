@@ -22,9 +22,12 @@ import {
   decodeRelay,
   encodeRelay,
   formatMessage,
+  PAYLOAD_CHARACTERS_MAX,
   parseClientMessage,
   type SignalingErrorCode,
 } from "../src/host/wire/signaling.ts";
+import { ICE_SESSION } from "../src/host/wire/ice-list.ts";
+import type { IceServer } from "../src/host/wire/signaling-news.ts";
 import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
 import { type FormerSecrets, NO_SUCCESSION, successionProver } from "../src/host/wire/secret-succession.ts";
 import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
@@ -40,6 +43,8 @@ export type ConnectionCounts = Readonly<Record<Place["rank"], number>>;
 export interface RunningSignaling {
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
   attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, former?: FormerSecrets): SeedRoom;
+  /** Sends this list to every socket in a room without a seed, now and later. Anybody can open such a room. */
+  offerIceServers(list: readonly IceServer[]): void;
   countConnections(): ConnectionCounts;
   /** Stops accepting WebSockets and closes all of them immediately. The HTTP server stays open. */
   close(): void;
@@ -106,6 +111,7 @@ export function serveSignaling(http: Server, options: SignalingOptions): Running
   const stopUpgrades = onWebSocketUpgrade(http, onUpgrade);
   return {
     attachSeed: (...given) => signaling.attachSeed(...given),
+    offerIceServers: (list) => signaling.offerIceServers(list),
     countConnections: () => signaling.countConnections(),
     close: () => {
       stopUpgrades();
@@ -141,6 +147,8 @@ class Signaling {
   readonly #provers = new Map<string, ReturnType<typeof successionProver>>();
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
+  /** The ICE servers for the rooms without a seed, as JSON. */
+  #iceOffer = "[]";
 
   constructor(options: SignalingOptions) {
     this.#limits = options.limits;
@@ -214,6 +222,22 @@ class Signaling {
         if (this.#seeds.delete(cluster)) this.#perform(this.#rooms.detachSeed(cluster));
       },
     };
+  }
+
+  offerIceServers(list: readonly IceServer[]): void {
+    const text = JSON.stringify(list);
+    // Escaping the text as a signal's payload can double its size.
+    if (Buffer.byteLength(text) > PAYLOAD_CHARACTERS_MAX / 2) return this.offerIceServers(list.slice(0, -1));
+    if (text === this.#iceOffer) return;
+    this.#iceOffer = text;
+    for (const socket of this.#rooms.places.keys()) this.#sendIceOffer(socket);
+  }
+
+  #sendIceOffer(socket: SocketId): void {
+    const place = this.#rooms.places.get(socket);
+    if (place === undefined || this.#seeds.has(place.cluster)) return;
+    const offer = formatMessage({ type: "signal", from: place.node, session: ICE_SESSION, payload: this.#iceOffer });
+    this.#send(this.#connections.get(socket), offer);
   }
 
   countConnections(): ConnectionCounts {
@@ -364,6 +388,8 @@ class Signaling {
     for (const send of sends) {
       switch (send.kind) {
         case "message":
+          // A tab begins its first WebRTC connections as soon as it has joined.
+          if (send.message.type === "joined" && this.#iceOffer !== "[]") this.#sendIceOffer(send.socket);
           this.#send(this.#connections.get(send.socket), formatMessage(send.message));
           if (send.message.type === "error" && send.message.code === "not-joined") this.#count(send.socket);
           if (send.message.type === "joined") {

@@ -21,6 +21,13 @@ export async function iceServersOf(given: IceServers, safe = NOTHING_STARTED): P
   throw new InvalidArgumentError(`The function \`iceServers\` ${what}. ${safe} It must return ${ICE_SERVERS_WANTED}.`);
 }
 
+/** The STUN addresses of a list. They need no password, and cost their operator almost nothing. */
+export function stunServersIn(list: readonly IceServer[]): IceServer[] {
+  return list
+    .map(({ urls }) => ({ urls: [urls].flat().filter((url) => url.startsWith("stun")) }))
+    .filter(({ urls }) => urls.length > 0);
+}
+
 /** Returns a function that stops the refresh. */
 export function refreshIceServers(
   given: IceServers,

@@ -233,12 +233,18 @@ export interface ServerOptions {
    */
   readonly listBytesMax?: number | undefined;
   /**
-   * Sent to members, light clients and admitted guests. A function is called at startup, then every minute.
+   * Sent to members, light clients and admitted guests. Other clusters, such as those that pages create, get only the
+   * STUN servers. A function is called at startup, then every minute.
    *
    * An address is `stun:HOST[:PORT]` or `turn:HOST[:PORT][?transport=udp|tcp]`, or the same with `stuns` and `turns`.
    * An invalid list is rejected at startup. If the function later returns one, the last valid list stays in use.
    */
   readonly iceServers?: IceServers;
+  /**
+   * Also gives the TURN servers of `iceServers` to other clusters. Anybody who reaches the server can create a cluster,
+   * and so gets their passwords. False by default.
+   */
+  readonly shareTurn?: boolean | undefined;
   /**
    * Receives messages for the operator, such as a check's error, what the server repaired and which peers it refused.
    * By default they go to `console.warn`.
@@ -300,6 +306,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   connectionsMax: POSITIVE,
   listBytesMax: POSITIVE,
   iceServers: iceOption(NOTHING_STARTED),
+  shareTurn: FLAG,
   onNotice: FUNCTION,
   onFailure: FUNCTION,
 };
@@ -363,6 +370,11 @@ export function checkMemberOptions(options: ServerOptions): void {
     graceFault({ reapAfterMs, removeAfterMs }) ??
     forgettingFault(options);
   if (fault !== undefined) throw new InvalidArgumentError(`The options cannot be used: ${fault}. ${NOTHING_STARTED}`);
+  if (options.shareTurn === true && (options.iceServers === undefined || options.ownClusterOnly === true))
+    throw new InvalidArgumentError(
+      "`shareTurn` (--share-turn) has no effect without `iceServers` (--ice), or with `ownClusterOnly` " +
+        `(--own-cluster-only). ${NOTHING_STARTED} Omit it.`,
+    );
   if (options.enforceCapacity === true && options.dynamodb !== true)
     throw new InvalidArgumentError(
       "`enforceCapacity` (--enforce-capacity) applies only to the DynamoDB endpoint. " +

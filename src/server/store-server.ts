@@ -31,7 +31,7 @@ import { answerMonitor } from "./http/routes.ts";
 import { joinThroughBalancer, replaceServer } from "./node/joining.ts";
 import { ServerDirectory } from "./node/server-directory.ts";
 import { NO_REDUNDANCY, ServerWatch } from "./node/server-watch.ts";
-import { iceServersOf, refreshIceServers } from "./ice-refresh.ts";
+import { iceServersOf, refreshIceServers, stunServersIn } from "./ice-refresh.ts";
 import { RequestMeter } from "./metrics/request-meter.ts";
 import { nodeMetrics, processMetrics } from "./metrics/server-metrics.ts";
 import { type Metric, formatMetrics } from "./metrics/text-format.ts";
@@ -194,6 +194,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
   const routes = { health: fullHealth, metrics: meter && metrics, dynamoDb: endpoint?.serve };
   const server = await startSignaling({ port: 8787, ...own, ...routes, certificate, limits: limits.server });
+  // Tabs of other clusters can link while the data is still loading.
+  server.offerIceServers(stunServersIn(firstIceServers));
   if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
@@ -243,8 +245,12 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
         if (directory.onNews(node, news)) void remember();
       },
     });
-    transport.handOut(firstIceServers);
-    const stopRefresh = refreshIceServers(iceServers, (list) => transport.handOut(list), notice);
+    const handOut = (list: typeof firstIceServers): void => {
+      transport.handOut(list);
+      server.offerIceServers(own.shareTurn === true ? list : stunServersIn(list));
+    };
+    handOut(firstIceServers);
+    const stopRefresh = refreshIceServers(iceServers, handOut, notice);
     const checks = nodeChecks(own.checks ?? {}, cluster, notice);
     const store = new TabringStore({
       ...serverParts({ node, capacity, checks, tableArchive, tableBytesMax, listBytesMax, ...limits.node }),

@@ -30,6 +30,8 @@ export class IceConnections {
   readonly #options: IceOptions;
   #list: readonly IceServer[];
   #hasServerList = false;
+  /** Whether the list in use is from a server of this cluster. */
+  #isHandedOut = false;
   /** Error messages by rejected address in the current list. The key `undefined` means WebRTC as a whole. */
   readonly #refused = new Map<string | undefined, string>();
   /** Callbacks that start the connections waiting for a list. */
@@ -48,8 +50,14 @@ export class IceConnections {
   handedOut(list: readonly IceServer[]): void {
     if (this.#options.own !== undefined) return;
     this.#hasServerList = true;
+    this.#isHandedOut ||= list.length > 0;
     if (list.length > 0) this.#use(list);
     for (const start of this.#waiting) start();
+  }
+
+  /** Called with the list of a server that only does signaling for this cluster. Any other list takes precedence. */
+  offered(list: readonly IceServer[]): void {
+    if (this.#options.own === undefined && !this.#isHandedOut) this.#use(list);
   }
 
   /**

@@ -17,8 +17,10 @@ import { toHex } from "../../base/bytes.ts";
 import { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
+import { ICE_SESSION, checkIceServers } from "../wire/ice-list.ts";
 import { ticketMessage } from "../wire/join-ticket.ts";
 import { ANSWER_MS_MAX, LOW_WATER_BYTES } from "../wire/link.ts";
+import { parseJson } from "../wire/room-messages.ts";
 import {
   decodeRelay,
   encodeRelay,
@@ -267,7 +269,7 @@ export class SignalingClient implements Signaling {
       case "absent":
         return this.#handlers?.absent(message.node);
       case "signal":
-        if (message.from === this.#options.self) return;
+        if (message.from === this.#options.self) return this.#onOwnSignal(message);
         return this.#handlers?.signal(message.from, message.session, message.payload);
       case "undeliverable":
         return this.#handlers?.undeliverable(message.to, message.session);
@@ -279,6 +281,12 @@ export class SignalingClient implements Signaling {
       default:
         return unreachable(message);
     }
+  }
+
+  /** Apart from the server's list of STUN servers, these are the echoes of probes. */
+  #onOwnSignal({ session, payload }: { readonly session: string; readonly payload: string }): void {
+    const list = session === ICE_SESSION && checkIceServers(parseJson(payload));
+    if (typeof list === "object") this.#handlers?.offered?.(list);
   }
 
   #send(message: ClientMessage): boolean {
