@@ -9,7 +9,7 @@ export const NODE_FLAGS = {
   "list-limit": ["SIZE", "memory for the open lists of all guests (default: a quarter of Node's heap)"],
   salvage: ["", "if the data is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
   "accept-clock": ["DATE", "confirm that today is this date, such as 2027-09-01, after the clock has jumped"],
-  history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d"],
+  history: ["LIST", "buckets that can be rewound and how far, as in the tabs, such as carts=24h,notes=7d; 0s ends one"],
   "forget-after": ["TIME", "with --keep, forget deleted keys after this time, or never (new clusters: 30d)"],
   "reap-after": ["TIME", "remove tombstones after this time, as with reapAfterMs in the tabs, such as 1h"],
   "remove-after": ["TIME", "remove closed tabs after this time, as with removeAfterMs in the tabs, such as 10m"],

@@ -58,7 +58,7 @@ function welcomeLines(
   if (pages !== undefined && isDemo(pages)) lines.push(`Teach a class: ${linkAt(address, "#/shop?teach", invite)}`);
   lines.push("These links contain the secret and give full access. Do not project them; give others a guest link.");
   lines.push(
-    keep
+    server.store.nodes().some(({ self, capacity }) => self && capacity > 0) || keep === true
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
@@ -79,7 +79,7 @@ export async function serve(args: readonly string[]): Promise<void> {
     port,
     host,
     dataFolder: data,
-    capacity: keep ? 1 : 0,
+    keep,
     ...settings.node,
     invite,
     newSecret: settings.newSecret,

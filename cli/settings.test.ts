@@ -14,7 +14,6 @@ test("without flags the defaults are port 8787, the loopback address and the fol
     host: "127.0.0.1",
     data: ".tabring",
     staticFolder: undefined,
-    keep: false,
     node: {},
   });
 });
@@ -26,7 +25,6 @@ test("flags work in both forms, --port wins over PORT, and HOST is ignored", () 
     host: "0.0.0.0",
     data: "elsewhere",
     staticFolder: here,
-    keep: false,
     node: {},
   });
   expect(settingsFrom(["--keep", "--port", "0"], {})).toMatchObject({ keep: true, port: 0 });

@@ -30,8 +30,8 @@ export interface Settings {
   readonly staticFolder: string | undefined;
   /** Whether `index.html` is served for routes that match no file. */
   readonly spa: true | undefined;
-  /** Whether the server's node holds data. */
-  readonly keep: boolean;
+  /** Whether the server's node holds data. Undefined leaves that to the data folder. */
+  readonly keep: boolean | undefined;
   readonly node: NodeOptions;
   readonly invite: Invite | undefined;
   readonly newSecret: string | true | undefined;
@@ -53,7 +53,11 @@ const FLAGS = {
   data: ["FOLDER", `folder for the cluster's secret and the data (default: ${DEFAULT_DATA_FOLDER})`],
   static: ["FOLDER", "folder of static files to serve"],
   spa: ["", "serve index.html for routes that match no file, for single-page applications"],
-  keep: ["", "keep the data on this server's disk, so that it is available while no tab is open"],
+  keep: [
+    "",
+    "keep the data on this server's disk, so that it is available while no tab is open; the folder remembers it",
+  ],
+  "no-keep": ["", "stop keeping: hand all data over to the next tabs that connect, and delete it from this disk"],
   invite: ["LINK", "serve the cluster of this invite link, for example as a second server; quote the link"],
   "new-secret": ["", "replace the secret and end all links, keeping the data; --new-secret=LABEL acts once per label"],
   "own-cluster-only": ["", "refuse the tabs of all clusters except this server's own"],
@@ -94,6 +98,8 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
       `--static: ${JSON.stringify(given.static)} is not a directory`,
       "Pass the directory of your built pages, or omit the flag",
     );
+  // `npm start` puts its own --keep before the user's flags.
+  const keep = args.findLast((arg) => arg === "--keep" || arg === "--no-keep");
   const invite = given.invite === undefined ? undefined : inviteOf(given.invite);
   if (invite?.grant !== undefined)
     throw new UsageError("--invite is a guest link, but a server is a member", 'Use a link that contains "secret="');
@@ -109,7 +115,7 @@ export function settingsFrom(args: readonly string[], environment: NodeJS.Proces
     data: given.data ?? DEFAULT_DATA_FOLDER,
     staticFolder: given.static,
     spa: given.spa === undefined ? undefined : true,
-    keep: given.keep === "",
+    keep: keep === undefined ? undefined : keep === "--keep",
     node: nodeOptionsOf(given, (fault, advice) => new UsageError(fault, advice)),
     invite,
     newSecret: given["new-secret"] === "" ? true : given["new-secret"],

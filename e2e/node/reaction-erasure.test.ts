@@ -3,6 +3,7 @@
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import type { ServerOptions } from "../../src/server/store-server.ts";
 import { numbers, order, orders, shop } from "../support/reaction-shop.ts";
 import { until } from "../support/server-world.ts";
 
@@ -101,11 +102,41 @@ test("a purge takes the key off a server that was down during the erasure", asyn
   expect(await filesWith("friend@", hosts.folder)).toEqual([]);
 });
 
-test("a server that restarts before a purged delete has succeeded says so, once", async () => {
-  const { notices, servers, start } = await erasedDuringOutage(1);
+test("a purged delete reaches its reaction after restarts, and its key is not readable on the disk", async () => {
+  const { hosts, servers, start, mailServer, settled } = await erasedDuringOutage(1);
   await servers[0]!.store.purge();
   await servers[0]!.close();
   await (await start()).close();
-  await start();
-  expect(notices.filter((text) => text.includes('"mail" had yet to handle 1 purged delete'))).toHaveLength(1);
+  expect(await filesWith("friend@", hosts.folder)).toEqual([]);
+  mailServer.isDown = false;
+  await settled(await start());
+  expect(mailServer.got).toEqual([`${KEY}: tea`, `${KEY}: deleted`]);
+});
+
+/** The reaction has handled the key, which is then deleted and purged in a run with these reactions. */
+async function purgedWith(reactions: ServerOptions["reactions"]) {
+  const world = await shop();
+  const first = await world.start();
+  await order(first, [KEY]);
+  await world.settled(first);
+  await first.close();
+  const second = await world.start("a", {}, { reactions });
+  await orders(second).delete(KEY);
+  await second.store.purge();
+  await second.close();
+  expect(await filesWith("friend@", world.hosts.folder)).toEqual([]);
+  await world.settled(await world.start());
+  return world;
+}
+
+test("a reaction that a start has omitted gets the deletes that were purged meanwhile", async () => {
+  const { keys, notices } = await purgedWith(undefined);
+  expect(keys()).toEqual([KEY, KEY]);
+  expect(notices).toEqual([expect.stringMatching(/"mail" is not running.*"removed"/)]);
+});
+
+test('a server keeps no deleted keys for a reaction that is "removed"', async () => {
+  const { keys, notices } = await purgedWith({ mail: "removed" });
+  expect(keys()).toEqual([KEY]);
+  expect(notices).toEqual([]);
 });

@@ -84,13 +84,14 @@ export interface ServerOptions {
    */
   readonly dataFolder?: string;
   /**
-   * Makes the server a full member that keeps the data on its disk. By default, only tabs keep data.
+   * Makes the server a full member that keeps the data on its disk. The data folder remembers this, and a new folder
+   * leaves the data to the tabs. `false` hands all data over to the next tabs that connect, and then deletes it here.
    *
    * A server that gets this option later first copies the data and compares it with two replicas. It lacks the writes
    * that only dormant tabs have.
    */
   readonly keep?: boolean | undefined;
-  /** The server's weight on the ring. `keep: true` means 1, and `keep: false` means 0. */
+  /** The server's weight on the ring. The data folder remembers it. With `keep: true`, it starts at 1. */
   readonly capacity?: number;
   /**
    * The maximum size of the bucket data that the server holds, with keys and clocks; 10 GiB by default. A full server
@@ -140,7 +141,10 @@ export interface ServerOptions {
   readonly tableLogOnly?: boolean | undefined;
   /** As for `openStore`: the parameters of the cluster that this server creates, or expects if it joins a cluster. */
   readonly quorum?: OpenStoreOptions["quorum"];
-  /** As for `openStore`. `rewind` needs the same value on every member, including the server. */
+  /**
+   * As for `openStore`. `rewind` needs the same value on every member, including the server. The data folder remembers
+   * each bucket's `keepMs`, and only a `keepMs` of 0 deletes a bucket's history.
+   */
   readonly history?: OpenStoreOptions["history"];
   /** As for `openStore`. Tombstones are removed only if every member, including the server, sets this option. */
   readonly reapAfterMs?: number | undefined;
@@ -154,7 +158,7 @@ export interface ServerOptions {
   readonly removeAfterMs?: number | undefined;
   /** How long a tab may be absent before it becomes dormant, unless the tab sets its own value; see `openStore`. */
   readonly dormantAfterMs?: number | undefined;
-  /** As for `openStore`: the server's name in `nodes()`. */
+  /** As for `openStore`: the server's name in `nodes()`. The data folder remembers it. */
   readonly label?: string | undefined;
   /** As for `openStore`: disables the features of later protocol versions. */
   readonly writesProtocol?: number | undefined;
@@ -167,9 +171,10 @@ export interface ServerOptions {
   readonly checks?: Readonly<Record<string, Check>> | undefined;
   /**
    * What the server does after a bucket's keys have changed; see `reaction`. Progress is stored under each name, so a
-   * renamed reaction is a new one. Give every server the same reactions.
+   * renamed reaction is a new one. Give every server the same reactions. The server goes on collecting the changes
+   * for a reaction that is omitted, until it gets "removed" under that name.
    */
-  readonly reactions?: Readonly<Record<string, Reaction>> | undefined;
+  readonly reactions?: Readonly<Record<string, Reaction | "removed">> | undefined;
   /**
    * Serves this cluster instead of creating one, and connects to the servers in `seeds`. Both are saved in the data
    * folder. With `found: true` and no seeds, the server bootstraps the cluster.
@@ -357,7 +362,7 @@ export function serverOptions(
     throw refusal("The folder to serve is the data folder, which holds the secret", "Use two different folders");
   checkMemberOptions(options);
   const { onNotice = (text) => console.warn(`Tabring: ${text}`) } = options;
-  return { ...options, dataFolder, onNotice, ...(options.keep === true && { capacity: options.capacity ?? 1 }) };
+  return { ...options, dataFolder, onNotice };
 }
 
 /** Checks the ranges of the options that a server shares with tabs. @throws InvalidArgumentError */

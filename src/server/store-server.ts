@@ -24,6 +24,7 @@ import { ClusterRooms } from "../../signaling/seed/cluster-rooms.ts";
 import { leaveGitSubfolder } from "./storage/git-subfolder.ts";
 import { exposureWarnings } from "./storage/vite-projects.ts";
 import { originOf } from "./storage/restored-folder.ts";
+import { storedOptions } from "./storage/stored-options.ts";
 import { recordAddress } from "./storage/address-file.ts";
 import { openDataFolder, rememberServers, renewIdentity } from "./storage/data-folder.ts";
 import { type Health, type ServerHealth, healthOf } from "./http/health.ts";
@@ -162,8 +163,9 @@ export function runningServer(): TabringServer {
 
 /** `outerFolder` is the folder that the user has named, in which scripts look for the certificate. */
 async function start(own: ReturnType<typeof serverOptions>, outerFolder: string): Promise<TabringServer> {
-  const { dataFolder, capacity = 0, iceServers = [], onNotice: notice } = own;
-  if (capacity === 0 && Object.keys(own.reactions ?? {}).length > 0)
+  const { dataFolder, iceServers = [], onNotice: notice } = own;
+  const keeps = own.keep === true || (own.capacity ?? 0) > 0;
+  if (!keeps && Object.values(own.reactions ?? {}).some((each) => each !== "removed"))
     throw new InvalidArgumentError(
       "Only a server that keeps the data can run `reactions`. Nothing was started. Pass `keep: true`.",
     );
@@ -202,9 +204,10 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   const closeRest = () => Promise.resolve(endpoint?.close()).then(() => server.close());
   const close = () => (closed ??= closeNode().finally(closeRest));
   try {
-    const { storage, node, nodeKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
+    const { storage, node, nodeKey, privateKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
-    const reactions = await openReactions(storage, own, notice);
+    const { capacity, history, label, save: saveOptions } = await storedOptions(storage, node, own, notice);
+    const reactions = await openReactions(storage, privateKey, own, notice);
     stuckReactions = reactions.stuck;
     const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0, own.writesProtocol);
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
@@ -263,13 +266,13 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       clock,
       random,
       expects: own.quorum,
-      history: own.history,
+      history,
       reapAfterMs: own.reapAfterMs,
       forgetAfterMs: own.forgetAfterMs,
       startsFrom,
       removeAfterMs: own.removeAfterMs,
       dormantAfterMs: own.dormantAfterMs,
-      label: own.label,
+      label,
       writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
@@ -311,6 +314,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     if (capacity > 0) noticeKeeping(store, notice, own.tableVotes);
     noticeForgetting(store, notice);
     noticeTables(store, notice);
+    await saveOptions();
     // A node that already knows its cluster ignores the bootstrap parameters.
     await store.open(servers === undefined ? parametersFrom(own.quorum ?? {}) : undefined);
     directory.open([...(servers ?? []), ...(own.invite?.seeds ?? [])]);

@@ -2,13 +2,15 @@
  * The keys that each reaction has yet to look at on this server. A key's mark is stored in the same transaction as its
  * record, so a crash loses no change, and a start reads only the marks. The rows, in the store "meta":
  *
- *   reaction/of/NAME       "on BUCKET", or "off BUCKET" once the server has run without the reaction
+ *   reaction/of/NAME       "on BUCKET", or "off BUCKET" once the reaction has been removed
  *   reaction/due/NAME/KEY  a mark: "old" if the key was there before the reaction or this server, and otherwise ""
  *   reaction/run           a hash of the node's state as this code last stored it. Every run of a node changes that
  *                          state, so a mismatch shows that another release has run, which may have written no marks
- *   reaction/purged/NAME   how many marks are in memory only, because a purge has taken their keys off the disk
+ *   reaction/gone/NAME/ID  a mark whose key a purge has taken off the disk, with that key encrypted
+ *   reaction/purged/NAME   from release 0.6.0: how many such marks it had in memory only
  *
- * Limits: PURGED_MAX marks in memory for each reaction. Further ones are dropped, with a notice.
+ * A reaction that a start omits stays "on" and gets its marks, because a delete leaves no other trace once it is
+ * forgotten. Limit: one mark of each kind for each key and reaction.
  */
 
 import { composed, spellingsOf } from "../../base/spellings.ts";
@@ -23,14 +25,15 @@ import { pagesOf } from "../storage/database.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
 import type { Definition } from "./reaction.ts";
 import { hashOf } from "./receipts.ts";
+import type { SealedKeys } from "./sealed-keys.ts";
 
 const REGISTERED = "reaction/of/";
 const RUN = "reaction/run";
 const PURGED = "reaction/purged/";
 const PAGE_KEYS = 4_096;
-const PURGED_MAX = 65_536;
 
 const marksOf = (name: string): string => `reaction/due/${name}/`;
+const sealedMarksOf = (name: string): string => `reaction/gone/${name}/`;
 const endOf = (prefix: string): string => `${prefix.slice(0, -1)}0`;
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const row = (key: string, text: string | null): StorageWrite => ({
@@ -49,30 +52,31 @@ export class PendingKeys {
   /** Whether this server has yet to copy the key's partition, so that a record which arrives may be old. */
   isCopying: (key: Key) => boolean = () => true;
   readonly #disk: FileStorage;
-  readonly #reactions: ReadonlyMap<string, Definition>;
+  readonly #sealer: SealedKeys;
+  /** The bucket of each reaction that gets marks, whether it is running or not. */
+  readonly #buckets = new Map<string, string>();
   /** The latest transaction in flight of each mark. */
   readonly #writing = new Map<string, Promise<void>>();
-  /** The marks that a purge has moved into memory, by reaction. */
-  readonly #purged = new Map<string, Set<Key>>();
+  /** The reactions that may have encrypted marks. */
+  readonly #withSealed = new Set<string>();
   /** The pages of marks that purges are looking at. A mark leaves its page when it is written again. */
   readonly #inspected = new Set<Set<string>>();
   readonly #notice: (text: string) => void;
 
-  constructor(disk: FileStorage, reactions: ReadonlyMap<string, Definition>, notice: (text: string) => void) {
-    this.#notice = notice;
-    for (const name of reactions.keys()) this.#purged.set(name, new Set());
+  constructor(disk: FileStorage, sealer: SealedKeys, notice: (text: string) => void) {
     this.#disk = disk;
-    this.#reactions = reactions;
+    this.#sealer = sealer;
+    this.#notice = notice;
   }
 
-  /** The storage that the node must use. */
+  /** The storage that the node must use. Read it after `register`. */
   get storage(): Storage {
     const disk = this.#disk;
-    if (this.#reactions.size === 0) return disk;
+    if (this.#buckets.size === 0) return disk;
     const own: Partial<Storage> = {
       commit: (...given) => this.#commit(...given),
       wipe: () =>
-        this.#moveForgotten().then(
+        this.#sealForgotten().then(
           () => disk.wipe(),
           () => false,
         ),
@@ -85,8 +89,12 @@ export class PendingKeys {
     });
   }
 
-  /** Marks all keys of a reaction that is new, or that the last run lacked. Must end before the node starts. */
-  async register(isSalvaged: boolean): Promise<void> {
+  /** Marks all keys of a reaction that is new, or whose marks may be incomplete. Must end before the node starts. */
+  async register(
+    reactions: ReadonlyMap<string, Definition>,
+    removed: ReadonlySet<string>,
+    isSalvaged: boolean,
+  ): Promise<void> {
     const [node, run] = await this.#disk.read([META_KEY, RUN].map((key) => ({ store: "meta", key })));
     const mayLackMarks = isSalvaged || node === undefined || run === undefined || textOf(run) !== hashOf(node);
     for await (const page of this.#pages(PURGED))
@@ -97,12 +105,23 @@ export class PendingKeys {
     const states = new Map<string, string>();
     for await (const page of this.#pages(REGISTERED))
       for (const [key, value] of page) states.set(key.slice(REGISTERED.length), textOf(value));
+    const registered = new Map<string, Pick<Definition, "bucket" | "since">>(reactions);
     for (const [name, state] of states) {
-      if (state === `on ${this.#reactions.get(name)?.bucket ?? ""}`) continue;
+      if (state.startsWith("on ") && !reactions.has(name) && !removed.has(name)) {
+        registered.set(name, { bucket: state.slice("on ".length) });
+        this.#notice(
+          `The reaction "${name}" is not running, so the server collects its changes for a later start. If it is ` +
+            `gone for good, start once with \`reactions: { "${name}": "removed" }\`.`,
+        );
+      }
+      if (state === `on ${registered.get(name)?.bucket ?? ""}`) continue;
       if (state.startsWith("on ")) await this.#write([row(REGISTERED + name, state.replace("on", "off"))]);
-      for await (const page of this.#pages(marksOf(name))) await this.#write(page.map(([key]) => row(key, null)));
+      for (const prefix of [marksOf(name), sealedMarksOf(name)])
+        for await (const page of this.#pages(prefix)) await this.#write(page.map(([key]) => row(key, null)));
     }
-    for (const [name, { bucket, since }] of this.#reactions) {
+    for (const [name, { bucket, since }] of registered) {
+      this.#buckets.set(name, bucket);
+      await this.#checkSealed(name);
       if (states.get(name) === `on ${bucket}` && !mayLackMarks) continue;
       const isNew = states.get(name)?.replace(/^\w+ /, "") !== bucket;
       const ranElsewhere = !states.has(name) && !(await this.#keysUnder(`${RECEIPTS}${name}/`).next()).done;
@@ -122,10 +141,22 @@ export class PendingKeys {
     }
   }
 
+  async #checkSealed(name: string): Promise<void> {
+    for await (const page of this.#pages(sealedMarksOf(name))) {
+      if (page.length > 0) this.#withSealed.add(name);
+      const lost = page.filter(([, sealed]) => this.#sealer.open(sealed) === undefined);
+      if (lost.length === 0) continue;
+      this.#notice(lossOf(name, lost.length, "when this server lost its identity"));
+      await this.#write(lost.map(([at]) => row(at, null)));
+    }
+  }
+
   async *keysOf(name: string): AsyncGenerator<Key> {
     for await (const page of this.#pages(marksOf(name)))
       for (const [key] of page) yield key.slice(marksOf(name).length) as Key;
-    yield* this.#purged.get(name)!;
+    if (this.#withSealed.has(name))
+      for await (const page of this.#pages(sealedMarksOf(name)))
+        for (const [, sealed] of page) yield this.#sealer.open(sealed)!;
   }
 
   /** Whether the key has not been written since the reaction was added. */
@@ -137,17 +168,16 @@ export class PendingKeys {
   /** Transactions take effect in order, so the removal would also take away a mark that is still being written. */
   async unmark(name: string, key: Key): Promise<void> {
     if (this.#writing.has(marksOf(name) + key)) return;
-    const count = this.#purged.get(name)!.delete(key) ? [this.#purgedRow(name)] : [];
-    await this.#write([row(marksOf(name) + key, null), ...count]);
+    const sealed = this.#withSealed.has(name) ? [row(sealedMarksOf(name) + this.#sealer.idOf(key), null)] : [];
+    await this.#write([row(marksOf(name) + key, null), ...sealed]);
   }
 
   /**
-   * Moves the marks of keys that this disk no longer has into memory, because a mark contains its key. A purge wipes
+   * Encrypts the marks of keys that this disk no longer has, because a mark contains its key. A purge wipes
    * the disk in each of its rounds, and the last wipe follows the removal of the tombstones.
    */
-  async #moveForgotten(): Promise<void> {
-    for (const [name, purged] of this.#purged) {
-      let dropped = 0;
+  async #sealForgotten(): Promise<void> {
+    for (const name of this.#buckets.keys()) {
       for await (const page of this.#pages(marksOf(name))) {
         const marks = new Set(page.flatMap(([at]) => (this.#writing.has(at) ? [] : at)));
         const keys = [...marks].map((at) => at.slice(marksOf(name).length) as Key);
@@ -162,20 +192,17 @@ export class PendingKeys {
         }
         const gone = keys.filter((key, i) => records[i] === undefined && marks.has(marksOf(name) + key));
         if (gone.length === 0) continue;
-        for (const key of gone)
-          if (purged.size < PURGED_MAX) purged.add(key);
-          else dropped++;
-        await this.#write([...gone.map((key) => row(marksOf(name) + key, null)), this.#purgedRow(name)]);
+        this.#withSealed.add(name);
+        await this.#write(
+          gone.flatMap((key): StorageWrite[] => [
+            row(marksOf(name) + key, null),
+            { store: "meta", key: sealedMarksOf(name) + this.#sealer.idOf(key), value: this.#sealer.seal(key) },
+          ]),
+        );
         // A key that the reaction has never handled needs no call any more, and should not wait for its next retry.
         for (const key of gone) this.onMarked(name, key);
       }
-      if (dropped > 0) this.#notice(lossOf(name, dropped, "that did not fit into its memory"));
     }
-  }
-
-  #purgedRow(name: string): StorageWrite {
-    const { size } = this.#purged.get(name)!;
-    return row(PURGED + name, size === 0 ? null : String(size));
   }
 
   #commit(...[writes, durability]: Parameters<Storage["commit"]>): Promise<void> {
@@ -184,7 +211,7 @@ export class PendingKeys {
       if (store !== "records" || value === null) return [];
       const key = keyOfRecord(address);
       const own = composed(key.slice(0, Math.max(0, key.indexOf("/"))));
-      return [...this.#reactions].flatMap(([name, { bucket }]) =>
+      return [...this.#buckets].flatMap(([name, bucket]) =>
         bucket === own ? { name, key, at: marksOf(name) + key } : [],
       );
     });

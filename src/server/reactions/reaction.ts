@@ -76,11 +76,13 @@ const KINDS = {
 };
 
 export const REACTIONS: Kind = kind(
-  `an object that maps up to ${REACTIONS_MAX} names (1 to 40 letters, digits, "-" or "_") to results of \`reaction\``,
+  `an object that maps up to ${REACTIONS_MAX} names (1 to 40 letters, digits, "-" or "_") to results of \`reaction\`, or to "removed"`,
   (given) =>
     isPlain(given) &&
     Object.keys(given).length <= REACTIONS_MAX &&
-    Object.entries(given).every(([name, each]) => /^[\w-]{1,40}$/.test(name) && "~reaction" in Object(each)),
+    Object.entries(given).every(
+      ([name, each]) => /^[\w-]{1,40}$/.test(name) && (each === "removed" || "~reaction" in Object(each)),
+    ),
 );
 
 /**

@@ -14,6 +14,7 @@ import { Consumer } from "./consumer.ts";
 import { PendingKeys } from "./pending-keys.ts";
 import type { Definition } from "./reaction.ts";
 import { RunningCalls } from "./running-calls.ts";
+import { SealedKeys } from "./sealed-keys.ts";
 
 interface ServerReactions {
   /** The storage that the node must use. */
@@ -30,14 +31,19 @@ interface ServerReactions {
 
 export async function openReactions(
   disk: FileStorage,
+  privateKey: string,
   { reactions: given = {}, salvage = false }: Pick<ServerOptions, "reactions" | "salvage">,
   notice: (text: string) => void,
 ): Promise<ServerReactions> {
-  const reactions = new Map(Object.entries(given).map(([name, each]) => [name, each["~reaction"] as Definition]));
-  const pending = new PendingKeys(disk, reactions, notice);
+  const reactions = new Map<string, Definition>();
+  const removed = new Set<string>();
+  for (const [name, each] of Object.entries(given))
+    if (each === "removed") removed.add(name);
+    else reactions.set(name, each["~reaction"] as Definition);
+  const pending = new PendingKeys(disk, new SealedKeys(privateKey), notice);
   const consumers = new Map<string, Consumer>();
   let calls: RunningCalls | undefined;
-  await pending.register(salvage);
+  await pending.register(reactions, removed, salvage);
   pending.onMarked = (name, key) => consumers.get(name)?.onMarked(key);
   const sum = (what: keyof Consumer["counts"]) =>
     [...consumers.values()].reduce((all, each) => all + each.counts[what], 0);
@@ -45,7 +51,6 @@ export async function openReactions(
     storage: pending.storage,
     awaitCalls: async (keys, signal) => calls?.await(keys, signal),
     start(store, transport) {
-      if (reactions.size === 0) return;
       let ring: Ring | undefined;
       const holdersOf = (key: Key): readonly NodeId[] => {
         const view = store[INTERNALS][0].driver().view;
@@ -54,6 +59,7 @@ export async function openReactions(
         return ring.listOf(key).counted;
       };
       pending.isCopying = (key) => !holdersOf(key).includes(store[INTERNALS][0].parts().node);
+      if (reactions.size === 0) return;
       const runs = (node: NodeId, name: string): boolean => {
         const report = parsePeerReport(transport.serverNews.get(node)?.report);
         return report?.reactions?.includes(name) === true && report.fault === undefined;

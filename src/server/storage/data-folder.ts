@@ -57,6 +57,7 @@ export interface DataFolder {
   readonly storage: FileStorage;
   readonly node: NodeId;
   readonly nodeKey: string;
+  readonly privateKey: string;
   readonly cluster: string;
   readonly secret: string;
   readonly formerSecrets: SecretHistory;
@@ -109,6 +110,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     storage,
     node: nodeOf(identity),
     nodeKey: nodeKeyOf(identity),
+    privateKey: identity.privateKey,
     cluster,
     secret,
     formerSecrets: parseHistory(historyRow),

@@ -110,7 +110,7 @@ async function markTablesUntrusted(disk: Readable, key: string): Promise<Storage
   return { store: "meta", key, value: encodeTableRow(untrusted) };
 }
 
-function unlessCorrupt<Value>(decode: () => Value): Value | undefined {
+export function unlessCorrupt<Value>(decode: () => Value): Value | undefined {
   try {
     return decode();
   } catch (error) {

@@ -1,0 +1,100 @@
+import { expect, onTestFinished, test } from "vitest";
+import { world } from "../../../e2e/support/server-world.ts";
+import { ChildServer } from "../testing/child-server.ts";
+import { project } from "../testing/vite-project.ts";
+import type { TabringServer } from "../store-server.ts";
+import { openDataFolder } from "./data-folder.ts";
+
+const DAY = { keepMs: 86_400_000 };
+const own = ({ store }: TabringServer) => store.nodes().find(({ self }) => self)!;
+
+test("a start without `keep` hands nothing to a visiting tab, and the server still has all values", async () => {
+  const { start } = await project();
+  const first = await start("data");
+  await first.store.bucket("notes").putMany(Array.from({ length: 40 }, (_, i) => [`${i}`, i]));
+  await first.close();
+  const second = await start("data", { keep: undefined });
+  expect(own(second).capacity).toBe(1);
+  const tab = await (await world(onTestFinished)).tab(second.invite, {}, 1);
+  await expect.poll(() => tab.status.partitionsHeld, { timeout: 60_000 }).toBe(16);
+  await tab.close();
+  await second.close();
+  expect(await (await start("data")).store.bucket("notes").list()).toHaveLength(40);
+});
+
+test("a weight and a label stay until another is given, and `keep: false` ends the keeping", async () => {
+  const { start } = await project();
+  const seen = [];
+  for (const options of [
+    { capacity: 3, label: "Oslo" },
+    {},
+    { keep: undefined },
+    { keep: false },
+    { keep: undefined },
+  ]) {
+    const server = await start("data", options);
+    seen.push([own(server).capacity, own(server).label]);
+    await server.close();
+  }
+  expect(seen).toEqual([3, 3, 3, 0, 0].map((capacity) => [capacity, "Oslo"]));
+});
+
+test("the command keeps the data without --keep, until it gets --no-keep", async () => {
+  const { at, create } = await project();
+  await create("data");
+  for (const [flags, line] of [
+    [[], "The server keeps the data"],
+    [["--keep", "--no-keep"], "The tabs keep the data"],
+  ] as const) {
+    const server = await ChildServer.launch(["--port", "0", "--data", at("data"), ...flags]);
+    onTestFinished(async () => void (await server.ended("SIGKILL")));
+    expect(await server.printed(/(The \w+ keeps? the data)/)).toBe(line);
+    await server.ended("SIGTERM");
+  }
+});
+
+/** A stopped server whose buckets "prices" and "notes" had the value 1 at `moment`, and have 2 now. */
+async function withHistory() {
+  const made = await project();
+  const server = await made.start("data", { history: { prices: DAY, notes: DAY } });
+  const putAll = (value: number) =>
+    Promise.all(["prices", "notes"].map((name) => server.store.bucket(name).put("a", value, { dw: 1 })));
+  await putAll(1);
+  const moment = Date.now() + 1;
+  await expect.poll(Date.now).toBeGreaterThan(moment + 1);
+  await putAll(2);
+  await server.close();
+  return { ...made, moment };
+}
+
+test.each([
+  ["without `history`", undefined],
+  ["with the history of another bucket only", { notes: DAY }],
+])("a bucket can be rewound after a start %s", async (_, history) => {
+  const { start, moment } = await withHistory();
+  await (await start("data", { history })).close();
+  const { store } = await start("data", { history: { prices: DAY, notes: DAY } });
+  await store.rewind("prices", moment);
+  expect((await store.bucket("prices").get("a")).value).toBe(1);
+});
+
+test("a folder that does not record its `history` option, as in 0.6.0, keeps its history without it", async () => {
+  const { at, start, moment, notices } = await withHistory();
+  const { storage } = await openDataFolder({ dataFolder: at("data") });
+  await storage.commit([{ store: "meta", key: "server-options", value: null }], "strict");
+  await storage.close();
+  const { store } = await start("data");
+  await store.rewind("prices", moment);
+  expect((await store.bucket("prices").get("a")).value).toBe(1);
+  expect(notices).toEqual([expect.stringMatching(/history of .*"prices".* --history/)]);
+});
+
+test("a `keepMs` of 0 deletes a bucket's history for good", async () => {
+  const { at, start, moment } = await withHistory();
+  await (await start("data", { history: { prices: { keepMs: 0 } } })).close();
+  const { storage } = await openDataFolder({ dataFolder: at("data") });
+  const { entries } = await storage.scan("history", { after: "0", before: "g", countMax: 9, bytesMax: 1e6 });
+  await storage.close();
+  expect(entries.map(([address]) => /notes|prices/.exec(address)?.[0])).toEqual(["notes"]);
+  await expect((await start("data")).store.rewind("prices", moment)).rejects.toThrow(/history/);
+});
