@@ -1,6 +1,8 @@
 /** Unit tests. Most run in Node; those that need real IndexedDB, Web Locks or WebRTC run in Chromium. */
 
-import { availableParallelism } from "node:os";
+import { rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { svelte } from "@sveltejs/vite-plugin-svelte";
 import { playwright } from "@vitest/browser-playwright";
@@ -47,6 +49,10 @@ const optimizeDeps = {
     "yjs",
   ],
 };
+
+// No test may put a default data folder into the real home folder. The workers and their children inherit this.
+const dataHome = (process.env["XDG_DATA_HOME"] = join(tmpdir(), `tabring-data-home-${process.pid}`));
+process.once("exit", () => rmSync(dataHome, { recursive: true, force: true }));
 
 const chromium = (): BrowserConfigOptions => ({
   enabled: true,

@@ -12,9 +12,13 @@
  * - `full`: the files named `*.full.e2e.ts`. This project exists only in full-size runs (`support/full.ts`).
  */
 
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "@playwright/test";
 import { briefLaunch } from "./support/browser.ts";
 import { FULL } from "./support/full.ts";
+
+// No test may put a default data folder into the real home folder. Playwright empties this one before each run.
+process.env["XDG_DATA_HOME"] = fileURLToPath(new URL("../test-results/e2e/data-home", import.meta.url));
 
 const ONLY_FULL = "*.full.e2e.ts";
 

@@ -32,6 +32,10 @@ export const USER_ENV = {
       ([name]) => !/^(GIT_|FORCE_COLOR$|NODE_(ENV|PATH)$|npm_config_(local_prefix|call)$)/.test(name),
     ),
   ),
+  // No test may put a default data folder into the real home folder. This one is deleted with the run's projects.
+  get XDG_DATA_HOME() {
+    return existsSync(POINTER) ? outside("data-home") : join(ROOT, "test-results", "data-home");
+  },
   NO_COLOR: "1",
   npm_config_audit: "false",
   npm_config_fund: "false",

@@ -143,7 +143,9 @@ export function pageSnippets(place: keyof typeof RUN): Plugin {
       const block = all.find((each) => resolved(idOf(each)) === id);
       if (block === undefined) throw new Error(`${id.slice(1)} is no longer a code block`);
       const earlier = all.filter(({ page, line }) => page === block.page && line < block.line);
-      const { outputText } = ts.transpileModule(moduleOf(block, earlier, idOf), {
+      // The repository's own `.tabring` is that of `npm start`, so the blocks get folders in the tests' data home.
+      const folder = JSON.stringify(`${process.env["XDG_DATA_HOME"]}/`).slice(0, -1);
+      const { outputText } = ts.transpileModule(moduleOf(block, earlier, idOf).replaceAll('".tabring/', folder), {
         compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
       });
       return outputText;
