@@ -1,7 +1,6 @@
 /** Parses the arguments of a subcommand, and formats its help. */
 
 import { parseArgs } from "node:util";
-import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
 import type { Call, Command, Flags } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 
@@ -13,7 +12,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 export function commonFlags(timeoutMs = TIMEOUT_MS): Flags {
   return {
     "link-file": ["FILE", "read the invite link from this file, instead of $TABRING_LINK"],
-    data: ["FOLDER", `use the server that is running on this data folder (default: ${DEFAULT_DATA_FOLDER})`],
+    data: ["FOLDER", "use the server that is running on this data folder (default: this project's)"],
     timeout: [
       "TIME",
       `how long each step may wait for the cluster, such as 500ms or 2m (default: ${timeoutMs / 1e3}s)`,

@@ -25,6 +25,8 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   purge: async () => (await import("./purge.ts")).purge,
   "set-aside": async () => (await import("./set-aside.ts")).setAside,
   snapshot: async () => (await import("./snapshot.ts")).snapshot,
+  "admit-guests": async () => (await import("./folder.ts")).admitGuests,
+  folder: async () => (await import("./folder.ts")).folder,
   usage: async () => (await import("./usage.ts")).usage,
   reclaim: async () => (await import("./usage.ts")).reclaim,
   "erase-user": async () => (await import("./usage.ts")).eraseUser,

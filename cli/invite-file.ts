@@ -1,7 +1,6 @@
 /** `--hide-secret`: keeps the invite links out of the server's output, which a service manager or a container logs. */
 
 import { resolve } from "node:path";
-import { exposureWarnings } from "../src/server/storage/vite-projects.ts";
 import { causeOf, writePrivate } from "../src/server/storage/private-files.ts";
 
 /** Saves the lines that contain the secret in the data folder, and returns what to print instead of `lines`. */
@@ -13,7 +12,5 @@ export async function withoutSecret(lines: readonly string[], secret: string, da
     () => `The invite links are in ${path}`,
     (error: unknown) => `The invite links could not be saved in ${path}: ${causeOf(error)}.`,
   );
-  return lines.flatMap((line) =>
-    line === links[0] ? [where, ...exposureWarnings(resolve(dataFolder), path)] : links.includes(line) ? [] : [line],
-  );
+  return lines.flatMap((line) => (line === links[0] ? [where] : links.includes(line) ? [] : [line]));
 }

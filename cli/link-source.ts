@@ -1,13 +1,13 @@
 /** Finds the invite of a command: in a file, in the environment, or in the data folder of a running server. */
 
 import { stat } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import type { Invite } from "../src/api.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
 import { decodeText, readUserFile } from "../src/server/user-files.ts";
 import { readIdentityFile } from "../src/server/node/seed-identity.ts";
 import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
-import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
+import { findDataFolder } from "../src/server/storage/default-folder.ts";
 import { recordedAddress } from "../src/server/storage/address-file.ts";
 import { IDENTITY_FILE, hasCode, messageOf, unlessMissing } from "../src/server/storage/private-files.ts";
 import { assertOneOf, usageFailure } from "./arguments.ts";
@@ -27,7 +27,7 @@ export async function inviteOf(flags: Call["flags"], environment: NodeJS.Process
   // An empty variable is usually a secret that CI did not supply. Falling back could reach another cluster.
   const link = data === undefined ? environment["TABRING_LINK"] : undefined;
   if (link !== undefined) return inviteIn(link, "TABRING_LINK");
-  const folder = resolve(data ?? DEFAULT_DATA_FOLDER);
+  const folder = findDataFolder(data);
   return inviteOfServer(folder).catch((error: unknown) => {
     if (error instanceof CommandFailure) throw error;
     if (!hasCode(error, "EACCES", "EPERM"))
@@ -44,7 +44,7 @@ function textOfFile(path: string): string {
     throw usageFailure("--link-file is a link, but must be the path of a file", "Save the link in a file");
   try {
     // A link is ASCII, so the encoding of any text around it does not matter.
-    const text = decodeText(readUserFile(path), "lenient");
+    const text = decodeText(readUserFile(findDataFolder(path)), "lenient");
     // A server's `tabring.invite` also has links for phones and teachers, after its one main link.
     const main = text.match(/^Invite: .*/gm);
     return main?.length === 1 ? main[0] : text;
@@ -72,6 +72,17 @@ function inviteIn(text: string, source: string): Invite {
       "Use the link of a cluster that has a server",
     );
   return invite;
+}
+
+/** The data folder of --data or of this project, if it is this cluster's and can be read. */
+export async function ownFolderOf(cluster: string, { data }: Call["flags"]): Promise<string | undefined> {
+  try {
+    const folder = filesFolderOf(findDataFolder(data));
+    const identity = await readIdentityFile(folder);
+    return typeof identity === "object" && identity.cluster === cluster ? folder : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Only reads a few small files. The folder's lock and database belong to the server. */

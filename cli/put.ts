@@ -138,7 +138,7 @@ async function valueOf(call: Call): Promise<Uint8Array> {
       throw usageFailure(`The value cannot be stored: ${messageOf(error)}`, "Correct it, and run the command again");
     }
   throw usageFailure(
-    `The value is ${text.trim() === "" ? "empty" : "not JSON"}, so applications could not read it`,
+    `The value is ${/^\s*$/.test(text) ? "empty" : "not JSON"}, so applications could not read it`,
     "Use --text to store it as a string, or --raw to store its bytes",
   );
 }

@@ -5,6 +5,7 @@ import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src
 import { InvalidTableRequestError, NoMajorityError, NoTableError, TablesFullError } from "../src/base/errors.ts";
 import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";
+import { holdGuests } from "../src/server/storage/guest-hold.ts";
 import { messageOf } from "../src/server/storage/private-files.ts";
 import { withArchive } from "./archive-files.ts";
 import { assertOneOf, bucketNamed, usageFailure } from "./arguments.ts";
@@ -12,6 +13,7 @@ import { RETRY_MS, assertDataOnline, isPassing, linksSettled } from "./cluster-w
 import type { Call, Command } from "./command.ts";
 import { CommandFailure, exitOf } from "./exit-codes.ts";
 import { ARCHIVE_TIMEOUT_MS, NOT_ARCHIVED } from "./export.ts";
+import { ownFolderOf } from "./link-source.ts";
 import { counted, shownName } from "./printable.ts";
 import { describe, report } from "./restore-report.ts";
 
@@ -56,6 +58,7 @@ ${NOT_ARCHIVED}
       const store = await call.connect();
       await linksSettled(store, call);
       if (table === undefined) assertDataOnline(store);
+      await holdBackGuests(store, call, source, options);
       const result = await restoreAll(store, call, source, options);
       if (bucket !== undefined && result.keys === 0)
         throw new CommandFailure("notFound", `The archive has no bucket ${shownName(bucket)}. Nothing was changed.`);
@@ -78,6 +81,24 @@ ${NOT_ARCHIVED}
     });
   },
 };
+
+/**
+ * The cluster of an archive knows who has been revoked or erased since the export. Any other cluster gets these users'
+ * data and groups back, and its login would let them in.
+ */
+async function holdBackGuests(store: Store, call: Call, source: ArchiveSource, options: RestoreOptions): Promise<void> {
+  if (options.roles === false || (options.bucket ?? options.table) !== undefined) return;
+  const { cluster, roles = [] } = await verifyArchive(source, call.signal);
+  if (cluster === store.invite.cluster || roles.length === 0) return;
+  const folder = await ownFolderOf(store.invite.cluster, call.flags);
+  if (folder !== undefined) await holdGuests(folder);
+  call.terminal.note(
+    "The archive is from another cluster, and lacks later revocations, erasures and role changes. Repeat those" +
+      (folder === undefined
+        ? " before users can reach this cluster. With --data, its server would refuse guests until then."
+        : `, and then run "tabring admit-guests --data ${folder}". The server refuses new guests until then.`),
+  );
+}
 
 /** A restore is idempotent, so it starts again if a member leaves midway, for as long as it keeps making progress. */
 async function restoreAll(

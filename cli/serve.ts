@@ -62,6 +62,7 @@ function welcomeLines(
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
+  lines.push(`Its data folder is ${server.dataFolder}`);
   if (pages !== undefined && isDemo(pages) && !isBuiltInDemo)
     lines.push(`New here? Start with three nodes in one page: ${address.href}#/try`);
   lines.push("Open the invite link in several tabs. Ctrl-C stops the server; the tabs keep working without it.");
@@ -94,7 +95,7 @@ export async function serve(args: readonly string[]): Promise<void> {
     peerAddress: settings.peerAddress,
     ...(pages === undefined ? {} : { staticFolder: pages }),
   });
-  const { store } = server;
+  const { store, dataFolder } = server;
   if (settings.node.leave === true && store.status.state !== "closed") {
     // A script that deletes the folder after `--leave` must not mistake an interruption for success.
     process.exitCode = 1;
@@ -104,8 +105,9 @@ export async function serve(args: readonly string[]): Promise<void> {
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
   const lines = welcomeLines(server, pages, settings);
-  const shown = settings.hideSecret ? await withoutSecret(lines, server.invite.secret, data) : lines;
-  if (server.dynamodb !== undefined) shown.push(...(await dynamoDbLines(server.dynamodb, data, settings.hideSecret)));
+  const shown = settings.hideSecret ? await withoutSecret(lines, server.invite.secret, dataFolder) : lines;
+  if (server.dynamodb !== undefined)
+    shown.push(...(await dynamoDbLines(server.dynamodb, dataFolder, settings.hideSecret)));
   for (const line of shown) say(line);
   if (pages !== undefined && isDemo(pages)) {
     serveKeyReports(store, "carts/");

@@ -50,7 +50,7 @@ export interface Settings {
 const FLAGS = {
   port: ["N", "port to listen on, or 0 for any free port (default: $PORT or 8787)"],
   host: ["ADDRESS", "127.0.0.1 for this computer only (default), or 0.0.0.0 for the network (as in npm start)"],
-  data: ["FOLDER", `folder for the cluster's secret and the data (default: ${DEFAULT_DATA_FOLDER})`],
+  data: ["FOLDER", "folder for the cluster's secret and the data (default: one for this project, in your home folder)"],
   static: ["FOLDER", "folder of static files to serve"],
   spa: ["", "serve index.html for routes that match no file, for single-page applications"],
   keep: [

@@ -1,11 +1,8 @@
 /** `tabring status`: the cluster as a client sees it. */
 
-import { readIdentityFile } from "../src/server/node/seed-identity.ts";
 import { recordedClock } from "../src/server/node/server-clock.ts";
 import { redundancySummary } from "../src/server/node/redundancy.ts";
 import { parseRedundancy } from "../src/server/node/server-report.ts";
-import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
-import { DEFAULT_DATA_FOLDER } from "../src/server/option-kinds.ts";
 import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
 import { distanceOf, serverAdvice } from "../src/host/driver/clock-messages.ts";
@@ -13,6 +10,7 @@ import type { TabringStore } from "../src/store.ts";
 import { INTERNALS } from "../src/client/store/internals.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
+import { ownFolderOf } from "./link-source.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { harmless, shownName, shownTable, shownTime } from "./printable.ts";
 
@@ -85,11 +83,8 @@ export const status: Command = {
 
 /** Only the server's data folder tells, so a client with just a link does not learn of a jump. */
 async function clockJumpOf(cluster: string, { flags }: Call): Promise<number | undefined> {
-  const folder = filesFolderOf(flags["data"] ?? DEFAULT_DATA_FOLDER);
-  const jumpMs = (await recordedClock(folder))?.jumpMs;
-  if (!jumpMs) return undefined;
-  const identity = await readIdentityFile(folder);
-  return typeof identity === "object" && identity.cluster === cluster ? jumpMs : undefined;
+  const folder = await ownFolderOf(cluster, flags);
+  return (folder && (await recordedClock(folder))?.jumpMs) || undefined;
 }
 
 interface Voter {

@@ -31,7 +31,7 @@ import type { IceServer } from "../src/host/wire/signaling-news.ts";
 import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
 import { type FormerSecrets, NO_SUCCESSION, successionProver } from "../src/host/wire/secret-succession.ts";
 import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
-import { Admission, type AdmissionOptions, type JoinRequest } from "./rooms/admission.ts";
+import { Admission, type AdmissionOptions, type JoinRequest, type OwnCluster } from "./rooms/admission.ts";
 import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
 import type { SeedListeners, SeedRoom } from "./seed/seed-room.ts";
 import { onWebSocketUpgrade } from "./upgrades.ts";
@@ -39,10 +39,15 @@ import { onWebSocketUpgrade } from "./upgrades.ts";
 /** Open WebSockets by rank. Tabs of other clusters, and sockets that are in no room, are strangers. */
 export type ConnectionCounts = Readonly<Record<Place["rank"], number>>;
 
+interface SeedOptions extends Pick<OwnCluster, "guestRefusal"> {
+  /** With these, the server proves to browsers which secrets it has replaced. */
+  readonly former?: FormerSecrets;
+}
+
 /** A signaling server that is accepting WebSockets. */
 export interface RunningSignaling {
   /** Registers the server's own node for a cluster, at most one per cluster. Tabs that join the room learn its id. */
-  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, former?: FormerSecrets): SeedRoom;
+  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, options?: SeedOptions): SeedRoom;
   /** Sends this list to every socket in a room without a seed, now and later. Anybody can open such a room. */
   offerIceServers(list: readonly IceServer[]): void;
   countConnections(): ConnectionCounts;
@@ -189,13 +194,13 @@ class Signaling {
     socket.on("close", () => this.#onClose(connection));
   }
 
-  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, former?: FormerSecrets): SeedRoom {
+  attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, { former, guestRefusal }: SeedOptions = {}): SeedRoom {
     assert(!this.#seeds.has(cluster), `cluster ${cluster} has a seed already`);
     this.#seeds.set(cluster, SILENT_SEED);
     if (secret && former) this.#provers.set(cluster, successionProver({ cluster, secret }, former));
     this.#perform(this.#rooms.attachSeed(cluster, seed));
     const isAdmitted = (guest: NodeId): boolean => this.#seeds.get(cluster)?.isAdmitted?.(guest) === true;
-    this.#perform(this.#admission.addOwn(cluster, { secret, isAdmitted }));
+    this.#perform(this.#admission.addOwn(cluster, { secret, isAdmitted, guestRefusal }));
     for (const connection of [...this.#outside]) this.#tryJoin(connection);
     const connectionOf = (node: NodeId): Connection | undefined => {
       const id = this.#rooms.socketOf(cluster, node);

@@ -1,5 +1,5 @@
 # The commands that docs/dynamodb.md shows. e2e/node/aws-cli.test.ts runs them.
-export $(cat .tabring/tabring.dynamodb.env)
+export $(cat "$(npx tabring folder)/tabring.dynamodb.env")
 db() { aws dynamodb --endpoint-url "${AWS_ENDPOINT_URL_DYNAMODB:?}" --region "$AWS_REGION" "$@"; }
 
 db create-table --table-name books --billing-mode PAY_PER_REQUEST \

@@ -65,6 +65,8 @@ export interface OwnCluster {
   /** Without the secret, only links to the seed prove anything. */
   readonly secret: Uint8Array | undefined;
   readonly isAdmitted: (guest: NodeId) => boolean;
+  /** Returns the reason while no guest may enter the room, where it could also meet members. */
+  readonly guestRefusal?: (() => string | undefined) | undefined;
 }
 
 export interface AdmissionOptions {
@@ -90,7 +92,10 @@ export class Admission {
   /** Sockets may have joined while the server was loading its secret, so their tickets are checked now. */
   addOwn(cluster: string, own: OwnCluster): RoomSend[] {
     this.#own.set(cluster, own);
-    return this.#rooms.placesIn(cluster).flatMap((place) => this.#checkToken(place));
+    return this.#rooms.placesIn(cluster).flatMap((place) => {
+      const reason = isGuestId(place.node) ? own.guestRefusal?.() : undefined;
+      return reason === undefined ? this.#checkToken(place) : this.#rooms.evict(place, "room-full", reason);
+    });
   }
 
   /** Returns undefined if the request has to wait: for its ticket, or for the holder of its id to go away. */
@@ -103,6 +108,9 @@ export class Admission {
         "duplicate-node",
         "This node id belongs to the server. Start this tab with a different identity.",
       );
+    const reason = isGuestId(node) ? this.#own.get(cluster)?.guestRefusal?.() : undefined;
+    // A page treats this like a full room: it stays offline, keeps its writes, and tries again.
+    if (reason !== undefined) return refusal(socket, "room-full", reason);
     const holder = this.#rooms.holderOf(cluster, node);
     if (holder !== undefined && !this.#mayReplace(request, holder, now)) return undefined;
     const refused = holder === undefined ? this.#refuseIfFull(request) : undefined;

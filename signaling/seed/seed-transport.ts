@@ -58,6 +58,8 @@ export interface SeedTransportOptions {
   readonly address?: string;
   /** Whether that address may be a load balancer's, even while no linked server shares it. */
   readonly isBalanced?: boolean;
+  /** Whether guests get no link at present. They can also reach this node through the room of another server. */
+  readonly refusesGuests?: () => boolean;
   /** Called with each update from a linked server. */
   readonly onNews?: (news: ServerNews) => void;
   /** Returns the report that only other servers get. */
@@ -309,6 +311,8 @@ export class SeedTransport implements StoreTransport {
 
   #begin(peer: NodeId, session: Session, role: Role): void {
     this.#abandon(this.#opened, peer);
+    if (isGuestId(peer) && this.#options.refusesGuests?.() === true)
+      return this.#sendPayload(peer, { kind: "closed", session, frame: NO_FRAME });
     const { random, clock, room } = this.#options;
     // A nonce serves one handshake only, or a recorded proof could be replayed.
     const early = this.#earlyHellos.get(peer);

@@ -6,8 +6,9 @@ import type { Store } from "../api.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../host/driver/arguments.ts";
 import { DEFAULT_HOST, listen } from "./http/listening.ts";
 import { answerText } from "./http/static-files.ts";
-import { DEFAULT_DATA_FOLDER, NAME, NOTHING_STARTED, upTo } from "./option-kinds.ts";
+import { NAME, NOTHING_STARTED, upTo, warn } from "./option-kinds.ts";
 import { runningServers } from "./running-servers.ts";
+import { placeDataFolder } from "./storage/default-folder.ts";
 
 /** What an {@link App} is given. Pass `http` and `dataFolder` to `startServer`. */
 export interface AppSetup {
@@ -33,7 +34,7 @@ export interface ServeAppOptions {
   readonly port?: number | undefined;
   /** Defaults to the environment variable HOST, and then to "127.0.0.1". */
   readonly host?: string | undefined;
-  /** Defaults to the environment variable DATA_FOLDER, and then to ".tabring". */
+  /** Defaults to the environment variable DATA_FOLDER, and then to the project's folder in the data home. */
   readonly dataFolder?: string | undefined;
 }
 
@@ -82,9 +83,10 @@ export async function serveApp<Result extends Awaited<ReturnType<App>>>(
   const {
     port = Number(PORT || 8787),
     host = HOST || DEFAULT_HOST,
-    dataFolder = DATA_FOLDER || DEFAULT_DATA_FOLDER,
+    dataFolder: named = DATA_FOLDER || undefined,
   } = parseOptions<ServeAppOptions>("serveApp", options, kinds, NOTHING_STARTED, "refused");
   parseArgument("The environment variable PORT", port, kinds.port, NOTHING_STARTED);
+  const dataFolder = await placeDataFolder(named, warn);
   const http: Server = createServer((_, response) => {
     if (http.listenerCount("request") === 1)
       answerText(response, 503, 'starting: the application has not added its "request" listener yet');

@@ -1,7 +1,6 @@
 /** The environment variables with which AWS's tools reach the DynamoDB endpoint. */
 
 import { resolve } from "node:path";
-import { exposureWarnings } from "./storage/vite-projects.ts";
 import { causeOf, writePrivate } from "./storage/private-files.ts";
 import type { DynamoDbAccess } from "./store-server.ts";
 
@@ -34,12 +33,6 @@ export async function dynamoDbLines(
     (error: unknown) => `could not be saved in ${path} (${causeOf(error)})`,
   );
   const heading = `The DynamoDB endpoint is on. Its keys give full access to its tables, and ${where}`;
-  if (hidesSecret) return [...exposureWarnings(resolve(dataFolder), path), heading];
-  return [
-    ...exposureWarnings(resolve(dataFolder), path),
-    heading,
-    ...variables,
-    "Deprecated, because it redirects every AWS service:",
-    deprecated,
-  ];
+  if (hidesSecret) return [heading];
+  return [heading, ...variables, "Deprecated, because it redirects every AWS service:", deprecated];
 }

@@ -29,7 +29,7 @@ import { SPAN, memberOptions } from "../host/driver/member-options.ts";
 import { iceOption } from "../host/driver/ice-option.ts";
 import { TABLE_BYTES } from "../host/driver/table-memory.ts";
 import { validateCertificate, tidyPem } from "./http/certificate.ts";
-import { DEFAULT_DATA_FOLDER, NAME, NOTHING_STARTED, upTo } from "./option-kinds.ts";
+import { NAME, NOTHING_STARTED, upTo, warn } from "./option-kinds.ts";
 
 /** The options of `startServer`. */
 export interface ServerOptions {
@@ -76,11 +76,12 @@ export interface ServerOptions {
    */
   readonly spa?: boolean;
   /**
-   * The folder for the cluster's secret and the data; ".tabring" by default. Only one server can use it at a time.
+   * The folder for the cluster's secret and the data. Only one server can use it at a time. By default, each working
+   * directory has its own in the user's data home, such as ~/.local/share/tabring. The path ".tabring" stands
+   * for that folder, also in ".tabring/shop".
    *
    * Its files are readable only by your account, and git ignores them. They are not encrypted, except for the values of
-   * sealed buckets. In a Vite project, the secret is also encrypted, with a key in the same folder that Vite does not
-   * serve. Only the plugin from `tabring/vite` keeps Vite from serving the data.
+   * sealed buckets. A folder that Vite would serve is rejected, unless the project has the plugin from `tabring/vite`.
    */
   readonly dataFolder?: string;
   /**
@@ -317,12 +318,9 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
 };
 
 /** Returns a validated copy of the options. @throws InvalidArgumentError */
-export function serverOptions(
-  given: unknown,
-): ServerOptions & Required<Pick<ServerOptions, "dataFolder" | "onNotice">> {
+export function serverOptions(given: unknown): ServerOptions & Required<Pick<ServerOptions, "onNotice">> {
   const options = parseOptions("startServer", given, SERVER_OPTIONS, NOTHING_STARTED, "refused");
-  const { http, https = false, address, staticFolder } = options;
-  const dataFolder = resolve(options.dataFolder ?? DEFAULT_DATA_FOLDER);
+  const { http, https = false, address, staticFolder, dataFolder = "" } = options;
   const refusal = (fault: string, advice: string) =>
     new InvalidArgumentError(`${fault}. ${NOTHING_STARTED} ${advice}.`);
   if (http !== undefined && staticFolder !== undefined)
@@ -361,8 +359,7 @@ export function serverOptions(
   if (staticFolder !== undefined && isFolder(dataFolder) && realpathSync(dataFolder) === realpathSync(staticFolder))
     throw refusal("The folder to serve is the data folder, which holds the secret", "Use two different folders");
   checkMemberOptions(options);
-  const { onNotice = (text) => console.warn(`Tabring: ${text}`) } = options;
-  return { ...options, dataFolder, onNotice };
+  return { ...options, onNotice: options.onNotice ?? warn };
 }
 
 /** Checks the ranges of the options that a server shares with tabs. @throws InvalidArgumentError */

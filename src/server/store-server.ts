@@ -22,7 +22,11 @@ import { historyFolder } from "./table-history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "../../signaling/seed/cluster-rooms.ts";
 import { leaveGitSubfolder } from "./storage/git-subfolder.ts";
-import { exposureWarnings } from "./storage/vite-projects.ts";
+import { placeDataFolder } from "./storage/default-folder.ts";
+import { GuestHold, HELD_FOR_GUESTS, admitGuests } from "./storage/guest-hold.ts";
+import { assertNotServed } from "./storage/vite-projects.ts";
+import { NOTHING_STARTED } from "./option-kinds.ts";
+import { ACCESS_KEY } from "../host/driver/node-disk.ts";
 import { originOf } from "./storage/restored-folder.ts";
 import { storedOptions } from "./storage/stored-options.ts";
 import { recordAddress } from "./storage/address-file.ts";
@@ -79,6 +83,8 @@ export interface TabringServer {
   readonly invite: Invite;
   /** The store of the server's own node. Scripts use it to read, write and watch data, just as a tab does. */
   readonly store: Store;
+  /** The absolute path of the data folder. */
+  readonly dataFolder: string;
   /** Undefined unless the server was started with `dynamodb: true`. */
   readonly dynamodb: DynamoDbAccess | undefined;
   /**
@@ -107,6 +113,18 @@ export interface TabringServer {
    * and, with `metrics: true`, /metrics. For any other request, it calls `next`.
    */
   readonly monitoring: (request: IncomingMessage, response: ServerResponse, next: () => void) => void;
+  /**
+   * Lets guests in after a restore. A server that starts on a snapshot, on a copy of its folder or after a salvage
+   * refuses them until then, because it may lack revocations and erasures. Repeat those first, and do not call this at
+   * every start.
+   *
+   * ```ts
+   * const server = await startServer({ keep: true });
+   * await server.store.revoke({ user: "u20" });
+   * await server.admitGuests();
+   * ```
+   */
+  admitGuests(): Promise<void>;
   /**
    * Closes every connection and unlocks the data folder. The data is kept, and a second call does nothing. If the
    * tables need this server's vote and another server is connected, the vote is transferred first.
@@ -141,8 +159,10 @@ const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes))
  */
 export async function startServer(options?: ServerOptions): Promise<TabringServer> {
   const own = serverOptions(options);
-  const files = await leaveGitSubfolder(own.dataFolder, own.onNotice);
-  const server = await start({ ...own, dataFolder: files }, own.dataFolder);
+  const dataFolder = await placeDataFolder(own.dataFolder, own.onNotice);
+  assertNotServed(dataFolder, NOTHING_STARTED);
+  const files = await leaveGitSubfolder(dataFolder, own.onNotice);
+  const server = await start({ ...own, dataFolder: files }, dataFolder);
   const close = server.close.bind(server);
   server.close = () => close().finally(() => runningServers().delete(server));
   runningServers().set(server, own.http);
@@ -162,7 +182,10 @@ export function runningServer(): TabringServer {
 }
 
 /** `outerFolder` is the folder that the user has named, in which scripts look for the certificate. */
-async function start(own: ReturnType<typeof serverOptions>, outerFolder: string): Promise<TabringServer> {
+async function start(
+  own: ReturnType<typeof serverOptions> & { readonly dataFolder: string },
+  outerFolder: string,
+): Promise<TabringServer> {
   const { dataFolder, iceServers = [], onNotice: notice } = own;
   const keeps = own.keep === true || (own.capacity ?? 0) > 0;
   if (!keeps && Object.values(own.reactions ?? {}).some((each) => each !== "removed"))
@@ -176,10 +199,12 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
   const certificate = typeof own.https === "object" ? own.https : made;
   let health = (): Health => "starting";
   let watch: ServerWatch | undefined;
+  let hold: GuestHold | undefined;
   let stuckReactions = (): string[] => [];
   const fullHealth = (): ServerHealth => ({
     state: health(),
     ...(watch?.redundancy ?? NO_REDUNDANCY),
+    missing: [...(watch?.redundancy.missing ?? []), ...(hold?.complaints ?? [])],
     stuckReactions: stuckReactions(),
   });
   const meter = own.metrics === true ? new RequestMeter() : undefined;
@@ -213,7 +238,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);
-    for (const warning of exposureWarnings(outerFolder, `the data in ${outerFolder}`)) notice(warning);
+    const [roles] = await storage.read([{ store: "meta", key: ACCESS_KEY }]);
+    const { refuses } = (hold = await GuestHold.open(dataFolder, roles !== undefined, notice));
     if (made !== undefined)
       await keepCertificate(outerFolder, made).catch((error: unknown) =>
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
@@ -226,7 +252,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
         .close()
         .finally(closeClock)
         .finally(() => storage.close());
-    const attach = () => server.attachSeed(cluster, node, secretBytes, formerSecrets);
+    const guestRefusal = () => (refuses() ? HELD_FOR_GUESTS : undefined);
+    const attach = () => server.attachSeed(cluster, node, secretBytes, { former: formerSecrets, guestRefusal });
     const rooms = new ClusterRooms(attach, cluster, node, nodeKey, secretBytes);
     const address = signalAddressOf(server.network[0] ?? server.address);
     const peer = own.peerAddress === undefined ? undefined : signalAddressOf(String(own.peerAddress));
@@ -242,6 +269,7 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
       random,
       address,
       meter,
+      refusesGuests: refuses,
       isBalanced: peer !== undefined,
       peerReport: () => JSON.stringify({ ...watch?.report, ...reactions.report() }),
       onNews: (news) => {
@@ -348,6 +376,8 @@ async function start(own: ReturnType<typeof serverOptions>, outerFolder: string)
         return store.invite;
       },
       store,
+      dataFolder: outerFolder,
+      admitGuests: () => admitGuests(dataFolder),
       dynamodb: endpoint && {
         endpoint: server.address + DYNAMODB_PATH,
         region: REGION,

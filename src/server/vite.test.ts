@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { parseInvite } from "../client/open/invite.ts";
 import { newCertificate } from "./http/certificate.ts";
+import { findDataFolder } from "./storage/default-folder.ts";
 import { type App, runningServer, startServer } from "./store-server.ts";
 import tabring, { type PluginOptions } from "./vite.ts";
 
@@ -18,7 +19,8 @@ const PATIENT = { timeout: 60_000 };
 async function project(options?: PluginOptions) {
   const root = await mkdtemp(join(tmpdir(), "tabring-vite-"));
   onTestFinished(async () => {
-    await expect.poll(() => existsSync(join(root, ".tabring/tabring.lock")), PATIENT).toBe(false);
+    const folder = findDataFolder(options?.dataFolder, root);
+    await expect.poll(() => existsSync(join(folder, "tabring.lock")), PATIENT).toBe(false);
     await rm(root, { recursive: true, maxRetries: 3 });
   });
   const links: string[] = [];
@@ -69,17 +71,30 @@ test("the printed link leads to one node in vite, after its restart and in vite 
   expect(await seedAt(await nextLink())).toBe(seed);
 });
 
-test("Vite keeps its own WebSocket, and does not serve the data folder", async () => {
-  const { root, config, nextLink } = await project();
+test("Vite keeps its own WebSocket, and does not serve a data folder in the project", async () => {
+  const { root, config, nextLink } = await project({ dataFolder: "data" });
   const vite = await (await createServer(config)).listen();
   onTestFinished(() => vite.close());
   const link = await nextLink();
   expect(String(await once(new WebSocket(new URL("/", link), "vite-hmr"), "message"))).toContain("connected");
-  for (const path of ["/.tabring/tabring.log", "/.tabring/tabring%2Elog?raw", `/@fs/${root}/.tabring/tabring.log`])
+  for (const path of ["/data/tabring.log", "/data/tabring%2Elog?raw", `/@fs/${root}/data/tabring.log`])
     expect((await fetch(new URL(path, link))).status).toBe(404);
-  await symlink(join(root, ".tabring/tabring.log"), join(root, "linked.txt"));
-  for (const path of ["/.tabring/tabring.log?raw", "/linked.txt?raw"])
+  await symlink(join(root, "data/tabring.log"), join(root, "linked.txt"));
+  for (const path of ["/data/tabring.log?raw", "/linked.txt?raw"])
     await expect(vite.transformRequest(path)).rejects.toThrow("cannot be imported");
+});
+
+test("the plugin keeps the data outside the project, and goes on keeping it after a start without `keep`", async () => {
+  const { root, config, nextLink } = await project({ keep: true });
+  for (const plugins of [config.plugins!, [tabring()]]) {
+    const vite = await (await createServer({ ...config, plugins })).listen();
+    onTestFinished(() => vite.close());
+    await nextLink();
+    const { dataFolder, store } = runningServer();
+    expect(dataFolder).not.toContain(root);
+    expect(store.nodes()).toMatchObject([{ self: true, capacity: 1 }]);
+    await vite.close();
+  }
 });
 
 test("wrong options and a data folder that would be published are refused", async () => {
@@ -97,7 +112,7 @@ test("the plugin takes the options that all members share, and validates them im
 });
 
 test("with `dynamodb`, the printed variables lead to the endpoint, and their file is not served", async () => {
-  const { config, variables } = await project({ dynamodb: true });
+  const { config, variables } = await project({ dynamodb: true, dataFolder: "data" });
   const vite = await (await createServer({ ...config, base: "/app/" })).listen();
   onTestFinished(() => vite.close());
   await expect.poll(() => Object.keys(variables), PATIENT).toContain("AWS_ENDPOINT_URL");
@@ -105,14 +120,14 @@ test("with `dynamodb`, the printed variables lead to the endpoint, and their fil
   const client = new DynamoDB({ endpoint, region, credentials: { accessKeyId, secretAccessKey } });
   onTestFinished(() => client.destroy());
   expect((await client.listTables()).TableNames).toEqual([]);
-  expect((await fetch(new URL("/app/.tabring/tabring.dynamodb.env", endpoint))).status).toBe(404);
+  expect((await fetch(new URL("/app/data/tabring.dynamodb.env", endpoint))).status).toBe(404);
 });
 
 test("with HTTPS, an app gets HTTP/1.1 although the browser offers HTTP/2, which would crash Express", async () => {
   const app: App = async ({ http, dataFolder }) => startServer({ http, dataFolder });
   const { root, config } = await project({ app });
   await mkdir(join(root, "dist"));
-  const secure = { host: "127.0.0.1", port: 0, https: await newCertificate([]) };
+  const secure = { host: "127.0.0.1", port: 0, https: await newCertificate(["localhost"]) };
   for (const start of [async (given: InlineConfig) => (await createServer(given)).listen(), preview]) {
     const vite = await start({ ...config, server: secure, preview: secure });
     onTestFinished(() => vite.close());

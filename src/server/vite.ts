@@ -8,6 +8,7 @@ import type { Plugin, PreviewServer, ViteDevServer } from "vite";
 import { FUNCTION, InvalidArgumentError, type Kinds, parseOptions } from "../host/driver/arguments.ts";
 import { type App, runApp } from "./app-host.ts";
 import { dynamoDbLines } from "./dynamodb-lines.ts";
+import { placeDataFolder } from "./storage/default-folder.ts";
 import { guardedFolders } from "./storage/vite-projects.ts";
 import { inviteLines } from "./invite-lines.ts";
 import { DEFAULT_DATA_FOLDER, NOTHING_STARTED } from "./option-kinds.ts";
@@ -94,19 +95,19 @@ export default function tabring(options?: PluginOptions): Plugin {
 
 function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServer, options: PluginOptions): void {
   const { root, base, logger, publicDir, build } = config;
-  const dataFolder = resolve(root, options.dataFolder ?? DEFAULT_DATA_FOLDER);
+  const named = resolve(root, options.dataFolder ?? DEFAULT_DATA_FOLDER);
   for (const folder of [publicDir, build.outDir])
-    if (folder !== "" && (dataFolder + sep).startsWith(resolve(root, folder) + sep))
+    if (folder !== "" && (named + sep).startsWith(resolve(root, folder) + sep))
       throw new InvalidArgumentError(
         `The data folder holds the secret, but is inside ${folder}, which is published with the pages. ` +
           `${NOTHING_STARTED} Choose another \`dataFolder\`.`,
       );
-  // Vite would otherwise serve every file in the project, including the data folder.
+  // Vite would otherwise serve every file in the project, including a data folder there.
   middlewares.use((request, response, next) => {
     if (DATA_FILE.test(unescape(unescape(request.url ?? "")))) answerText(response, 404, "There is no such file.");
     else next();
   });
-  guardedFolders.add(dataFolder);
+  guardedFolders.add(named);
   // Vite has no HTTP server in middleware mode or under Vitest.
   const http = httpServer as Server | null;
   // With HTTPS, Vite's server also speaks HTTP/2, whose requests crash Express. The configuration is the wrong place
@@ -115,24 +116,24 @@ function attach({ config, middlewares, httpServer }: ViteDevServer | PreviewServ
   http?.once("listening", () => {
     const report = (error: unknown): undefined => void logger.error(`Tabring: ${String(error)}`);
     const onNotice = (text: string): void => logger.warn(`Tabring: ${text}`);
-    const startOwn = async () => {
+    const startOwn = async (dataFolder: string) => {
       const server = await startServer({ ...options, dataFolder, http, onNotice });
       for (const line of inviteLines(server, base)) logger.info(`  ➜  ${line}`);
       for (const line of server.dynamodb ? await dynamoDbLines(server.dynamodb, dataFolder) : []) logger.info(line);
       return server;
     };
-    const isFree = Promise.resolve(closing.get(dataFolder));
+    const placed = Promise.resolve(closing.get(named)).then(() => placeDataFolder(options.dataFolder, onNotice, root));
     const { app } = options;
-    const starting = (app ? startInFront(app, http, dataFolder, isFree) : isFree.then(startOwn)).catch(report);
-    http.once("close", () => closing.set(dataFolder, starting.then((server) => server?.close()).catch(report)));
+    const starting = (app ? startInFront(app, http, placed) : placed.then(startOwn)).catch(report);
+    http.once("close", () => closing.set(named, starting.then((server) => server?.close()).catch(report)));
   });
 }
 
 /** Gives Vite's requests to the application. They wait while it starts, because pages reload once Vite listens. */
-function startInFront(app: App, http: Server, dataFolder: string, isFree: Promise<void>): ReturnType<App> {
+function startInFront(app: App, http: Server, placed: Promise<string>): ReturnType<App> {
   const ofVite = http.listeners("request") as RequestListener[];
   const pages: RequestListener = (request, response) => ofVite.forEach((listener) => listener(request, response));
-  const starting = isFree.then(() => runApp(app, { http, dataFolder, pages }));
+  const starting = placed.then((dataFolder) => runApp(app, { http, dataFolder, pages }));
   const hold: RequestListener = (request, response) => {
     if (http.listenerCount("request") === 1) void settled.then(() => http.emit("request", request, response));
   };

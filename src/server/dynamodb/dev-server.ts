@@ -12,6 +12,7 @@ import { TABLE_BYTES } from "../../host/driver/table-memory.ts";
 import { DEFAULT_HOST, listen } from "../http/listening.ts";
 import { NAME, NOTHING_STARTED, upTo } from "../option-kinds.ts";
 import { DEV_KEY, DevDatabases } from "./dev-databases.ts";
+import { placeDataFolder } from "../storage/default-folder.ts";
 import { Endpoint, REGION } from "./endpoint.ts";
 import { isHostName, refusingPages } from "./web-pages.ts";
 
@@ -112,10 +113,11 @@ const OPTIONS: Kinds<DynamoDbDevOptions> = {
 export async function startDynamoDbDev(options?: DynamoDbDevOptions): Promise<DynamoDbDev> {
   const own = parseOptions<DynamoDbDevOptions>("startDynamoDbDev", options, OPTIONS, NOTHING_STARTED, "refused");
   const { port = PORT, host = DEFAULT_HOST, allowedHosts = [], onNotice = console.warn } = own;
+  const dataFolder = own.dataFolder && (await placeDataFolder(own.dataFolder, onNotice));
   const endpoint = new Endpoint(undefined, own.enforceCapacity);
   const http = createServer({ keepAliveTimeout: IDLE_MS }, endpoint.serve);
   await listen(http, port, host);
-  const databases = new DevDatabases({ ...own, onNotice });
+  const databases = new DevDatabases({ ...own, dataFolder, onNotice });
   let closed: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     const stopped = new Promise((resolve) => http.close(resolve));

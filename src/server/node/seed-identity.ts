@@ -1,7 +1,7 @@
 /**
  * The server's identity: its node's key pair, and its cluster's id and secret. The identity has its own file, so that
  * the cluster survives corruption of the data. The database holds a second copy, which identifies the owner of the
- * data, restores a lost identity file, and is read by earlier releases. Both may be encrypted (`identity-key.ts`).
+ * data, restores a lost identity file, and is read by earlier releases. Release 0.6.0 may have encrypted both.
  */
 
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
@@ -12,7 +12,7 @@ import type { Invite } from "../../api.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";
-import { decrypted, encrypted, isEncrypted, readKey } from "../storage/identity-key.ts";
+import { decrypted, isEncrypted, readKey } from "../storage/identity-key.ts";
 import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "../storage/private-files.ts";
 
 /** Keys in the `meta` store. */
@@ -58,8 +58,8 @@ export function isSameCluster(a: Cluster, b: Cluster): boolean {
   return a.cluster === b.cluster && a.secret === b.secret;
 }
 
-export function identityWrite(identity: SeedIdentity, key: Buffer | undefined): StorageWrite {
-  return { store: "meta", key: IDENTITY_KEY, value: encrypted(JSON.stringify(identity), key) };
+export function identityWrite(identity: SeedIdentity): StorageWrite {
+  return { store: "meta", key: IDENTITY_KEY, value: new TextEncoder().encode(JSON.stringify(identity)) };
 }
 
 export function serversWrite(addresses: readonly string[]): StorageWrite {
@@ -94,20 +94,15 @@ export async function readIdentityFile(folder: string): Promise<SeedIdentity | "
 }
 
 /** Writes the identity file unless it is current. If a corrupt file was moved aside, returns its new path. */
-export async function writeIdentityFile(
-  folder: string,
-  identity: SeedIdentity,
-  key: Buffer | undefined,
-): Promise<string | undefined> {
+export async function writeIdentityFile(folder: string, identity: SeedIdentity): Promise<string | undefined> {
   const path = join(folder, IDENTITY_FILE);
   const found = await readIdentityFile(folder);
   const isSame = typeof found === "object" && found.publicKey === identity.publicKey && isSameCluster(found, identity);
-  if (isSame && isEncrypted(await readFile(path)) === (key !== undefined)) return undefined;
-  // A corrupt file may still have the secret in clear, so in a project its name must be one that Vite refuses.
-  const copy = found === "corrupt" ? (await copyPathOf(path, "damaged")) + (key ? ".pem" : "") : undefined;
+  if (isSame && !isEncrypted(await readFile(path))) return undefined;
+  const copy = found === "corrupt" ? await copyPathOf(path, "damaged") : undefined;
   if (copy !== undefined) await rename(path, copy);
   const text = `${JSON.stringify({ identity, checksum: checksumOf(identity) }, null, 2)}\n`;
-  await writePrivate(path, encrypted(text, key));
+  await writePrivate(path, Buffer.from(text));
   return copy;
 }
 

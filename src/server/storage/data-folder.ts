@@ -14,7 +14,8 @@ import type { Storage, StorageWrite } from "../../host/driver/ports.ts";
 import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage, throwUncaught } from "./file-storage.ts";
-import { isEncrypted, keyForWriting, readKey } from "./identity-key.ts";
+import { holdGuests, isUnmarkedSnapshot } from "./guest-hold.ts";
+import { isEncrypted, readKey } from "./identity-key.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
 import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, KEY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
@@ -94,9 +95,9 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const [serverBytes, historyRow] = await storage.read(
     [SERVERS_KEY, SECRETS_KEY].map((key) => ({ store: "meta", key })),
   );
-  await changeEncryption(storage, folder, onNotice).catch((error: unknown) =>
-    onNotice(`The encryption of the cluster's secret in ${folder} was not changed: ${causeOf(error)}`),
-  );
+  // On a full disk, the identity stays encrypted until a later start.
+  if ((await storedIdentity(storage, folder)).key !== undefined)
+    await storage.commit([identityWrite(identity)], "strict").catch(() => {});
   onFailure = options.onFailure ?? throwUncaught;
   await saveIdentity(storage, folder, onNotice);
   await hideFromGit(folder);
@@ -129,38 +130,6 @@ async function storedIdentity(disk: Readable, folder: string) {
   };
 }
 
-/** Encrypts the database's identity if the folder is in a project now, and decrypts it if the folder has left one. */
-async function changeEncryption(storage: FileStorage, folder: string, notice: (text: string) => void): Promise<void> {
-  const { identity, key: before } = await storedIdentity(storage, folder);
-  const key = await keyForWriting(folder);
-  if ((key === undefined) === (before === undefined)) return;
-  await storage.commit([identityWrite(identity!, key)], "strict");
-  await storage.compact();
-  notice(
-    key === undefined
-      ? `The cluster's secret is no longer encrypted, because ${folder} is outside any Vite project.`
-      : `The cluster's secret is now encrypted with ${KEY_FILE}, which Vite does not serve. Include that file in ` +
-          'backups. Release 0.5.0 and earlier refuse the folder now; see "Rolling back" in docs/upgrades.md.',
-  );
-}
-
-/** For a closed folder in a project: rejects unless its database and its identity file no longer show the secret. */
-export async function protectIdentity(folder: string, onNotice: (text: string) => void): Promise<void> {
-  const storage = new FileStorage({ folder, onNotice });
-  await storage.open();
-  try {
-    if ((await storedIdentity(storage, folder)).identity === undefined) throw new Error("the database has no identity");
-    await changeEncryption(storage, folder, onNotice);
-    const { identity, key } = await storedIdentity(storage, folder);
-    // The file may have a newer secret than the database, which only a full start sorts out.
-    const file = await readIdentityFile(folder);
-    await writeIdentityFile(folder, typeof file === "object" ? file : identity!, key);
-    if (key !== undefined && !(await storage.wipe())) throw new Error("the database could not be compacted");
-  } finally {
-    await storage.close();
-  }
-}
-
 /** The other servers would take a copy for a restart of the original, which would lose its links and its vote. */
 function checkCopy({ dataFolder, invite, leave, onNotice }: DataFolderOptions): void {
   const fact = `The data folder ${dataFolder} is a copy of another server's, and holds the same node`;
@@ -191,7 +160,7 @@ async function changeSecret(storage: FileStorage, options: DataFolderOptions): P
   const { secret, history, notice } = planSecret({ ...stored, secret: current }, before, options);
   const writes = history === before ? [] : [historyWrite(history)];
   if (secret !== stored.secret) {
-    writes.push(identityWrite({ ...stored, secret }, await keyForWriting(folder)));
+    writes.push(identityWrite({ ...stored, secret }));
     // A known server may belong to the excluded member, so it must not be dialled or appear in the new link.
     if (serversRow !== undefined) writes.push(serversWrite([]));
   }
@@ -219,7 +188,7 @@ export async function renewIdentity(dataFolder: string, onNotice: (text: string)
     for (const store of STORE_NAMES)
       for await (const page of pagesOf(storage, store))
         for (const [key] of page) if (store !== "meta" || key !== SECRETS_KEY) writes.push({ store, key, value: null });
-    writes.push(identityWrite(newIdentity(cluster), await keyForWriting(dataFolder)), serversWrite(servers));
+    writes.push(identityWrite(newIdentity(cluster)), serversWrite(servers));
     await storage.commit(writes, "strict");
     await saveIdentity(storage, dataFolder, onNotice);
     await storage.compact();
@@ -243,7 +212,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
   if (options.leave === true && view === undefined) throw notMember(folder);
   if (found.isNew)
     return [
-      identityWrite(newIdentity(invite), await keyForWriting(folder)),
+      identityWrite(newIdentity(invite)),
       ...(invite ? [serversWrite([])] : []),
       ...firstHistory(options, folder),
     ];
@@ -293,11 +262,12 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     if (!salvage)
       throw new StorageError(`${join(folder, found.file)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
   }
+  if (isUnmarkedSnapshot(folder)) await holdGuests(folder);
   if (!found.hasLost) return [];
-  if (accessRow !== undefined)
-    options.onNotice?.("Recent revocations and role changes may be lost. Repeat them, or open a member that has them.");
+  // The lost writes may include revocations.
+  if (accessRow !== undefined) await holdGuests(folder);
   const writes = await writesAfterLoss(disk, found.hadTables || (await hasTables(disk)));
-  writes.push(identityWrite(known ?? newIdentity(invite), await keyForWriting(folder)));
+  writes.push(identityWrite(known ?? newIdentity(invite)));
   // A new node must not adopt the state of the node whose identity was lost.
   if (known === undefined) writes.push({ store: "meta", key: META_KEY, value: null });
   // A node that has lost its view of the cluster waits for a member instead of bootstrapping a second time.
@@ -335,8 +305,8 @@ async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<
 async function saveIdentity(disk: Readable, folder: string, notice: (text: string) => void): Promise<void> {
   const path = join(folder, IDENTITY_FILE);
   try {
-    const { identity, key } = await storedIdentity(disk, folder);
-    const copy = await writeIdentityFile(folder, identity!, key);
+    const { identity } = await storedIdentity(disk, folder);
+    const copy = await writeIdentityFile(folder, identity!);
     if (copy !== undefined)
       notice(`${path} was corrupt and has been restored from the database. It is kept as ${copy}.`);
   } catch (error) {

@@ -2,7 +2,7 @@
  * Release 0.5.0 kept the files of a new `.tabring` in a subfolder named `.git`, which Vite does not serve. But
  * `git stash --all` deletes such a folder and many backup tools skip it, so a starting server moves the files out.
  *
- * The identity is encrypted first, while it is still hidden. Then each file is renamed. The identity file goes first
+ * Each file is renamed. The identity file goes first
  * and the database last, so 0.5.0 refuses the folder in between. After an interruption, the next start moves the rest.
  */
 
@@ -10,7 +10,6 @@ import { existsSync, readdirSync } from "node:fs";
 import { rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { StorageError } from "../../base/errors.ts";
-import { protectIdentity } from "./data-folder.ts";
 import { openingErrorOf } from "./file-storage.ts";
 import { lockFolder } from "./folder-lock.ts";
 import {
@@ -27,15 +26,13 @@ import { kindOfLog } from "./released-log/marker.ts";
 
 /** Files that must not replace another of the same name. */
 const DATA = /^tabring\.(db|identity|history|key)/;
-/** Copies of corrupt files may have the secret in clear. No server needs them, so they stay hidden. */
-const SET_ASIDE = /\.(damaged|torn)-/;
 /** An operator creates these files to instruct the next start. */
 const MARKS = [COPY_FILE, "tabring.rollback"];
 
 function serverFilesIn(folder: string): string[] {
   try {
     const isOfServer = (name: string) => name.startsWith("tabring.") && !name.startsWith(LOCK_FILE);
-    return readdirSync(folder).filter((name) => isOfServer(name) && !SET_ASIDE.test(name));
+    return readdirSync(folder).filter(isOfServer);
   } catch {
     // Whoever opens the folder reports why it cannot be read.
     return [];
@@ -63,7 +60,7 @@ export async function leaveGitSubfolder(folder: string, notice: (text: string) =
     throw openingErrorOf(error, folder);
   });
   try {
-    await moveFiles(hidden, folder, notice).finally(unlock);
+    await moveFiles(hidden, folder).finally(unlock);
   } catch (error) {
     if (dataIn(folder).length > 0)
       throw new StorageError(
@@ -93,9 +90,7 @@ async function refuseTwoCopies(folder: string, hidden: string): Promise<void> {
     );
 }
 
-async function moveFiles(hidden: string, folder: string, notice: (text: string) => void): Promise<void> {
-  const hasBegun = dataIn(folder).length > 0;
-  if (!hasBegun && existsSync(join(hidden, DATABASE_FILE))) await protectIdentity(hidden, notice);
+async function moveFiles(hidden: string, folder: string): Promise<void> {
   // A server of 0.5.0 locks only the subfolder.
   const unlock = await lockFolder(hidden);
   try {

@@ -10,9 +10,9 @@ test.each([
   ["tar --exclude-vcs", "copy/.tabring", "mkdir copy && tar --exclude-vcs -cf - .tabring | tar -xf - -C copy"],
   ["cp -r FOLDER/*", "copy", "mkdir copy && cp -r .tabring/* copy"],
   ["a copy without *.log", "copy/.tabring", "mkdir copy && tar --exclude '*.log' -cf - .tabring | tar -xf - -C copy"],
-])("a new data folder is whole after %s", async (_, copy, command) => {
+])("a data folder in a project is whole after %s", async (_, copy, command) => {
   const { root, create, expectData } = await project();
-  const { secret } = await create();
+  const { secret } = await create(".tabring");
   // A hook that runs the tests sets variables that would lead Git to the hook's own repository.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("GIT_")));
   const script = `${GIT} init && ${GIT} commit --allow-empty -m a && ${command}`;

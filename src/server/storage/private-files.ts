@@ -28,8 +28,7 @@ export async function createPrivate(path: string): Promise<FileHandle> {
 
 /** Replaces the file atomically and durably. After a failure the previous file is unchanged. */
 export async function writePrivate(path: string, content: Uint8Array): Promise<void> {
-  // The draft of a key keeps the extension, because of which Vite does not serve it.
-  const draft = path.replace(/(\.pem)?$/, ".new$1");
+  const draft = `${path}.new`;
   try {
     const file = await createPrivate(draft);
     try {

@@ -14,7 +14,8 @@ import { type Ring, ringOf } from "../../core/dynamo/ring/ring.ts";
 import { IDENTITY_KEY, identityWrite, nodeOf, parseIdentity, writeIdentityFile } from "../node/seed-identity.ts";
 import { buildDatabase, inspect, installDatabase } from "./database-opening.ts";
 import { Database, hasTables, pagesOf } from "./database.ts";
-import { keyForWriting, readKey } from "./identity-key.ts";
+import { holdGuests } from "./guest-hold.ts";
+import { readKey } from "./identity-key.ts";
 import { readLock } from "./lock-file.ts";
 import { nodeStateOf } from "./lost-writes.ts";
 import {
@@ -135,14 +136,12 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
   try {
     // Every release refuses a folder that has only the marker, so an interrupted snapshot starts no new cluster.
     await writeMarker(to);
-    // Whether the identity is encrypted depends on where the snapshot is, and not on where it comes from.
-    const key = await keyForWriting(to);
+    await holdGuests(to);
     await buildDatabase(to, {}, found, async (draft) => {
       await copyRows(source, draft, from, signal);
-      await draft.commit([identityWrite(identity, key)]);
-      if (key !== undefined) await draft.wipe(() => true);
+      await draft.commit([identityWrite(identity)]);
     });
-    await writeIdentityFile(to, identity, key);
+    await writeIdentityFile(to, identity);
     // By this lock, a server that is started on the snapshot notices that the original is still running.
     const lock = await readLock(join(from, LOCK_FILE));
     if (lock !== undefined) await writePrivate(join(to, LOCK_FILE), Buffer.from(lock.text));

@@ -1,21 +1,17 @@
-/** Finds out whether Vite's development server could serve a data folder, and whether the plugin prevents that. */
+/** Refuses a folder that the operator has named, if Vite's development server would serve it. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { InvalidArgumentError } from "../../host/driver/arguments.ts";
+import { dataHome } from "./project-records.ts";
 
 const CONFIGURATIONS = ["js", "mjs", "cjs", "ts", "mts", "cts"].map((extension) => `vite.config.${extension}`);
-/** A workspace may have Vite only in its root, and a small project may have nothing but a page. */
-const SIGNS = [...CONFIGURATIONS, "node_modules/vite", "index.html"];
 
 /** The data folders that the Vite plugin protects in this process. */
 export const guardedFolders = new Set<string>();
 
-/** The folders at or above this one that Vite may use as its root, nearest first. */
-export function viteProjectsAround(folder: string): string[] {
-  const here = resolve(folder);
-  const above = dirname(here) === here ? [] : viteProjectsAround(dirname(here));
-  return SIGNS.some((name) => existsSync(join(here, name))) ? [here, ...above] : above;
-}
+/** The folder and those above it, nearest first. */
+const around = (folder: string): string[] => [folder, ...(dirname(folder) === folder ? [] : around(dirname(folder)))];
 
 function mentions(path: string, text: string): boolean {
   try {
@@ -33,13 +29,15 @@ const isServed = (project: string): boolean =>
   [...CONFIGURATIONS, "index.html", "pnpm-workspace.yaml"].some((name) => existsSync(join(project, name))) ||
   mentions(join(project, "package.json"), '"workspaces"');
 
-/** The warning for a folder or file that an installed Vite would serve. `what` names the content and its path. */
-export function exposureWarnings(folder: string, what: string): string[] {
-  const projects = guardedFolders.has(folder) ? [] : viteProjectsAround(folder);
-  const hasVite = projects.some((project) => existsSync(join(project, "node_modules/vite")));
-  if (!hasVite || !projects.some(isServed) || projects.some(hasPlugin)) return [];
-  return [
-    `Warning: Vite's development server would serve ${what}, and an outdated Vite also the secret's key. Add the ` +
-      "plugin from tabring/vite to Vite's configuration, or keep the data folder outside the project.",
-  ];
+/** `nothing` is the error's sentence about what was not done. @throws InvalidArgumentError */
+export function assertNotServed(folder: string, nothing: string): void {
+  const folders = around(resolve(folder));
+  if (folders.some((each) => guardedFolders.has(each) || each === dataHome() || hasPlugin(each))) return;
+  const project = folders.find(isServed);
+  if (project === undefined || !around(project).some((each) => existsSync(join(each, "node_modules/vite")))) return;
+  throw new InvalidArgumentError(
+    `${folders[0]} is inside ${project}, so Vite's development server would serve the data and the cluster's secret. ` +
+      `${nothing} Choose a folder outside the project, and move any existing data there. Or add the plugin from ` +
+      "tabring/vite to Vite's configuration.",
+  );
 }

@@ -11,7 +11,7 @@ export async function project() {
   onTestFinished(() => rm(root, { recursive: true, maxRetries: 3 }));
   const at = (...path: string[]) => join(root, ...path);
   const notices: string[] = [];
-  const start = async (name = ".tabring", options: ServerOptions = {}) => {
+  const start = async (name = "data", options: ServerOptions = {}) => {
     const own = { port: 0, keep: true, dataFolder: at(name), quorum: { partitions: 16 } };
     const server = await startServer({ ...own, onNotice: (text) => notices.push(text), ...options });
     onTestFinished(() => server.close());
@@ -19,7 +19,7 @@ export async function project() {
     return server;
   };
   /** Leaves a stopped server's folder with one note, and resolves with its invite. */
-  const create = async (name = ".tabring") => {
+  const create = async (name = "data") => {
     const server = await start(name);
     await server.store.bucket("notes").put("a", "a private note", { dw: 1 });
     await server.close();
@@ -32,7 +32,7 @@ export async function project() {
     await server.close();
   };
   /** The files below a folder that contain the secret, as text or as bytes. */
-  const filesWith = async (secret: string, name = ".tabring") => {
+  const filesWith = async (secret: string, name = "data") => {
     const found: string[] = [];
     for (const entry of await readdir(at(name), { recursive: true, withFileTypes: true })) {
       const path = join(entry.parentPath, entry.name);
