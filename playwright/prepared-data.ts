@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { chmod, cp, readdir, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
+import { admitGuests } from "../src/server/storage/guest-hold.ts";
 import { readLock } from "../src/server/storage/lock-file.ts";
 import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE } from "../src/server/storage/private-files.ts";
 import { hasCode, messageOf } from "../src/server/storage/private-files.ts";
@@ -32,6 +33,8 @@ export async function startOnCopy(from: string, to: string, start: () => Promise
     await chmod(join(to, name), (await stat(join(to, name))).mode | 0o200);
   // This mark keeps the test's server from contacting the other servers of the original's cluster.
   for (const store of stores) await writeFile(join(to, store, COPY_FILE), "");
+  // The server would take the copy for a restored backup, and refuse the test's guests.
+  for (const store of stores) await admitGuests(join(to, store));
 
   const started = await start().catch((cause: unknown) => {
     throw Object.assign(refusal("the server could not start from", messageOf(cause).replace(/\.$/, "")), { cause });

@@ -49,6 +49,7 @@ test("comments return although their issues were closed later, and a note once t
     await rm(dataFolder, { recursive: true });
     await saveSnapshot(backup, dataFolder);
     server = await startServer({ port: Number(server.address.port), ...options });
+    await server.admitGuests();
     await open();
     await expect.poll(() => stored("issues")).toEqual(KEYS.map(() => "closed"));
     expect(await stored("comments")).toEqual(KEYS);

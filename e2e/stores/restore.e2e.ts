@@ -37,6 +37,7 @@ test("three devices bring back the day's work after a restore, but not after a r
     await saveSnapshot(backup, dataFolder);
     if (rollsBack) await writeFile(rollback, "");
     server = await startServer({ port: Number(server.address.port), dataFolder, capacity: 1 });
+    await server.admitGuests();
   };
   const pages = { ada: await browser.newPage(), bob: await browser.newPage(), eve: await browser.newPage() };
   const { ada, bob, eve } = pages;

@@ -25,9 +25,10 @@ if (REPEAT && Number.isNaN(since.getTime()))
   throw new Error("REPEAT needs SINCE: the time at which the backup began, such as 2027-03-01T03:04Z.");
 const changes = REPEAT ? changesIn(readFileSync(REPEAT, "utf8"), since) : undefined;
 
-const { address, store } = await serveApp((setup) => startApp(setup, cluster));
+const server = await serveApp((setup) => startApp(setup, cluster));
 if (changes !== undefined) {
-  await repeatChanges(store, changes);
+  await repeatChanges(server.store, changes);
+  await server.admitGuests();
   console.log(`Repeated the changes of access since ${since.toISOString()}: ${changes.length}.`);
 }
-console.log(`Open ${address.href}`);
+console.log(`Open ${server.address.href}`);
