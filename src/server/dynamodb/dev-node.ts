@@ -77,13 +77,14 @@ export interface DevNode {
 const random = (bytes: number): Uint8Array => new Uint8Array(randomBytes(bytes));
 
 export async function openDevNode(options: DevNodeOptions): Promise<DevNode> {
-  const { dataFolder, ttlDelayMs, tableBytesMax = defaultTableBytes(), onNotice: notice } = options;
+  const { dataFolder, tableBytesMax = defaultTableBytes(), onNotice: notice } = options;
   const folder = dataFolder === undefined ? undefined : resolve(dataFolder);
   // The tables enforce their own limit.
   const storage = folder === undefined ? new YieldingStorage({ bytesMax: Infinity }) : folderStorage(folder, notice);
   await storage.open();
   let close = () => storage.close();
   try {
+    const ttlDelayMs = await rememberedDelay(storage, options.ttlDelayMs);
     const seenWrites = await SavedWrites.open(storage, clock);
     const files = folder === undefined ? historyInMemory() : historyFolder(folder);
     const archive = await TableArchive.open({ files, clock, random, notice, keepsExpired: Boolean(ttlDelayMs) });
@@ -101,7 +102,7 @@ export async function openDevNode(options: DevNodeOptions): Promise<DevNode> {
       capacity: 1,
       tableBytesMax,
       // Setting this also has the engine loaded together with the tables.
-      ttlDelayMs: ttlDelayMs ?? 0,
+      ttlDelayMs,
       tableArchive: archive,
     });
     archive.attach(store);
@@ -115,6 +116,16 @@ export async function openDevNode(options: DevNodeOptions): Promise<DevNode> {
     await Promise.allSettled([close()]);
     throw error;
   }
+}
+
+/** A start without the option would otherwise delete the expired items that earlier starts have kept. */
+async function rememberedDelay(storage: Storage, given: number | undefined): Promise<number> {
+  const row = { store: "meta", key: "ttl-delay" } as const;
+  const [bytes] = await storage.read([row]);
+  const stored = Number(Buffer.from(bytes ?? []).toString());
+  if (given !== undefined && given !== stored)
+    await storage.commit([{ ...row, value: Buffer.from(String(given)) }], "strict");
+  return given ?? stored;
 }
 
 /** Opens only a database that this mode has created, because a cluster's data must never be served without keys. */

@@ -108,6 +108,22 @@ test("with expiry switched off, an expired item stays, also in a backup that is 
   for (const name of [TableName, "copy"]) expect((await client.scan({ TableName: name })).Items).toEqual([Item]);
 });
 
+test("a start without `ttlDelayMs` deletes no expired item that the data folder has kept", async () => {
+  const dataFolder = await newFolder();
+  const first = await start({ dataFolder, ttlDelayMs: Infinity });
+  await clientOf(first).createTable(COUNTERS);
+  const Item = { id: { S: "a" }, until: { N: String(Math.floor(Date.now() / 1_000) - 86_400) } };
+  await clientOf(first).putItem({ TableName, Item });
+  const TimeToLiveSpecification = { Enabled: true, AttributeName: "until" };
+  await clientOf(first).updateTimeToLive({ TableName, TimeToLiveSpecification });
+  await first.close();
+  // A backup that is restored leaves expired items out, unless they are kept, so the test need not wait for a sweep.
+  const client = clientOf(await start({ dataFolder }));
+  const { BackupDetails } = await client.createBackup({ TableName, BackupName: "first" });
+  await client.restoreTableFromBackup({ BackupArn: BackupDetails!.BackupArn, TargetTableName: "copy" });
+  for (const name of [TableName, "copy"]) expect((await client.scan({ TableName: name })).Items).toEqual([Item]);
+});
+
 test("the command says what it opens, writes no file, and ends with code 0 when it is stopped", async () => {
   const folder = await newFolder();
   const preload = `process.chdir(${JSON.stringify(folder)}); process.env.TMPDIR = process.cwd();`;

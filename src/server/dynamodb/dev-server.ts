@@ -34,7 +34,7 @@ export interface DynamoDbDevOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /**
    * Keeps an item for this long after its time to live has passed, and after its last write. With Infinity, no item
-   * expires. By default, an expired item is deleted within about a second.
+   * expires. By default, an expired item is deleted within about a second. A `dataFolder` remembers this option.
    */
   readonly ttlDelayMs?: number | undefined;
   /**
