@@ -61,7 +61,7 @@ export async function admitGuests(folder: string): Promise<void> {
 /** Whether the folder is a snapshot of release 0.6.0 or earlier on which no server has run. */
 export function isUnmarkedSnapshot(folder: string): boolean {
   const has = (name: string) => existsSync(join(folder, name));
-  return has(DATABASE_FILE) && ![FILE, "tabring.clock", "tabring.address"].some(has);
+  return has(DATABASE_FILE) && ![FILE, "tabring.clock", "tabring.address", ".gitignore"].some(has);
 }
 
 export class GuestHold {
