@@ -96,6 +96,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
       "tabring.db-shm",
       "tabring.db-wal",
       "tabring.db.end",
+      "tabring.guests",
       "tabring.identity",
       "tabring.lock",
       "tabring.log",

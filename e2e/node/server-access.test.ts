@@ -86,7 +86,8 @@ test.concurrent("a revocation on a full server survives a compaction and a salva
   writeFileSync(path, bytes.fill(0, bytes.indexOf("privateKey"), bytes.indexOf("publicKey")));
   const notices: string[] = [];
   const again = await server("first", { dataBytesMax: 1, salvage: true, onNotice: (text) => notices.push(text) });
-  expect(notices).toContainEqual(expect.stringContaining("Recent revocations"));
+  expect(notices).toContainEqual(expect.stringContaining("may lack later revocations"));
+  await again.admitGuests();
   const eve = await guest({ ...grant, seeds: again.invite.seeds });
   await expect.poll(() => accessOf(eve), POLL).toBe("revoked");
 });

@@ -71,6 +71,8 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
   // Opening would create a folder whose name was mistyped.
   if (options.leave === true && !existsSync(folder)) throw notMember(folder);
+  // A migration creates a database too, so this must be known before the folder is opened.
+  const isSnapshot = isUnmarkedSnapshot(folder);
   // Until the folder is open, a failure rejects this call instead.
   let onFailure = (_: StorageError): void => {};
   const storage = new FileStorage({
@@ -86,6 +88,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   let identity: SeedIdentity;
   try {
     if (isCopy) checkCopy(options);
+    if (isSnapshot) await holdGuests(folder);
     await changeSecret(storage, options);
     identity = (await storedIdentity(storage, folder)).identity!;
   } catch (error) {
@@ -262,7 +265,6 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     if (!salvage)
       throw new StorageError(`${join(folder, found.file)} ${found.fault}. Nothing was changed. ${SALVAGE_ADVICE}`);
   }
-  if (isUnmarkedSnapshot(folder)) await holdGuests(folder);
   if (!found.hasLost) return [];
   // The lost writes may include revocations.
   if (accessRow !== undefined) await holdGuests(folder);
