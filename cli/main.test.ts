@@ -99,6 +99,7 @@ describe("a start that fails prints one line and exits with code 1", () => {
       "tabring.guests",
       "tabring.identity",
       "tabring.lock",
+      "tabring.lock.system",
       "tabring.log",
     ]);
     await addressOf(await start());

@@ -1,6 +1,7 @@
 /**
  * Ensures that only one server uses a data folder. `tabring.lock` records the holder's process id and start time,
- * because process ids are reused, especially in containers.
+ * because process ids are reused, especially in containers. Another container's processes cannot be seen at all, so
+ * the folder also has a lock of the operating system (`system-lock.ts`).
  *
  * A crash leaves a stale lock behind. To replace it, a process must first acquire a second lock,
  * `tabring.lock.takeover`, so that only one process takes over. The second lock is acquired by the same procedure, so a
@@ -16,6 +17,7 @@ import { basename, dirname, join } from "node:path";
 import { StorageError } from "../../base/errors.ts";
 import { type Holder, type Lock, placeLock, readLock, removeLock } from "./lock-file.ts";
 import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE, PRIVATE_MODE, hasCode } from "./private-files.ts";
+import { takeSystemLock } from "./system-lock.ts";
 
 /**
  * Locks the folder for this process and returns the function that unlocks it. Rejects with a StorageError while
@@ -24,6 +26,14 @@ import { COPY_FILE, DATABASE_FILE, LOCK_FILE, LOG_FILE, PRIVATE_MODE, hasCode } 
 export async function lockFolder(folder: string): Promise<() => Promise<void>> {
   const path = join(folder, LOCK_FILE);
   const token = randomBytes(12).toString("base64url");
+  const unlockSystem = takeSystemLock(folder);
+  if (unlockSystem === undefined) {
+    const pid = (await readLock(path))?.holder?.pid;
+    throw new StorageError(
+      `The folder ${folder} is used by another server${pid === undefined ? "" : ` (process ${pid})`}. Nothing was ` +
+        "changed. Stop that server, which may be in another container, or choose another folder.",
+    );
+  }
   heldTokens.add(token);
   try {
     const holder = await take(path, { pid: process.pid, started: await startOf(process.pid), token });
@@ -34,12 +44,14 @@ export async function lockFolder(folder: string): Promise<() => Promise<void>> {
       );
   } catch (error) {
     heldTokens.delete(token);
+    unlockSystem();
     throw error;
   }
   return async () => {
     // If the folder is no longer writable, the lock file remains. It becomes stale when this process exits.
     await removeLock(path, token).catch(() => {});
     heldTokens.delete(token);
+    unlockSystem();
   };
 }
 
