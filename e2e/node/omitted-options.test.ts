@@ -1,9 +1,11 @@
+/** What a data folder holds survives a start that omits an option. */
+
 import { expect, onTestFinished, test } from "vitest";
-import { world } from "../../../e2e/support/server-world.ts";
-import { ChildServer } from "../testing/child-server.ts";
-import { project } from "../testing/vite-project.ts";
-import type { TabringServer } from "../store-server.ts";
-import { openDataFolder } from "./data-folder.ts";
+import { world } from "../support/server-world.ts";
+import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { project } from "../../src/server/testing/vite-project.ts";
+import type { TabringServer } from "../../src/server/store-server.ts";
+import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 
 const DAY = { keepMs: 86_400_000 };
 const own = ({ store }: TabringServer) => store.nodes().find(({ self }) => self)!;
