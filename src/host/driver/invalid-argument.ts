@@ -17,7 +17,12 @@ export function describeValue(given: unknown): string {
   if (typeof given === "string") return "a string";
   if (typeof given === "function") return "a function";
   if (typeof given !== "object" || given === null) return String(given);
-  return `of type ${Object.prototype.toString.call(given).slice(8, -1)}`;
+  const type = Object.prototype.toString.call(given).slice(8, -1);
+  // Plain objects from another window have a different Object.prototype.
+  const prototype = Object.getPrototypeOf(given) as { readonly constructor?: { readonly name?: unknown } } | null;
+  if (type !== "Object" || prototype === null || Object.getPrototypeOf(prototype) === null) return `of type ${type}`;
+  const name = Object.hasOwn(prototype, "constructor") ? prototype.constructor?.name : undefined;
+  return typeof name === "string" && name !== "" ? `an instance of the class ${name}` : "an instance of a class";
 }
 
 const WARNINGS_MAX = 1_000;
