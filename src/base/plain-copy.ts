@@ -12,7 +12,8 @@ function copyOf(data: unknown): unknown {
   if (data instanceof Uint8Array) return new Uint8Array(data);
   if (Array.isArray(data)) return data.map(copyOf);
   if (Object.getPrototypeOf(data) !== Object.prototype) return data;
-  const copy: Record<string, unknown> = {};
-  for (const name of Object.keys(data)) copy[name] = copyOf((data as Record<string, unknown>)[name]);
+  // A spread defines its properties, so a field named `__proto__` stays an ordinary field.
+  const copy: Record<string, unknown> = { ...data };
+  for (const name of Object.keys(copy)) copy[name] = copyOf(copy[name]);
   return copy;
 }
