@@ -445,6 +445,8 @@ export interface FoundItem {
   readonly version: number;
   /** The item as JSON; undefined if it is absent. */
   readonly text?: string | undefined;
+  /** The names of the table's key attributes, if a get has passed a whole item as its key. */
+  readonly keyNames?: readonly string[] | undefined;
 }
 
 export interface ItemChanged extends FoundItem {

@@ -93,7 +93,13 @@ function itemsOf(request: RequestOf<"get">, { rows, rowAt, report, isShown }: Co
     return row;
   });
   assertPage(found);
-  return { outcome: "read", items: found.map((row) => foundIn(isShown(row) ? row : undefined)), report };
+  const items = request.keys.map(({ table, key }, at) => {
+    const { partition, sort } = settingsOf(table, rowAt);
+    const keyNames = sort === undefined ? [partition] : [partition, sort];
+    const item = foundIn(isShown(found[at]) ? found[at] : undefined);
+    return Object.keys(key).length > keyNames.length ? { ...item, keyNames } : item;
+  });
+  return { outcome: "read", items, report };
 }
 
 function changesOf({ table, since }: RequestOf<"changes">, { log, rowAt, report: { era } }: Context): TableResult {
