@@ -9,6 +9,7 @@
 import type { CollectionConfig, PendingMutation } from "@tanstack/db";
 import type { Bucket, BucketOptions, Entry, Live, Schema, SchemaOptions, Store } from "./api.ts";
 import { NotReadyError } from "./base/errors.ts";
+import { WRAP_BUCKET } from "./client/bindings/records/record.ts";
 import { CollectionSource } from "./client/bindings/tanstack/collection-source.ts";
 import { PREFIXES, type Settings, type TabringCollectionStatus } from "./client/bindings/tanstack/collection-sync.ts";
 import type { RefusedRow } from "./client/bindings/tanstack/refused-rows.ts";
@@ -26,7 +27,8 @@ import {
   parseArgument,
   parseOptions,
 } from "./host/driver/arguments.ts";
-import { SCHEMA_OPTIONS } from "./client/store/schema.ts";
+import { Conversions, OWN_CONVERSIONS } from "./client/store/conversions.ts";
+import { SCHEMA_OPTIONS, validatorIn } from "./client/store/schema.ts";
 
 export type { RefusedRow, RowState, TabringCollectionStatus };
 
@@ -138,7 +140,7 @@ const KINDS: Kinds<Given> = {
  *
  * An insert never replaces a value. An update writes its changed fields over the latest value, and restores a row that
  * was deleted meanwhile. If somebody else has changed one of those fields, both values are kept, and `$conflict` is
- * true. A `schema` gives the types, and must accept its own output and leave it unchanged.
+ * true. A `schema` gives the types. Rows have its output, and their changed fields are converted once.
  *
  * ```ts
  * import { createCollection } from "@tanstack/db";
@@ -169,9 +171,13 @@ export function tabringCollectionOptions(config: unknown): object {
   const inner = (options as Partial<SchemaOptions> | undefined)?.schema;
   if (inner !== undefined && inner !== schema)
     throw new InvalidArgumentError(`\`options\` has a schema of its own. ${NOTHING} Pass that schema as \`schema\`.`);
+  // TanStack DB may validate a row before the store is open, so the collection remembers its conversions itself.
+  const checks = { ...(schema && { schema, [OWN_CONVERSIONS]: new Conversions() }), ...(upgrade && { upgrade }) };
+  const validator =
+    schema && validatorIn({ ...checks, ...(!(WRAP_BUCKET in { ...options }) && { codec: options?.codec as never }) });
   const source = new CollectionSource(typeof store === "function" ? store : () => store, {
     name,
-    options: { ...(options as object), ...(schema && { schema }), ...(upgrade && { upgrade }) } as Settings["options"],
+    options: { ...(options as object), ...checks } as Settings["options"],
     prefix: prefix as Exclude<typeof prefix, string>,
     getKey: common.getKey,
     followsMax,
@@ -194,5 +200,11 @@ export function tabringCollectionOptions(config: unknown): object {
     sync: (given) => source.start(given),
   };
   const handlers = { onInsert: write, onUpdate: write, onDelete: write };
-  return { ...common, ...(schema && { schema: rowSchema(schema) }), ...handlers, sync, utils };
+  return {
+    ...common,
+    ...(validator && { schema: rowSchema(validator, name, common.getKey) }),
+    ...handlers,
+    sync,
+    utils,
+  };
 }

@@ -7,9 +7,14 @@
 import type { Codec } from "../../api.ts";
 import { InvalidArgumentError, rejectOptions, describeValue } from "../../host/driver/invalid-argument.ts";
 
+/** The most levels of arrays and objects in a value. Validators and frameworks recurse, and need room on the stack. */
+export const VALUE_DEPTH_MAX = 512;
+/** More than the largest value can have. A few objects with shared references can expand to more than fits in memory. */
+const PARTS_MAX = 4_194_304;
+
 /**
  * Stores values as JSON text in UTF-8. Decoding throws a SyntaxError if the bytes are not valid JSON. Encoding
- * throws an `InvalidArgumentError` for a value that JSON cannot express, such as a function or a promise.
+ * throws an `InvalidArgumentError` for a value that JSON cannot express, such as a function or a circular one.
  *
  * ```ts
  * const notes = store.bucket("notes", { codec: json<string>() });
@@ -26,19 +31,20 @@ export const readsJson = (codec: Partial<Codec<unknown>> | null): boolean => cod
 /** Whether a codec writes like `json`. */
 export const isJsonCodec = (codec: Pick<Codec<never>, "encode">): boolean => codec.encode === encodeAny;
 
-const encodeAny = (value: unknown): Uint8Array => encode(value);
+const encodeAny = (value: unknown): Uint8Array => encode(value, false);
 
 /** The default codec of a bucket. */
 export function exactJson<Value>(): Codec<Value> {
-  return { ...json<Value>(), encode: (value) => encode(value, refuseChanged) };
+  return { ...json<Value>(), encode: (value) => encode(value, true) };
 }
 
 /** Cached, because creating these objects costs a browser more than using them. */
 let encoder: TextEncoder | undefined;
 let decoder: TextDecoder | undefined;
 
-function encode(value: unknown, replacer?: (this: unknown, name: string, value: unknown) => unknown): Uint8Array {
-  const text = value instanceof Promise ? undefined : (JSON.stringify(value, replacer) as string | undefined);
+function encode(value: unknown, isExact: boolean): Uint8Array {
+  if (!(value instanceof Promise)) assertStorable(value, isExact);
+  const text = value instanceof Promise ? undefined : (JSON.stringify(value) as string | undefined);
   if (text !== undefined) return (encoder ??= new TextEncoder()).encode(text);
   throw new InvalidArgumentError(
     `The value is ${describeValue(value)}, which JSON cannot express. Nothing was sent. ` +
@@ -56,18 +62,43 @@ function decode(bytes: Uint8Array): unknown {
   return JSON.parse(text);
 }
 
-/** A replacer for `JSON.stringify`. `value` has already been through `toJSON`, so this checks the original instead. */
-function refuseChanged(this: unknown, name: string, value: unknown): unknown {
-  const original = (this as Readonly<Record<string, unknown>>)[name];
-  const isProperty = !Array.isArray(this) && name !== "";
-  // An undefined property is omitted, and so reads back as undefined.
-  if ((original === undefined && isProperty) || isJson(original)) return value;
-  const what = typeof original === "bigint" ? "a BigInt" : describeValue(original).replace("type Object", "a class");
-  throw new InvalidArgumentError(
-    `${name === "" ? "The value" : `\`${name}\` in the value`} is ${what}, which JSON would change or lose. ` +
-      "Nothing was sent. Store strings, numbers, arrays or plain objects instead, or give the bucket a custom codec.",
-  );
+/**
+ * Throws an `InvalidArgumentError` for a value that contains itself, or is nested too deeply for code that recurses.
+ * With `isExact`, it also throws for a part that JSON would change.
+ */
+export function assertStorable(value: unknown, isExact = false): void {
+  const around: unknown[] = [];
+  let parts = 0;
+  const refuse = (name: string | number | undefined, fault: string, advice: string): never => {
+    const subject = name === undefined ? "The value" : `\`${name}\` in the value`;
+    throw new InvalidArgumentError(`${subject} ${fault}. Nothing was sent. ${advice}`);
+  };
+  const visit = (given: unknown, name?: string | number): void => {
+    // An undefined property is omitted, and so reads back as undefined.
+    if (isExact && !isJson(given) && !(given === undefined && typeof name === "string"))
+      refuse(
+        name,
+        `is ${describePart(given)}, which JSON would change or lose`,
+        "Store strings, numbers, arrays or plain objects instead, or give the bucket a schema or a custom codec.",
+      );
+    if (++parts > PARTS_MAX) refuse(undefined, `has more than ${PARTS_MAX} parts`, "Split it into several values.");
+    if (typeof given !== "object" || given === null || ArrayBuffer.isView(given)) return;
+    if (around.includes(given)) refuse(name, "is a circular reference", "Replace it with a key or an id.");
+    if (around.push(given) > VALUE_DEPTH_MAX)
+      refuse(undefined, `is nested more than ${VALUE_DEPTH_MAX} levels deep`, "Store its parts side by side.");
+    const { toJSON } = given as { toJSON?: unknown };
+    let part: unknown = given instanceof Set || given instanceof Map ? [...given] : given;
+    if (typeof toJSON === "function") part = toJSON.call(given, String(name ?? ""));
+    if (Array.isArray(part)) for (let at = 0; at < part.length; at++) visit(part[at], at);
+    else if (typeof part === "object" && part !== null)
+      for (const inner of Object.keys(part)) visit((part as Record<string, unknown>)[inner], inner);
+    around.pop();
+  };
+  visit(value);
 }
+
+/** Describes a part that JSON lacks. */
+export const describePart = (part: unknown): string => (typeof part === "bigint" ? "a BigInt" : describeValue(part));
 
 /** Whether JSON preserves this value's type. Nested values are not checked. */
 export function isJson(part: unknown): boolean {

@@ -23,6 +23,7 @@ import {
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
 import { json, jsonCopy } from "../../store/json.ts";
 import { type SchemaValidator, type Validator, validatorIn } from "../../store/schema.ts";
+import { fieldOf } from "../../values/copies.ts";
 import { actors } from "../page-actors.ts";
 import { WrongKindError } from "../wrong-kind-error.ts";
 import { LastViews, type ViewCall, type ViewPin } from "./last-views.ts";
@@ -33,6 +34,7 @@ import {
   NOTHING,
   type Texts,
   type View,
+  comparableTexts,
   guessRank,
   historyOf,
   namesChanged,
@@ -53,6 +55,8 @@ export interface FieldEdit {
   readonly names: readonly string[];
   /** By default, the edit replaces all writes of its fields. */
   readonly view?: View;
+  /** The value behind `view`, whose digests are those of the stored fields only if no schema converts them. */
+  readonly shown?: Fields;
 }
 
 type Change = ((value: Fields | undefined) => Fields) & { [CHANGE_INTENT]?: unknown; [FIELD_EDIT]?: FieldEdit };
@@ -76,7 +80,7 @@ function onWritten(this: BulkPut): void {
 const viewsOfStores = new WeakMap<object, LastViews>();
 const schemasOfStores = new WeakMap<object, Map<string, SchemaValidator>>();
 
-const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record, () => shownFields(record));
+const showRecord = (record: FieldRecord): Fields => withHistory(shownFields(record), record, shownFields);
 
 /** The siblings behind each value of `showSiblings`. A write merges them again, once each has the current shape. */
 const siblingsOfValues = new WeakMap<Fields, readonly FieldRecord[]>();
@@ -135,18 +139,18 @@ export function recordBucket(
   const views = viewsOfStores.get(store) ?? new LastViews();
   viewsOfStores.set(store, views);
   // The schema is applied here, because the bucket would hand out its results without their history.
-  const { schema, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
-  const validator = validatorIn({ schema, upgrade } as Partial<SchemaOptions>, onNewer);
+  const { schema: _, upgrade, ...rest } = given as Options & Partial<SchemaOptions>;
+  const validator = validatorIn({ ...given, codec: json() }, onNewer, store);
   const schemas = schemasOfStores.get(store) ?? new Map<string, SchemaValidator>();
   schemasOfStores.set(store, validator ? schemas.set(bucket, validator) : schemas);
   const shapes = new RecordSchema(validator, upgrade !== undefined, onNewer, () => schemas.get(bucket));
   const plain: Options = { ...(validator && { unreadable: "report" }), ...rest };
   const addressOf = (key: string): string => `${bucket}/${String(key)}`;
-  const toStore = (address: string, value: unknown) => (validator ? validator.write(address, value) : value);
+  const toStore = (address: string, value: unknown) => (validator ? validator.write(address, value, address) : value);
   const toShow = (address: string, record: FieldRecord): Fields => {
     if (validator === undefined) return showRecord(record);
-    const show = () => validator.read(address, shownFields(record)) as Fields;
-    return withHistory(show(), record, show);
+    const show = (each: FieldRecord) => validator.read(address, shownFields(each), address) as Fields;
+    return withHistory(show(record), record, show);
   };
   // Only a validator is told the key. Siblings are reconciled right after it has seen them, so this is their key too.
   let lastRead = "";
@@ -183,7 +187,9 @@ export function recordBucket(
     const isDefault = (name: string): boolean => {
       const others = [...texts].flatMap(([each, text]) => (each === name ? [] : [[each, JSON.parse(text)] as const]));
       try {
-        return textsOf("The record", toStore(address, Object.fromEntries(others))).get(name) === texts.get(name);
+        return (
+          textsOf("The record", validator!.write(address, Object.fromEntries(others))).get(name) === texts.get(name)
+        );
       } catch {
         return false;
       }
@@ -200,7 +206,7 @@ export function recordBucket(
         ...new Set((invalid ? [view, viewOf(record)] : [view]).flatMap((each) => namesChanged(each, texts))),
       ];
       // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
-      const defaults = stored === undefined ? names.filter((name) => (value as Fields)[name] === undefined) : [];
+      const defaults = stored === undefined ? names.filter((name) => fieldOf(value as Fields, name) === undefined) : [];
       // The caller has not chosen the defaults that it was shown either.
       const implied = names.filter((name) => validator && stored && !view.digests.has(name) && isDefault(name));
       const filled = written(written(record, view, texts, defaults, guessRank()), view, texts, implied, IMPLIED);
@@ -231,6 +237,11 @@ export function recordBucket(
     }
   };
 
+  const inStoredForm = (address: string, edit: FieldEdit | undefined): FieldEdit | undefined => {
+    if (validator === undefined || edit?.shown === undefined) return edit;
+    return { ...edit, view: viewOfTexts(comparableTexts("", validator.restore(address, edit.shown)), edit.view?.seen) };
+  };
+
   /** An update as a function for the writer's `update`. Its `call` must be ended. */
   const updateOf = (key: string, change: Change) => {
     const address = addressOf(key);
@@ -239,12 +250,12 @@ export function recordBucket(
       change,
       repeatedChange<Fields>(() => !call.isOver()),
     );
-    let first: (Required<FieldEdit> & { readonly texts: Texts; readonly isGuess: boolean }) | undefined;
+    let first: (Required<Omit<FieldEdit, "shown">> & { readonly texts: Texts; readonly isGuess: boolean }) | undefined;
     /** Returns the change's result, and the fields that it writes if it names them. */
     const run = (shown: () => Fields | undefined, record: FieldRecord): [Texts, FieldEdit | undefined] => {
       try {
         const result = FIELD_EDIT in change ? change(shown()) : called.run(shown, change);
-        return [textsOf("The result of `change`", toStore(address, result)), change[FIELD_EDIT]];
+        return [textsOf("The result of `change`", toStore(address, result)), inStoredForm(address, change[FIELD_EDIT])];
       } catch (error) {
         if (!(error instanceof Unrepeatable) || first === undefined) throw error;
         // The fields of a guess may come from a default, and would hide the real ones.

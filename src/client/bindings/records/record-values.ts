@@ -2,9 +2,11 @@
 
 import { InvalidArgumentError, isPlain, kind, parseArgument } from "../../../host/driver/arguments.ts";
 import { type Seen, hasShown } from "../../../reconcile/actor-ages.ts";
-import { type FieldChange, type FieldRecord, changed } from "../../../reconcile/field-record.ts";
+import { type FieldChange, type FieldRecord, type FieldWrite, changed } from "../../../reconcile/field-record.ts";
 import { HISTORY_FIELD, digestOf, laterThan } from "../../../reconcile/record-format.ts";
-import { exactJson, isJson } from "../../store/json.ts";
+import { assertStorable, exactJson, isJson } from "../../store/json.ts";
+import { mapParts, withTags } from "../../store/type-tags.ts";
+import { ADOPT_HISTORY, contentOf, fieldOf, withHidden } from "../../values/copies.ts";
 import { actors } from "../page-actors.ts";
 
 export const NOTHING = "Nothing was sent.";
@@ -29,14 +31,29 @@ export interface View {
  * The property is not enumerable, so that the value still equals a plain object. Unlike an entry in a WeakMap, it can
  * be read through a proxy. It is a function so that deep proxies, such as those of Vue and Svelte, do not wrap it.
  */
-export function withHistory<Value>(value: Value, record: FieldRecord, showAgain: () => unknown): Value {
-  const origin: Origin = () => ({ record, showAgain });
-  return Object.defineProperty(value, HISTORY, { value: origin, configurable: true, writable: true });
+export function withHistory<Value>(value: Value, record: FieldRecord, show: Origin["show"]): Value {
+  let origin: Origin = { record, show };
+  withHidden(value, ADOPT_HISTORY, (newer: unknown): boolean => {
+    const next = originOf(newer);
+    if (next === undefined || conflictTextsOf(next.record) !== conflictTextsOf(origin.record)) return false;
+    origin = next;
+    return true;
+  });
+  return withHidden(value, HISTORY, () => origin);
 }
 
-type Origin = () => { readonly record: FieldRecord; readonly showAgain: () => unknown };
+interface Origin {
+  readonly record: FieldRecord;
+  /** Makes a value of a record as the bucket does, with its schema. */
+  readonly show: (record: FieldRecord) => unknown;
+}
 
-const originOf = (value: unknown) => (value as { readonly [HISTORY]?: Origin } | null | undefined)?.[HISTORY]?.();
+const originOf = (value: unknown) => (value as { readonly [HISTORY]?: () => Origin } | null | undefined)?.[HISTORY]?.();
+
+function conflictTextsOf({ fields }: FieldRecord): string {
+  const conflicts = [...fields].filter(([, writes]) => writes.length > 1);
+  return JSON.stringify(conflicts.map(([name, writes]) => [name, writes.map(({ text }) => text)]));
+}
 
 export function historyOf(value: unknown): FieldRecord | undefined {
   return originOf(value)?.record;
@@ -44,14 +61,39 @@ export function historyOf(value: unknown): FieldRecord | undefined {
 
 /** A value as its bucket returned it, before the caller modified it. Undefined for a copy. */
 export function pristineOf(value: unknown): unknown {
-  return originOf(value)?.showAgain();
+  const origin = originOf(value);
+  return origin?.show(origin.record);
+}
+
+/** One of the conflicting values of a field, as the value's bucket would show it. */
+export function shownWrite(value: unknown, name: string, write: FieldWrite): unknown {
+  const { record, show } = originOf(value)!;
+  try {
+    return fieldOf(show({ ...record, fields: new Map(record.fields).set(name, [write]) }) as object, name);
+  } catch {
+    // The schema rejects this value beside the other fields.
+    return JSON.parse(write.text);
+  }
+}
+
+/** Like `textsOf`, but for a value that may have what a schema has made of the stored fields, such as a Date. */
+export function comparableTexts(what: string, value: unknown): Texts {
+  parseArgument(what, value, RECORD, NOTHING);
+  assertStorable(value);
+  const comparable = (part: unknown): unknown =>
+    typeof part === "object" && !isJson(part) ? { content: withTags(contentOf(part!)) } : mapParts(part, comparable);
+  return fieldTexts(what, JSON.parse(JSON.stringify(comparable(withTags(value)))) as object);
 }
 
 /** Throws an `InvalidArgumentError` unless the value can be stored. A field that is undefined counts as absent. */
 export function textsOf(what: string, value: unknown): Texts {
   parseArgument(what, value, RECORD, NOTHING);
   const codec = exactJson<object>();
-  const fields = Object.entries(codec.decode(codec.encode(value as object)));
+  return fieldTexts(what, codec.decode(codec.encode(value as object)));
+}
+
+function fieldTexts(what: string, json: object): Texts {
+  const fields = Object.entries(json);
   if (fields.some(([name]) => name === HISTORY_FIELD))
     throw new InvalidArgumentError(
       `${what} has a field \`${HISTORY_FIELD}\`, which is reserved for a record's history. ${NOTHING} Omit it.`,

@@ -4,8 +4,17 @@ import type { BucketOptions } from "../../../api.ts";
 import { InvalidArgumentError, rejectOptions } from "../../../host/driver/arguments.ts";
 import { digestOf } from "../../../reconcile/record-format.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";
+import { deepCopy, fieldOf } from "../../values/copies.ts";
 import { FIELD_EDIT, type FieldEdit, type Fields, RECORD_OPTIONS, recordBucket } from "./record-bucket.ts";
-import { type Texts, historyOf, namesChanged, pristineOf, textsOf, viewOfTexts } from "./record-values.ts";
+import {
+  type Texts,
+  comparableTexts,
+  historyOf,
+  namesChanged,
+  pristineOf,
+  shownWrite,
+  viewOfTexts,
+} from "./record-values.ts";
 
 /** `Store.bucket` calls the function in this property of its options. */
 export const WRAP_BUCKET = Symbol.for("tabring.wrap-bucket");
@@ -70,12 +79,12 @@ export function edited<Value extends object>(shown: Value, draft: Value): (value
       "Both arguments of edited are the same object, so no change can be found. Nothing was sent. Edit a copy.",
     );
   const viewOf = (value: unknown) =>
-    viewOfTexts(textsOf("The first argument of edited", value), historyOf(shown)?.seen);
+    viewOfTexts(comparableTexts("The first argument of edited", value), historyOf(shown)?.seen);
   const view = viewOf(shown);
-  const texts = textsOf("The second argument of edited", draft);
+  const texts = comparableTexts("The second argument of edited", draft);
   // Editing a shallow copy's array, or a proxy from Vue, also changes `shown`, which would hide that edit.
   const names = new Set([view, viewOf(pristineOf(shown) ?? shown)].flatMap((each) => namesChanged(each, texts)));
-  return changeOf("edited", texts, { names: [...names], view });
+  return changeOf("edited", draft, texts, { names: [...names], view, shown: deepCopy({ ...shown }) as Fields });
 }
 
 /**
@@ -101,7 +110,7 @@ export function conflictsOf<Value extends object>(value: Value | undefined): Con
   const conflicts = [...(history?.fields ?? [])].flatMap(([name, writes]) => {
     const digests = writes.length > 1 ? writes.map(({ text }) => digestOf(text)) : [];
     const distinct = writes.filter((_, i) => digests.indexOf(digests[i]!) === i);
-    return distinct.length > 1 ? [[name, distinct.map(({ text }) => JSON.parse(text) as unknown)]] : [];
+    return distinct.length > 1 ? [[name, distinct.map((write) => shownWrite(value, name, write))]] : [];
   });
   return Object.fromEntries(conflicts) as Conflicts<Value>;
 }
@@ -129,17 +138,24 @@ export function resolving<Value extends object>(
       "The first argument of resolving has no history. Nothing was sent. " +
         "Pass the value that a bucket of records returned, not a copy of it.",
     );
-  textsOf("The second argument of resolving", fields);
-  const texts = textsOf("The first argument of resolving", { ...shown, ...fields });
-  return changeOf("resolving", texts, { names: Object.keys(fields), view: { seen, digests: new Map() } });
+  comparableTexts("The second argument of resolving", fields);
+  const whole = { ...shown, ...fields };
+  const texts = comparableTexts("The first argument of resolving", whole);
+  return changeOf("resolving", whole, texts, { names: Object.keys(fields), view: { seen, digests: new Map() } });
 }
 
-/** `texts` is the whole value, which is written if the record no longer exists. */
-function changeOf<Value>(call: string, texts: Texts, edit: FieldEdit): (value: Value | undefined) => Value {
-  const parsed = (name: string) => [name, texts.has(name) ? (JSON.parse(texts.get(name)!) as unknown) : undefined];
+/** The `whole` value, which has these `texts`, is written if the record no longer exists. */
+function changeOf<Value>(
+  call: string,
+  whole: object,
+  texts: Texts,
+  edit: FieldEdit,
+): (value: Value | undefined) => Value {
+  const own = deepCopy(whole);
+  const field = (name: string) => [name, deepCopy(fieldOf(own, name))];
   const apply = (value: Fields | undefined): Fields => ({
     ...value,
-    ...(Object.fromEntries((value === undefined ? [...texts.keys()] : edit.names).map(parsed)) as Fields),
+    ...(Object.fromEntries((value === undefined ? [...texts.keys()] : edit.names).map(field)) as Fields),
   });
   const intent = [call, ...edit.names.flatMap((name) => [name, texts.get(name) ?? ""])];
   return Object.assign(apply, { [CHANGE_INTENT]: intent, [FIELD_EDIT]: edit }) as never;

@@ -334,7 +334,7 @@ describe("rows", () => {
     expect([...numbered.keys()]).toEqual([0]);
   });
 
-  test("the schema gives the types and defaults, and must not transform twice", async () => {
+  test("the schema gives the types and defaults", async () => {
     const { member } = await guestRoom(OPEN);
     const expenses = await loaded(member);
     await saved(expenses.insert({ group: "a", id: "1", amount: 1 }));
@@ -343,11 +343,6 @@ describe("rows", () => {
     expectTypeOf({ group: "a", id: "1", amount: "1" }).not.toExtend<Parameters<typeof expenses.insert>[0]>();
     expect((await stored(member).get("a/1")).value).toEqual(expense("a/1"));
     expect(() => expenses.insert(expense("a/2", Number.NaN))).toThrow(/validation/i);
-    const schema = z.object({ id: z.string(), cents: z.number().transform((euros) => euros * 100) });
-    const prices = createCollection(
-      tabringCollectionOptions({ store: member, bucket: "p", schema, getKey: (p) => p.id }),
-    );
-    expect(() => prices.insert({ id: "a", cents: 1 })).toThrow("its own output");
   });
 
   test.each([{ store: undefined }, { prefix: 1 }, { onInsert() {} }, { options: { schema: z.object({}) } }])(

@@ -4,6 +4,8 @@ import type { Entry, Person, Schema } from "../../../api.ts";
 import { SchemaError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { isPlain } from "../../../host/driver/arguments.ts";
+import type { Validator } from "../../store/schema.ts";
+import { isEqual } from "../../values/copies.ts";
 import { historyOf } from "../records/record-values.ts";
 import { conflictsOf } from "../records/record.ts";
 
@@ -57,23 +59,36 @@ export function rowOf(bucket: string, entry: Entry<Fields>, getKey: (row: Fields
   return { key, entry, fields: { ...fields, ...(author && { $author: author }), $conflict, $local: local } };
 }
 
-/** Whether two values are equal as far as JSON can tell. */
-export function areAlike(a: unknown, b: unknown): boolean {
-  const [first, second] = [a, b].map((value) =>
-    JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? `${part}n` : part)),
-  );
-  return first === second;
-}
+/** Whether two values are equal. A field that is undefined counts as absent. */
+export const areAlike = (a: unknown, b: unknown): boolean => isEqual(a, b);
 
-/** The schema for TanStack DB, which validates whole rows. A strict schema would reject the added fields. */
-export function rowSchema(schema: Schema): Schema & { readonly "~standard": { readonly vendor: string } } {
+/**
+ * The schema for TanStack DB, which validates whole rows and gives the bucket only the output. A row is therefore
+ * converted here as a write and a read would convert it, and `validator` remembers that for the bucket's write.
+ */
+export function rowSchema(
+  validator: Validator,
+  bucket: string,
+  getKey: (row: Fields) => RowKey,
+): Schema & { readonly "~standard": { readonly vendor: string } } {
+  const addressOf = (row: unknown): string => {
+    try {
+      // A copy of another row has that row's `$key`.
+      return `${bucket}/${(row as { $key?: RowKey }).$key ?? getKey(row as Fields)}`;
+    } catch {
+      // `getKey` may need a field that the schema has yet to add or convert.
+      return "";
+    }
+  };
   const validate: Schema["~standard"]["validate"] = (row) => {
-    const result = schema["~standard"].validate(isPlain(row) ? storedFields(row) : row);
-    if (result instanceof Promise || result.issues) return result;
-    // The bucket gets only this output, and validates it again. A second transform would store a wrong value.
-    const again = schema["~standard"].validate(result.value);
-    if (again instanceof Promise || (!again.issues && areAlike(again.value, result.value))) return result;
-    return { issues: [{ message: "The schema of a collection must accept its own output and leave it unchanged" }] };
+    try {
+      // A strict schema would reject the added fields.
+      const stored = validator.write("a row", isPlain(row) ? storedFields(row) : row, addressOf(row));
+      return { value: validator.read("a row", stored, addressOf) };
+    } catch (error) {
+      if (error instanceof SchemaError) return { issues: error.issues };
+      throw error;
+    }
   };
   return { "~standard": { version: 1, vendor: "tabring", validate } };
 }

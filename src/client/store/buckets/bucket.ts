@@ -62,7 +62,7 @@ export function makeBucket<Value>(
   const lists = new BucketLists(host, name, options, versions);
   /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (address: Key, value: Value): Uint8Array =>
-    parseValue(codec.encode(validator ? (validator.write(address, value) as Value) : value));
+    parseValue(codec.encode(validator ? (validator.write(address, value, address) as Value) : value));
   const sealed = (address: Key, bytes: Uint8Array): Uint8Array =>
     seal ? parseValue(seal.cipher!.seal(address, bytes)) : bytes;
 

@@ -107,7 +107,7 @@ test.each<readonly [string, unknown, RegExp]>([
   ["undefined in an array", [undefined], /`0` in the value is undefined/],
   ["a function", { run: () => 1 }, /`run` in the value is a function/],
   ["bytes", { photo: new Uint8Array(2) }, /Uint8Array/],
-  ["a class instance", new (class Person {})(), /of a class/],
+  ["a class instance", new (class Person {})(), /an instance of the class Person/],
 ])("%s is rejected with a descriptive error, and nothing is stored", async (_, value, text) => {
   const [store] = await open(1);
   const bucket = store.bucket<unknown>("things");

@@ -6,7 +6,7 @@
  */
 
 import { Unrepeatable } from "../../offline/draft.ts";
-import { isJson } from "../json.ts";
+import { assertStorable, isJson } from "../json.ts";
 import { clearedSince, resultOf, runOnPlaceholder } from "./cleared-fields.ts";
 
 /** The clock can tick between two runs, which makes a timestamp look as if it depended on the value. */
@@ -121,6 +121,7 @@ function snapshotOf(value: unknown): Snapshot {
     return part instanceof Set || part instanceof Map ? [...part] : typeof part === "bigint" ? `${part}` : part;
   }
   try {
+    assertStorable(value);
     return { text: JSON.stringify(value, replacer), isJson: isPlain };
   } catch {
     return { text: undefined, isJson: false };

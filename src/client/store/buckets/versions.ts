@@ -167,7 +167,7 @@ export class VersionReader<Value> {
   #decode(address: string, bytes: Uint8Array): Value {
     const { codec, validator } = this.#options;
     const value = decoding(address, () => codec.decode(bytes));
-    return validator ? (validator.read(address, value) as Value) : value;
+    return validator ? (validator.read(address, value, address) as Value) : value;
   }
 
   /** The bytes of each sibling in the current shape, for a named merge. */
@@ -186,7 +186,12 @@ export class VersionReader<Value> {
     const { policy, reconcile, conflicts } = this.#options;
     if (policy === "last-write-wins") return policy;
     const authorsOf = (live: readonly Version[]) => live.map(({ author }) => author);
-    if (reconcile !== undefined) return (live) => reconcile(withAuthors(this.#decoded(address, live), authorsOf(live)));
+    if (reconcile !== undefined)
+      return (live) => {
+        const merged = reconcile(withAuthors(this.#decoded(address, live), authorsOf(live)));
+        this.#options.validator?.onMerged?.(address, merged);
+        return merged;
+      };
     const set = policy ?? this.#rules.policyOf(this.name) ?? "siblings";
     if (set === "last-write-wins") return set;
     const name = mergeNameOf(set);

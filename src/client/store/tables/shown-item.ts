@@ -9,7 +9,6 @@ import {
   bracketed,
   childOf,
   hasPath,
-  isContainer,
   mayBePath,
   resolve,
   valueAt,
@@ -25,7 +24,7 @@ import type {
   Json,
   TableSettings,
 } from "../../../core/tables/table-request.ts";
-import { exactJson, isJson } from "../json.ts";
+import { exactJson } from "../json.ts";
 import { NOTHING, itemOf } from "./table-arguments.ts";
 import { type TableHandle, itemToStore, markTextFor, readItem, subjectOf } from "./table-schema.ts";
 
@@ -72,7 +71,7 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
 
 /** The item as a put of it would store it. An invalid item stays as it is, so that an update can repair it. */
 function shownItem(table: TableHandle, text: string): Item {
-  const { item: output, error } = readItem(table, { text, version: 0 });
+  const { error } = readItem(table, { text, version: 0 });
   if (error?.newer === true) throw error;
   const stored = JSON.parse(text) as Item;
   if (error !== undefined) return stored;
@@ -80,16 +79,7 @@ function shownItem(table: TableHandle, text: string): Item {
   const input = validator.conversionOf(stored)?.(stored) ?? stored;
   const storable = validator.write(subjectOf(table.name), input);
   // Like a put of a bucket, this omits the attributes that an upgrade has set to undefined.
-  const item = itemOf("The upgraded item", exactJson().decode(exactJson().encode(storable)));
-  // A schema with a transform stores its input, which lacks the defaults. Each one is added if reads do not change.
-  return storable !== input
-    ? item
-    : missingIn(item, output as Json, []).reduce((filled, path) => {
-        const next = withValue(filled, path, valueAt(output as Item, path)!);
-        const again = readItem(table, { text: JSON.stringify(next), version: 0 });
-        const isSame = again.error === undefined && isEqual(valueAt(again.item as Item, path), valueAt(next, path));
-        return isSame ? next : filled;
-      }, item);
+  return itemOf("The upgraded item", exactJson().decode(exactJson().encode(storable)));
 }
 
 /** A new item gets the defaults too, so `add` starts from the same number as it would once the item exists. */
@@ -128,19 +118,6 @@ function changedItem(write: ItemWrite, before: Item): Item {
 function withValue(item: Item, path: Path, value: Json): Item {
   const change = { set: { [bracketed(path)]: value } };
   return changedItem({ table: "", kind: "update", item, change, knowsPaths: true }, item);
-}
-
-/** The paths at which `output` has a JSON value and `input` has none. */
-function missingIn(input: Json | undefined, output: Json | undefined, path: Path): Path[] {
-  if (input === undefined) return isStorable(output) ? [path] : [];
-  if (!isContainer(input) || !isContainer(output) || Array.isArray(input) !== Array.isArray(output)) return [];
-  return Object.keys(Array.isArray(input) ? input : output).flatMap((name) =>
-    missingIn(childOf(input, name), childOf(output, name), [...path, name]),
-  );
-}
-
-function isStorable(value: unknown): boolean {
-  return isJson(value) && (typeof value !== "object" || Object.values(value ?? {}).every(isStorable));
 }
 
 function changeBetween(before: Item, after: Item, isSkipped: (name: string) => boolean): ItemChange {

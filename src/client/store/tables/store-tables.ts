@@ -8,7 +8,8 @@ import { TABLE_NAME } from "../../../core/tables/table-request.ts";
 import { MILLIS, isPlain, kind, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
 import { loadedWithin } from "../../../host/driver/time-limit.ts";
-import { isJson } from "../json.ts";
+import { deepCopy } from "../../values/copies.ts";
+import { Conversions } from "../conversions.ts";
 import type { StoreHost } from "../parts.ts";
 import { SCHEMA_OPTIONS, type SchemaValidator, validatorOf } from "../schema.ts";
 import type { TableCalls } from "./table-calls.ts";
@@ -19,8 +20,6 @@ const NAME = kind(
   `a string that matches ${TABLE_NAME}`,
   (given) => typeof given === "string" && TABLE_NAME.test(given),
 );
-/** Deeper than any valid item in any argument. Anything nested more deeply is rejected later. */
-const COPY_DEPTH_MAX = 48;
 /** The position of the options argument in each call. */
 const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
   ...{ leftBehind: 0, planRecovery: 0, tables: 0, transact: 1, together: 1, recover: 1, batch: 1, dropTable: 1 },
@@ -31,6 +30,9 @@ const OPTIONS_AT: Partial<Record<keyof TableCalls, number>> = {
 export class StoreTables {
   /** A handle without a schema for each table that the application has named. The inspector lists the names. */
   readonly opened = new Map<string, unknown>();
+  /** The key attributes of the tables whose items a schema has converted; see `TableHandle.owner`. */
+  readonly keyNames = new Map<string, readonly string[]>();
+  readonly #conversions = new Conversions();
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
   readonly #onNewerValue: () => void;
@@ -43,7 +45,7 @@ export class StoreTables {
   }
 
   async call<Result>(name: keyof TableCalls, ...given: unknown[]): Promise<Result> {
-    const own = copyOf(given, new Map(), 0) as unknown[];
+    const own = deepCopy(given);
     this.#calls ??= tableCode().then(
       (code) => new code.TableCalls(this.#host, this.#over, this),
       (error: unknown) => {
@@ -63,13 +65,13 @@ export class StoreTables {
     parseArgument("The name of a table", name, NAME, "Nothing was sent.");
     // `names.map(store.table)` passes the index as the second argument.
     const options = parseOptions("table", typeof given === "number" ? undefined : given, SCHEMA_OPTIONS);
-    const validator = validatorOf(options, this.#onNewerValue);
+    const validator = validatorOf(options, this.#onNewerValue, true, this.#conversions);
     if (!this.opened.has(name)) this.opened.set(name, new StoreTable(name, this));
     return (validator ? new StoreTable(name, this, validator) : this.opened.get(name)) as never;
   }
 }
 
-/** A class rather than a plain object, so that `copyOf` keeps a table's identity when it copies a transaction. */
+/** A class rather than a plain object, so that `deepCopy` keeps a table's identity when it copies a transaction. */
 class StoreTable {
   readonly name: string;
   readonly owner: StoreTables;
@@ -91,20 +93,4 @@ class StoreTable {
       yield* await begun;
     })();
   }
-}
-
-/** Deep-copies arrays and plain objects. Other values and cycles are left in place for validation to reject. */
-function copyOf(given: unknown, copies: Map<unknown, unknown>, depth: number): unknown {
-  if (typeof given !== "object" || given === null || !isJson(given) || depth > COPY_DEPTH_MAX) return given;
-  if (!copies.has(given)) {
-    const copy = (part: unknown): unknown => copyOf(part, copies, depth + 1);
-    copies.set(given, given);
-    copies.set(
-      given,
-      Array.isArray(given)
-        ? given.map(copy)
-        : Object.fromEntries(Object.entries(given).map(([name, part]) => [name, copy(part)])),
-    );
-  }
-  return copies.get(given);
 }

@@ -52,12 +52,11 @@ import {
   oneOf,
   parseArgument,
   parseOptions,
-  describeValue,
 } from "../../../host/driver/arguments.ts";
-import { isJson } from "../json.ts";
+import { describePart, isJson } from "../json.ts";
 import { HISTORY } from "../point-in-time/history-arguments.ts";
 import { capacityOf } from "./capacity-argument.ts";
-import { type TableHandle, itemToStore, markTextFor } from "./table-schema.ts";
+import { type TableHandle, givenItemToStore, markTextFor, restoredAttributes } from "./table-schema.ts";
 
 export const NOTHING = "Nothing was sent.";
 const ATTRIBUTE_LENGTH_MAX = 255;
@@ -176,6 +175,11 @@ export function itemOf(what: string, given: unknown): Item {
   return given as Item;
 }
 
+/** A key may be an item that the page has read, or a part of one. */
+export function keyOf(table: TableHandle, what: string, given: unknown): Item {
+  return itemOf(what, restoredAttributes(table, given, given));
+}
+
 function assertSize(value: unknown, bytesMax: number): void {
   const bytes = utf8Length(JSON.stringify(value));
   if (bytes > bytesMax) throw new ValueTooLargeError(bytes, bytesMax);
@@ -195,8 +199,7 @@ function assertJson(what: string, value: unknown): asserts value is Json {
     if (part === undefined) refuse("is undefined", "Omit it, or use null. To delete an attribute, use `remove`.");
     if (!isJson(part))
       refuse(
-        `is ${typeof part === "bigint" ? "a BigInt" : describeValue(part).replace("type Object", "a class")}, ` +
-          "which JSON would change or lose",
+        `is ${describePart(part)}, which JSON would change or lose`,
         "Use strings, finite numbers, arrays and plain objects.",
       );
     if (typeof part !== "object" || part === null) return;
@@ -221,8 +224,9 @@ function assertFewAttributes(what: string, count: number): void {
     );
 }
 
-function changeOf(given: unknown): ItemChange {
-  const change = optionsOf("a change", parseArgument("The change of an update", given, RECORD, NOTHING), CHANGE);
+function changeOf(given: unknown, restore: (attributes: unknown) => unknown): ItemChange {
+  const asked = optionsOf("a change", parseArgument("The change of an update", given, RECORD, NOTHING), CHANGE);
+  const change = asked.set === undefined ? asked : { ...asked, set: restore(asked.set) as Item };
   const { set = {}, add = {}, remove = [] } = change;
   itemOf("The `set` of an update", set);
   assertFewAttributes("The `remove` of an update", remove.length);
@@ -278,12 +282,13 @@ export function writeOf(
   change: unknown,
   { if: condition, version }: Conditions,
 ): ItemWrite {
+  const restore = (attributes: unknown) => restoredAttributes(table, item, attributes);
   const write: ItemWrite = {
     table: table.name,
     kind,
-    item: kind === "put" ? itemOf("The item", itemToStore(table, item)) : itemOf("The key", item),
-    change: kind === "update" ? changeOf(change) : undefined,
-    condition: conditionOf(condition),
+    item: kind === "put" ? itemOf("The item", givenItemToStore(table, item)) : keyOf(table, "The key", item),
+    change: kind === "update" ? changeOf(change, restore) : undefined,
+    condition: conditionOf(restore(condition)),
     version: version === undefined ? undefined : parseArgument("The `version`", version, WHOLE, NOTHING),
   };
   const mark = kind === "put" ? markTextFor(table, write.item) : undefined;
@@ -335,7 +340,8 @@ export function writesOf(
 export function readsOf(given: unknown, owner: object): { table: TableHandle; key: Item }[] {
   return stepsOf("together", given).map((each) => {
     const step = optionsOf<{ table?: unknown; get?: unknown }>("a read of together", each, { table: ANY, get: ANY });
-    return { table: tableOf(step.table, owner), key: itemOf("The key in `get`", step.get) };
+    const table = tableOf(step.table, owner);
+    return { table, key: keyOf(table, "The key in `get`", step.get) };
   });
 }
 

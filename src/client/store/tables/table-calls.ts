@@ -23,6 +23,7 @@ import { continuing } from "../../../core/tables/recovery/cursor-tags.ts";
 import { batchesOf } from "../../../core/tables/rows/entry.ts";
 import {
   type FoundItem,
+  type Item,
   type ItemWrite,
   PAGE_ITEMS_MAX,
   TRANSACTION_ITEMS_MAX,
@@ -33,6 +34,7 @@ import {
 import { FLAG, oneOf, parseArgument } from "../../../host/driver/arguments.ts";
 import { type Deadline, within } from "../../../host/driver/time-limit.ts";
 import { untilAborted } from "../../../host/driver/until-aborted.ts";
+import { isEqual } from "../../values/copies.ts";
 import type { StoreHost } from "../parts.ts";
 import { ArchiveCalls } from "../point-in-time/archive-calls.ts";
 import { MOMENT } from "../point-in-time/history-arguments.ts";
@@ -49,7 +51,7 @@ import {
   TRANSACT,
   WRITE,
   assertSendable,
-  itemOf,
+  keyOf,
   optionsOf,
   partitionOf,
   readsOf,
@@ -58,7 +60,7 @@ import {
   writesOf,
 } from "./table-arguments.ts";
 import { knownRefusal } from "./table-denials.ts";
-import { type TableHandle, readItem } from "./table-schema.ts";
+import { type TableHandle, readItem, showItem } from "./table-schema.ts";
 import { type Outcome, TableSender, type WriteOptions } from "./table-sender.ts";
 
 /** How long one request waits for changes. */
@@ -68,18 +70,19 @@ const RESIGN_MS: Millis = 5_000;
 const LOSS = oneOf("loss");
 
 type WriteKind = "write" | "batch";
+type Owner = Required<TableHandle>["owner"] & { table(name: string): unknown };
 
 export class TableCalls {
   readonly sender: TableSender;
   readonly #host: StoreHost;
   readonly #over: AbortSignal;
-  readonly #owner: { table(name: string): unknown };
+  readonly #owner: Owner;
   readonly #checked = new CheckedWrites();
   /** Set while an update under a schema may still be sent. Later writes wait for it, so that they keep their order. */
   #turn: Promise<unknown> | undefined;
 
   /** `over` aborts when the store is closed permanently. */
-  constructor(host: StoreHost, over: AbortSignal, owner: { table(name: string): unknown }) {
+  constructor(host: StoreHost, over: AbortSignal, owner: Owner) {
     this.#host = host;
     this.#over = over;
     this.#owner = owner;
@@ -89,7 +92,9 @@ export class TableCalls {
   async setTable(table: string, given: unknown, options: unknown): Promise<void> {
     // Called only to validate the name.
     this.#owner.table(table);
-    await this.sender.define(table, settingsOf(given), optionsOf("setTable", options, REQUEST));
+    const settings = settingsOf(given);
+    await this.sender.define(table, settings, optionsOf("setTable", options, REQUEST));
+    this.#owner.keyNames.set(table, [settings.partition, settings.sort ?? []].flat().sort());
   }
 
   dropTable(table: string, options: unknown): Promise<void> {
@@ -125,15 +130,15 @@ export class TableCalls {
   async tables(given: unknown): Promise<readonly TableInfo[]> {
     const options = optionsOf("tables", given, READ);
     const request = { kind: "tables", isEventual: options.reads === "eventual" } as const;
-    // `plainCopy` would lose an index named "__proto__".
     return JSON.parse(JSON.stringify((await this.sender.ask<"tables">(request, options)).tables)) as TableInfo[];
   }
 
   async get(table: TableHandle, key: unknown, given: unknown): Promise<Got<unknown>> {
-    const keys = [{ table: table.name, key: itemOf("The key", key) }];
+    const keys = [{ table: table.name, key: keyOf(table, "The key", key) }];
     const options = optionsOf("get", given, READ);
     const isEventual = options.reads === "eventual";
     const { items, report } = await this.sender.ask<"read">({ kind: "get", keys, isEventual }, options);
+    await this.#learnKeys(items, () => table, options);
     return validOf(gotOf(table, items[0], report));
   }
 
@@ -142,7 +147,9 @@ export class TableCalls {
     const keys = steps.map(({ table, key }) => ({ table: table.name, key }));
     const request = { kind: "get", keys, isEventual: false } as const;
     assertSendable(request);
-    const { items, report } = await this.sender.ask<"read">(request, optionsOf("together", given, REQUEST));
+    const options = optionsOf("together", given, REQUEST);
+    const { items, report } = await this.sender.ask<"read">(request, options);
+    await this.#learnKeys(items, (at) => steps[at]!.table, options);
     return items.map((found, at) => validOf(gotOf(steps[at]!.table, found, report)));
   }
 
@@ -153,7 +160,7 @@ export class TableCalls {
     const isEventual = options.reads === "eventual";
     const range = { partition: partitionOf(partition), from, to, isReverse };
     const request = { kind: "query", table, index, ...range, limit, after, isEventual } as const;
-    return pageOf(handle, await this.sender.ask<"read">(request, options));
+    return this.#page(handle, request, options);
   }
 
   async scan(handle: TableHandle, given: unknown): Promise<Page<unknown>> {
@@ -167,7 +174,7 @@ export class TableCalls {
       after,
       isEventual: reads === "eventual",
     } as const;
-    return pageOf(handle, await this.sender.ask<"read">(request, options));
+    return this.#page(handle, request, options);
   }
 
   put(table: TableHandle, item: unknown, options: unknown): Promise<Written<unknown>> {
@@ -250,6 +257,27 @@ export class TableCalls {
     if (votes !== undefined) spares?.watch(votes);
   }
 
+  async #page(handle: TableHandle, request: TableRequest, options: RequestOptions): Promise<Page<unknown>> {
+    const page = await this.sender.ask<"read">(request, options);
+    await this.#learnKeys(page.items, () => handle, options);
+    return pageOf(handle, page);
+  }
+
+  /** Asks for a table's key attributes before the first item that its schema converts is shown. */
+  async #learnKeys(items: readonly FoundItem[], tableAt: (at: number) => TableHandle, options: RequestOptions) {
+    for (const [at, found] of items.entries()) {
+      const table = tableAt(at);
+      if (!table.validator || found.text === undefined || table.owner?.keyNames.has(table.name) !== false) continue;
+      const [{ item }, key] = [readItem(table, found), itemIn(found) as Item];
+      if (item === undefined || isEqual(item, key)) continue;
+      const request = { kind: "get", keys: [{ table: table.name, key }], isEventual: true } as const;
+      // The call itself has succeeded, and may have written. The next call asks again.
+      const reply = await this.sender.ask<"read">(request, options).catch(() => undefined);
+      if (reply === undefined) return;
+      table.owner.keyNames.set(table.name, (reply.items[0]!.keyNames ?? Object.keys(key)).toSorted());
+    }
+  }
+
   async #drop(table: string, index: string | undefined, options: WriteOptions): Promise<void> {
     // Called only to validate the name.
     this.#owner.table(table);
@@ -284,6 +312,7 @@ export class TableCalls {
       this.#turn = turn;
     }
     const { failed, refused, items, report } = await sending;
+    await this.#learnKeys(items, (at) => steps[at]!.table, options);
     return steps.map(({ table }, at) => ({
       written: refused ? !refused.includes(at) : failed === undefined,
       refused: refused ? refused.includes(at) : failed === at,
@@ -353,7 +382,8 @@ export class TableCalls {
       for (const change of answer.changes) {
         if (isOver()) return;
         const { key, version, cursor } = change;
-        yield { key: plainCopy(key), ...readItem(handle, change), version, cursor };
+        if (handle.validator) handle.owner?.keyNames.set(handle.name, Object.keys(key).sort());
+        yield { key: plainCopy(key), ...showItem(handle, change), version, cursor };
       }
       since = answer.cursor;
     }
@@ -379,7 +409,7 @@ function itemIn({ text }: FoundItem): unknown {
 }
 
 function pageOf(table: TableHandle, { items, next, cursor, tagged, report }: Outcome<"read">): Page<unknown> {
-  const read = items.map((found) => readItem(table, found));
+  const read = items.map((found) => showItem(table, found));
   return {
     items: read.filter(({ error }) => !error).map(({ item }) => item),
     ...(table.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
@@ -390,7 +420,7 @@ function pageOf(table: TableHandle, { items, next, cursor, tagged, report }: Out
 }
 
 function gotOf(table: TableHandle, found: FoundItem = { version: 0 }, report: TableReport) {
-  return { ...readItem(table, found), version: found.version, report: plainCopy(report) };
+  return { ...showItem(table, found), version: found.version, report: plainCopy(report) };
 }
 
 /** An invalid item must not look like a missing one. */

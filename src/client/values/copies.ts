@@ -1,0 +1,114 @@
+/**
+ * Copies and compares the values that an application gets: JSON, and what a schema or a codec makes of it.
+ *
+ * Limits: an instance of the application's own class cannot be copied, so copies share it. Parts below DEPTH_MAX, which
+ * only another writer can have stored, are shared too, and count as different.
+ */
+
+const DEPTH_MAX = 1_024;
+/** A codec may return a circular value. Ordinary values are too flat to pay for tracking their objects. */
+const TRACKED_FROM_DEPTH = 12;
+
+/** True on the prototype of a class whose instances have only public fields. Bundles share the symbol. */
+export const IS_COPYABLE = Symbol.for("tabring.is-copyable");
+
+/**
+ * The hidden method of a value that has a history, such as a record. It is given an equal, newer value. It takes over
+ * that value's history and returns true, unless the application could tell the two apart.
+ */
+export const ADOPT_HISTORY = Symbol.for("tabring.adopt-history");
+
+export type Fields = Record<string, unknown>;
+
+/** Plain objects from another window have a different `Object.prototype`. */
+export function isFields(part: unknown): part is Fields {
+  if (typeof part !== "object" || part === null || Array.isArray(part)) return false;
+  const prototype = Object.getPrototypeOf(part) as object | null;
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/** Unlike `fields[name]`, this does not find the inherited `constructor` or `__proto__`. */
+export const fieldOf = (fields: object, name: PropertyKey): unknown =>
+  Object.hasOwn(fields, name) ? (fields as Record<PropertyKey, unknown>)[name] : undefined;
+
+/** A property that is not enumerable, so that the value still equals a plain one. `deepCopy` keeps it. */
+export function withHidden<Value>(value: Value, name: symbol, hidden: unknown): Value {
+  return Object.defineProperty(value, name, { value: hidden, configurable: true, writable: true });
+}
+
+/** `copyPart` takes the place of the recursion for the value's own parts. */
+export function deepCopy<Value>(value: Value, copyPart?: (part: unknown) => unknown): Value {
+  let copies: Map<unknown, unknown> | undefined;
+  const copyAt = (part: unknown, depth: number): unknown => {
+    if (typeof part !== "object" || part === null || depth > DEPTH_MAX) return part;
+    if (depth >= TRACKED_FROM_DEPTH) {
+      if ((copies ??= new Map()).has(part)) return copies.get(part);
+      copies.set(part, part);
+    }
+    const copy = copyOf(part, copyPart ?? ((inner) => copyAt(inner, depth + 1)));
+    if (depth >= TRACKED_FROM_DEPTH) copies!.set(part, copy);
+    return copy;
+  };
+  return copyAt(value, 0) as Value;
+}
+
+function copyOf(value: object, copy: (part: unknown) => unknown): object {
+  if (Array.isArray(value)) return value.map((item) => copy(item));
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Date.prototype) return new Date(value as Date);
+  if (prototype === Uint8Array.prototype) return (value as Uint8Array).slice();
+  if (prototype === Map.prototype)
+    return new Map(Array.from(value as Map<unknown, unknown>, ([name, part]) => [name, copy(part)]));
+  let result: object;
+  if (prototype === Set.prototype) result = new Set(Array.from(value as Set<unknown>, (item) => copy(item)));
+  else if (isFields(value) || IS_COPYABLE in value) {
+    // A spread defines its properties, so a field named `__proto__` stays an ordinary field.
+    const fields: Fields = (result = { ...value });
+    for (const name of Object.keys(fields)) if (typeof fields[name] === "object") fields[name] = copy(fields[name]);
+    if (prototype !== Object.prototype) Object.setPrototypeOf(result, prototype);
+  } else return value;
+  for (const name of Reflect.ownKeys(value))
+    if (!Object.hasOwn(result, name)) {
+      const hidden = Object.getOwnPropertyDescriptor(value, name)!;
+      Object.defineProperty(result, name, "value" in hidden ? { ...hidden, value: copy(hidden.value) } : hidden);
+    }
+  return result;
+}
+
+/** Compares by content. A field that is undefined counts as absent, and the order of fields does not matter. */
+export function isEqual(a: unknown, b: unknown, depth = 0): boolean {
+  if (a === b || Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null || depth > DEPTH_MAX) return false;
+  if (Array.isArray(a))
+    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i], depth + 1));
+  if (isFields(a) && isFields(b))
+    return (
+      Object.keys(a).every((name) => isEqual(a[name], fieldOf(b, name), depth + 1)) &&
+      Object.keys(b).every((name) => b[name] === undefined || Object.hasOwn(a, name))
+    );
+  // Svelte wraps dates, sets and maps in subclasses.
+  const isSameClass = [Date, Set, Map].some((type) => a instanceof type && b instanceof type);
+  if (!isSameClass && Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  const content = contentOf(a);
+  return content !== undefined && isEqual(content, contentOf(b), depth + 1);
+}
+
+/** What an instance of a class shows of its state. Undefined if it shows nothing. */
+export function contentOf(instance: object): unknown {
+  if (instance instanceof Date) return instance.getTime();
+  if (instance instanceof Set || instance instanceof Map || instance instanceof Uint8Array) return [...instance];
+  const { toJSON, toString } = instance as { toJSON?: unknown; toString?: unknown };
+  if (typeof toJSON === "function") return toJSON.call(instance) as unknown;
+  const members = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance) ?? {}));
+  const names = [...Object.keys(instance), ...members.flatMap(([name, { get }]) => (get ? name : []))];
+  const content = names.map((name) => (instance as Fields)[name]);
+  if (typeof toString === "function" && toString !== ({} as Fields)["toString"]) content.push(toString.call(instance));
+  return content.length > 0 ? content : undefined;
+}
+
+/** Whether a page that shows `before` need not learn of `after`. Then `before` has the history of `after`. */
+export function canStandFor(before: unknown, after: unknown, isKnownEqual = false): boolean {
+  if (Object.is(before, after)) return true;
+  if (!isKnownEqual && !isEqual(before, after)) return false;
+  return (before as { [ADOPT_HISTORY]?(after: unknown): boolean } | undefined)?.[ADOPT_HISTORY]?.(after) ?? true;
+}
