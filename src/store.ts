@@ -346,7 +346,7 @@ export class TabringStore implements Store {
       const bucket = makeBucket(this.#buckets, name, given, validator);
       return this.#parts.guest?.guard(bucket, !("codec" in { ...given })) ?? bucket;
     };
-    const open = (given: object, validator: Validator | undefined = validatorIn(given, this.#onNewerValue)) =>
+    const open = (given: object, validator: Validator | undefined = validatorIn(given, this.#onNewerValue, this)) =>
       make(given, validator);
     // A value type with its own write path, such as `record()`, wraps the bucket, so only its users load that code.
     const wrap = (options as Record<symbol, (...given: unknown[]) => unknown> | undefined)?.[
