@@ -74,7 +74,7 @@ import { type BucketEntry, isReservedEntry } from "./core/dynamo/membership/buck
 import { holds, memberOf } from "./core/dynamo/membership/membership.ts";
 import type { NodeView } from "./core/node.ts";
 import { type ClusterParameters, defaultParameters } from "./core/dynamo/protocol/config.ts";
-import type { Key, NodeId, OperationId } from "./core/dynamo/protocol/identifiers.ts";
+import { type Key, type NodeId, type OperationId, VALUE_BYTES_MAX } from "./core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "./core/dynamo/protocol/message.ts";
 import { partitionOf, positionOf } from "./core/dynamo/ring/address.ts";
 import { Ring } from "./core/dynamo/ring/ring.ts";
@@ -309,7 +309,8 @@ export class TabringStore implements Store {
     const deadline =
       options.expiresMs === undefined ? options.deadline : at + this.#expiry.behindMs() + options.expiresMs;
     const bytes = value && withDeadline(value, deadline);
-    const stored = bytes === value ? value : parseValue(bytes);
+    // Only an update that shrinks a merged value gets here with one that is over the limit already.
+    const stored = bytes === value || value!.length > VALUE_BYTES_MAX ? bytes : parseValue(bytes);
     assertAllowed(this.#host, "write", key, stored?.length);
     const { policy, actor } = options;
     const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };

@@ -55,15 +55,15 @@ export function isBytes(given: unknown): given is Uint8Array {
 /**
  * Copies the value into the store's own memory, so that the caller can change its bytes afterwards. (`slice` of a
  * Buffer would share them.) Throws {@link InvalidArgumentError} if it is not bytes, and {@link ValueTooLargeError}
- * if it exceeds 1 MiB.
+ * if it exceeds `bytesMax`.
  */
-export function parseValue(value: unknown): Uint8Array {
+export function parseValue(value: unknown, bytesMax = VALUE_BYTES_MAX): Uint8Array {
   if (!isBytes(value))
     throw new InvalidArgumentError(
       `The value is ${describeValue(value)}, but must be a Uint8Array. Nothing was sent. ` +
         "Encode it first, or use a bucket with a codec, such as `json()`.",
     );
-  if (value.length > VALUE_BYTES_MAX) throw new ValueTooLargeError(value.length, VALUE_BYTES_MAX);
+  if (value.length > bytesMax) throw new ValueTooLargeError(value.length, bytesMax);
   return new Uint8Array(value);
 }
 

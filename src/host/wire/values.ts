@@ -41,7 +41,7 @@ import {
   PARTITIONS_MAX,
   SIBLINGS_DECODED_MAX,
   TOKENS_MAX,
-  VALUE_BYTES_MAX,
+  MERGED_VALUE_BYTES_MAX,
 } from "../../core/dynamo/protocol/identifiers.ts";
 import {
   type Claim,
@@ -127,14 +127,14 @@ export const operationId = hex("an operation id", OPERATION_BYTES) as PlainField
 export const key = text("a key", 1, KEY_BYTES_MAX) as PlainField<Key>;
 export const digest = uint("a digest", 0, HASH52_END - 1);
 
-/** Layout: 0 for a delete, or 1 followed by at most 1 MiB of bytes. */
+/** Layout: 0 for a delete, or 1 followed by at most 8 MiB of bytes. */
 export const value: PlainField<Uint8Array | null> = {
   write(encoder, bytes) {
     writeBoolean(encoder, bytes !== null);
     if (bytes !== null) writeBytes(encoder, bytes);
   },
   read: (decoder) =>
-    readBoolean(decoder, "whether there is a value") ? readBytes(decoder, "a value", VALUE_BYTES_MAX) : null,
+    readBoolean(decoder, "whether there is a value") ? readBytes(decoder, "a value", MERGED_VALUE_BYTES_MAX) : null,
 };
 
 /** Layout of a dot: `actor counter`. */
