@@ -32,7 +32,9 @@ export function guardedBucket<Bucket extends object>(bucket: Bucket, isJson: boo
       if (doubt?.isHolding !== true) return start(...given);
       const before = Array.from({ length: optionsAt }, (_, at) => (isJson ? copyOf(given[at]) : given[at]));
       const limits = given[optionsAt] as Limits | undefined;
-      return doubt[isWrite ? "hold" : "afterHeld"](limits, (left) => start(...before, left));
+      // `clear` tells omitted options from undefined ones.
+      const options = (left: Limits | undefined) => (given.length > optionsAt ? [left] : []);
+      return doubt[isWrite ? "hold" : "afterHeld"](limits, (left) => start(...before, ...options(left)));
     };
   };
   for (const [name, optionsAt] of Object.entries(WRITES)) wrap(name, optionsAt, true);
