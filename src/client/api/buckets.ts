@@ -6,6 +6,7 @@ import type { BucketEntry, BucketPolicy } from "../../core/dynamo/membership/buc
 import type { BulkEntry, BulkOptions, ClearOptions, ClearResult } from "./bulk.ts";
 import type { ListOptions, Listing, LiveList, LiveValue, UnreadableEntry } from "./live.ts";
 import type { GetOptions, GetResult, PutOptions, PutResult } from "./requests.ts";
+import type { Writable } from "./writable.ts";
 
 export type { BucketEntry, BucketPolicy };
 
@@ -274,7 +275,7 @@ export interface Bucket<Value, Input = Value> {
    * await notes.put("today", "buy tea");
    * ```
    */
-  put(key: string, value: Input, options?: PutOptions): Promise<BucketPutResult>;
+  put(key: string, value: Writable<Value, Input>, options?: PutOptions): Promise<BucketPutResult>;
   /**
    * Deletes a key. Without a `context`, removes all values from before the call. With a `context`, removes only the
    * values seen by the read that returned the context. Rejects like `get` and `put`.
@@ -293,7 +294,11 @@ export interface Bucket<Value, Input = Value> {
    * await notes.create("welcome", "Tap here to write");
    * ```
    */
-  create(key: string, value: Input, options?: PutOptions): Promise<BucketPutResult & { readonly created: boolean }>;
+  create(
+    key: string,
+    value: Writable<Value, Input>,
+    options?: PutOptions,
+  ): Promise<BucketPutResult & { readonly created: boolean }>;
   /**
    * Reads the value, passes it to `change` (undefined if there is none), and writes the result with the context of the
    * read. The value keeps its expiry time unless you pass `expiresMs`.
@@ -322,7 +327,7 @@ export interface Bucket<Value, Input = Value> {
    */
   update(
     key: string,
-    change: (value: Value | undefined) => Input,
+    change: (value: Value | undefined) => Writable<Value, Input>,
     options?: PutOptions & GetOptions,
   ): Promise<{ value: Value; result: BucketPutResult }>;
   /**
@@ -352,7 +357,7 @@ export interface Bucket<Value, Input = Value> {
    * await notes.putMany(Object.entries({ today: "buy tea", tomorrow: "buy milk" }));
    * ```
    */
-  putMany(entries: Iterable<BulkEntry<Input>>, options?: BulkOptions): Promise<BucketPutResult[]>;
+  putMany(entries: Iterable<BulkEntry<Writable<Value, Input>>>, options?: BulkOptions): Promise<BucketPutResult[]>;
   /**
    * Deletes many keys as `delete` does, and returns a result for each, in the same order. Rejects like `putMany`.
    *

@@ -3,6 +3,8 @@
 import type { SchemaIssue } from "../../base/errors.ts";
 import type { BucketOptions, Siblings } from "./buckets.ts";
 
+export type { Writable } from "./writable.ts";
+
 /**
  * A validator that implements version 1 of [Standard Schema](https://standardschema.dev), such as a schema from Zod or
  * Valibot. `Input` is what you write, and `Output` is what you read. The validator must be synchronous.
@@ -29,9 +31,10 @@ export interface SchemaOptions<Input = unknown, Output = Input> {
    * The exception is `version`: a value with a higher version than the schema knows is invalid; see `docs/schemas.md`.
    *
    * The schema's output is stored, so a generated default is the same on every device. If a transform cannot be applied
-   * twice, such as string to `Date`, your input is stored instead, and each read transforms it and generates any
-   * missing default anew. A transform cannot remove a field. A strict schema rejects unknown fields, but then an old
-   * tab cannot read newer values. Values are validated before a `codec` encodes them and before they are sealed.
+   * twice, such as string to `Date`, its input is stored instead, and each read transforms it. A value that was read
+   * can be written back, and is converted once. A transform cannot remove a field. A strict schema rejects unknown
+   * fields, but then an old tab cannot read newer values. Values are validated before a `codec` encodes them and before
+   * they are sealed.
    *
    * One invalid sibling makes its key unreadable. With `overwrites: "nothing"`, replace it by passing the `context`
    * from `getMany`. `watch` logs a warning for an invalid value, and a table's `changes` sets `error` instead of

@@ -18,6 +18,7 @@ import type {
   VoteCount,
 } from "../../core/tables/table-request.ts";
 import type { NestedValues } from "./attribute-paths.ts";
+import type { Writable } from "./writable.ts";
 
 export type {
   IndexSettings,
@@ -250,7 +251,7 @@ export interface Table<Item = Record<string, unknown>, Input = Item> {
    * const { written } = await store.table("users").put({ name: "ada", born: 1815 }, { if: "absent" });
    * ```
    */
-  put(item: Input, options?: WriteOptions<Item>): Promise<Written<Item>>;
+  put(item: Writable<Item, Input>, options?: WriteOptions<Item>): Promise<Written<Item>>;
   /**
    * Atomically changes attributes of an item. Creates the item if it does not exist, unless a condition prevents that.
    *
