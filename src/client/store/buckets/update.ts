@@ -24,6 +24,7 @@ import {
 import { expiryOf } from "../../values/expiry.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
 import { borrowDot } from "./borrowed-dots.ts";
+import { assertFits } from "./merged-size.ts";
 import { NamedUpdate } from "./named-update.ts";
 import { CalledChange, type Repeated, repeatedChange } from "./repeated-change.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
@@ -179,7 +180,8 @@ export class Update<Value> implements WriteCall {
     const input = () => versions.read(address, found.siblings).value;
     const run = (before: Value | undefined) => this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
     const value = isKept ? last.value : this.#repeated(address, input, run);
-    const bytes = isKept ? last.bytes : sealed(address, encode(address, value));
+    const bytes = isKept ? last.bytes : sealed(address, encode(address, value, Infinity), Infinity);
+    if (!isKept) assertFits(bytes, value, found.siblings, input);
     // A change that ignores its argument would overwrite a value that nobody on this device has seen.
     const isUnseen = (one: Found["siblings"][number]) => one.value !== null && !bytesEqual(one.value, bytes);
     const wasBlind = this.isOver && last?.isGuess === true && last.found.siblings.length === 0;

@@ -48,8 +48,8 @@ export interface BucketSteps<Value> extends Pick<ChosenOptions<Value>, "overwrit
   readonly quorums: ReadOptions & WriteOptions;
   readonly newRuns: () => Runs;
   readonly isLastWriteWins: (address: Key, asked: WriteOptions) => boolean;
-  readonly encode: (address: Key, value: Value) => Uint8Array;
-  readonly sealed: (address: Key, bytes: Uint8Array) => Uint8Array;
+  readonly encode: (address: Key, value: Value, bytesMax?: number) => Uint8Array;
+  readonly sealed: (address: Key, bytes: Uint8Array, bytesMax?: number) => Uint8Array;
   /** The options with the bucket's default time limit, and with half of that for a read that precedes a write. */
   readonly timed: <Asked extends ReadOptions>(asked: Asked) => Asked;
   readonly halved: (asked: ReadOptions) => ReadOptions;
