@@ -23,6 +23,7 @@ import {
   FLAG,
   FUNCTION,
   InvalidArgumentError,
+  type Kind,
   type Kinds,
   MILLIS,
   SIGNAL,
@@ -94,6 +95,17 @@ function isSafeguard(name: string): boolean {
  */
 export function isNotShared(name: string): boolean {
   return !/^([pd]?[rw]|timeoutMs|partTimeoutMs|signal|onProgress|force|incomplete|existing|deleted|into)$/.test(name);
+}
+
+/**
+ * Throws if an argument or option is present, but undefined or null. It is for those whose omission widens a call, such
+ * as the prefix of `clear`, because `folder?.path` is then more likely a mistake than a request for everything.
+ */
+export function refuseMissing(what: string, holder: unknown, name: string | number, toDo: string): void {
+  if (typeof holder !== "object" || holder === null || !(name in holder)) return;
+  const given = (holder as Record<string, unknown>)[name];
+  if (given === undefined || given === null)
+    throw new InvalidArgumentError(`${what} is ${String(given)}. Nothing was sent. To ${toDo}, omit it.`);
 }
 
 export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
@@ -230,9 +242,14 @@ export function operatorChange(given: OperatorChange): OperatorChange {
 
 /** The maximum page size. A list without a limit returns all keys. */
 const LIST_MAX = 10_000;
+/** A number stands for its text, as it does in a key argument. */
+export const KEY: Kind = {
+  wanted: "a string",
+  own: (given) => (typeof given === "string" || Number.isFinite(given) ? String(given) : undefined),
+};
 const LIST: Kinds<ListOptions & { signal?: AbortSignal }> = {
-  prefix: TEXT,
-  after: TEXT,
+  prefix: KEY,
+  after: KEY,
   reverse: FLAG,
   limit: kind(`a whole number from 1 to ${LIST_MAX} (omit it for all keys)`, (given) => {
     return typeof given === "number" && Number.isInteger(given) && given >= 1 && given <= LIST_MAX;

@@ -195,3 +195,13 @@ test("a guest needs the right to write, deletes within its rate limit, and a rea
   await deleteDocument(await cluster.add({ grant: await issue({ role: "editor" }) }), "notes");
   expect([await storedKeys(teacher), onDeleted.mock.calls.length]).toEqual([markers(1), 1]);
 });
+
+test("a deletion that is not awaited spares what is typed into a later provider", async () => {
+  const { a, b } = await twoMembers();
+  await write(a, "old");
+  const doc = new Y.Doc();
+  const [deleting, opening] = [deleteDocument(a, "notes"), opened(a, doc)];
+  type({ doc }, "new");
+  await Promise.all([deleting, (await opening).flush()]);
+  expect([textOf({ doc }), await storedText(b)]).toEqual(["new", "new"]);
+});

@@ -9,7 +9,7 @@
 
 import type { Bucket, Store } from "../../../api.ts";
 import { IncompleteListError, OverloadedError, TabringError } from "../../../base/errors.ts";
-import { spellingsOf } from "../../../base/spellings.ts";
+import { composed, spellingsOf } from "../../../base/spellings.ts";
 import { soleServerQuorum } from "../../../core/dynamo/membership/sole-server.ts";
 import { parseArgument, rejectOptions } from "../../../host/driver/arguments.ts";
 import { REQUEST_MS, pause } from "../../offline/kept-requests.ts";
@@ -20,6 +20,9 @@ import { NAME, PIECES, generationOf, latestGeneration, prefixOf, suffixOf } from
 const NOTHING = "Nothing was deleted.";
 const DELETES_AT_ONCE = 8;
 const OVERLOADED_PAUSE_MS = 1_000;
+
+/** For each store, its running deletions and the names of their documents. */
+const pendingDeletions = new WeakMap<object, Map<Promise<void>, string>>();
 
 /** The document of a provider was deleted or reset. The provider has stopped, and its `Y.Doc` is unchanged. */
 export class DocumentDeletedError extends TabringError {
@@ -38,7 +41,7 @@ export class DocumentDeletedError extends TabringError {
 
 /**
  * Deletes everything that is stored for a Yjs document, on all nodes. Providers that have it open stop and emit
- * `deleted`. A provider that is created afterwards starts an empty document under the same name.
+ * `deleted`. A provider that is created after the call starts an empty document under the same name.
  *
  * Rejects with an `IncompleteListError`, and deletes nothing, if too few nodes are reachable. A guest gets an
  * `AccessError` unless it may write the document. After any other error the document is either intact or entirely
@@ -66,6 +69,21 @@ export async function deleteDocument(store: Store, name: string): Promise<void> 
   const refusal = host.guest()?.refusal("write-document", name);
   if (refusal !== undefined) throw refusal;
   const spellings = spellingsOf(name).filter((each) => host.guest()?.refusal("write-document", each) === undefined);
+  const deleting = deleteSpellings(store, spellings);
+  const pending = pendingDeletions.get(host) ?? new Map<Promise<void>, string>();
+  pendingDeletions.set(host, pending.set(deleting, composed(name)));
+  return deleting.finally(() => pending.delete(deleting));
+}
+
+/** A new provider waits for this, or else an earlier call would delete what is typed into it. Undefined if none runs. */
+export function earlierDeletions(host: object, name: string): Promise<unknown> | undefined {
+  const own = [...(pendingDeletions.get(host) ?? [])].flatMap(([call, each]) =>
+    each === composed(name) ? [call] : [],
+  );
+  return own.length === 0 ? undefined : Promise.allSettled(own);
+}
+
+async function deleteSpellings(store: Store, spellings: readonly string[]): Promise<void> {
   const keys = await Promise.all(spellings.map((each) => allKeys(store, each, NOTHING)));
   for (const [i, each] of spellings.entries())
     if (i === 0 || keys[i]!.length > 0) await startGeneration(store, each, latestGeneration(keys.flat()) + 1);

@@ -13,8 +13,9 @@ import { FUNCTION, TEXT, parseArgument } from "../../../host/driver/arguments.ts
 import { parseValue } from "../../../host/driver/request.ts";
 import { asError } from "../../../host/driver/request-errors.ts";
 import { within } from "../../../host/driver/time-limit.ts";
+import { untilAborted } from "../../../host/driver/until-aborted.ts";
 import type { Looked } from "../../offline/device-reads.ts";
-import { CODEC_RUNS, DELETE_FINDS, type Runs } from "../change-traits.ts";
+import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs } from "../change-traits.ts";
 import type { DeleteFinds } from "../../offline/request-host.ts";
 import { isJsonCodec } from "../json.ts";
 import type { Validator } from "../schema.ts";
@@ -26,6 +27,7 @@ import { bulkCalls } from "./bulk-calls.ts";
 import { Creation } from "./creation.ts";
 import { REQUEST_MS, endOf } from "../../offline/kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
+import { pendingClearsOf } from "./pending-clears.ts";
 import { Put } from "./put.ts";
 import type { ReadOptions, Timed, WriteOptions } from "../../offline/request-host.ts";
 import { Update } from "./update.ts";
@@ -60,11 +62,12 @@ export function makeBucket<Value>(
   const versions = new VersionReader(host, name, options, seal, isPlain);
   host.conflicts.onOpen(versions);
   const lists = new BucketLists(host, name, options, versions);
+  const clears = pendingClearsOf(host);
   /** Copies the bytes, because the codec may reuse its buffer. */
-  const encode = (address: Key, value: Value): Uint8Array =>
-    parseValue(codec.encode(validator ? (validator.write(address, value, address) as Value) : value));
-  const sealed = (address: Key, bytes: Uint8Array): Uint8Array =>
-    seal ? parseValue(seal.cipher!.seal(address, bytes)) : bytes;
+  const encode = (address: Key, value: Value, bytesMax?: number): Uint8Array =>
+    parseValue(codec.encode(validator ? (validator.write(address, value, address) as Value) : value), bytesMax);
+  const sealed = (address: Key, bytes: Uint8Array, bytesMax?: number): Uint8Array =>
+    seal ? parseValue(seal.cipher!.seal(address, bytes), bytesMax) : bytes;
 
   const whenReady = <Result>({ endsAt }: Timed, call: () => Promise<Result>): Promise<Result> =>
     seal ? within(host, endsAt, seal.load(), "its code to load").then(call) : call();
@@ -98,7 +101,10 @@ export function makeBucket<Value>(
   };
 
   const startEdit = <Result>(all: KeyForms, asked: Timed, call: (allowed: KeyForms) => Promise<Result>) =>
-    counted(() => host.followed.editing(all, () => start("write", all, asked, call)));
+    clears.track(
+      () => [all],
+      counted(() => host.followed.editing(all, () => start("write", all, asked, call))),
+    );
 
   /** An explicit `timeoutMs` is counted from the start of the call. */
   const optionsOf = (call: RequestCall, given: unknown): RequestOptions & Timed => {
@@ -188,14 +194,18 @@ export function makeBucket<Value>(
 
   const startGet = (all: KeyForms, asked: Read) =>
     start("read", all, asked, async (forms) => {
-      if (overwrites === "seen") await host.afterWrites(forms, asked.endsAt);
+      const cleared = clears.beforeRead(() => forms);
+      if (cleared) await within(host, asked.endsAt, cleared, "an earlier clear");
+      if (overwrites === "seen" || cleared) await host.afterWrites(forms, asked.endsAt);
       return get(forms, asked);
     });
 
-  const startPut = (all: KeyForms, bytes: Uint8Array | null, given: WriteOptions) =>
-    startEdit(all, given, (forms) =>
+  const startPut = (all: KeyForms, bytes: Uint8Array | null, given: WriteOptions) => {
+    clears.beforeWrites(() => [all]);
+    return startEdit(all, given, (forms) =>
       new BucketWrite(steps, forms, new Put(steps, forms, bytes, given), given).finish(),
     );
+  };
 
   /** Servers have no forms, and programs with only a codec rely on their functions getting only stored values. */
   const mayReadForms = () => host.isInPage() && (offline === "keep" || !given?.codec);
@@ -221,6 +231,13 @@ export function makeBucket<Value>(
           typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked, called);
         return new BucketWrite(steps, forms, call, asked);
       },
+      beginClearing(all, asked, onValue) {
+        const forms = writable(all);
+        const call = new Put({ ...steps, deletesAll: true }, forms, null, asked);
+        call.onValue = onValue;
+        return new BucketWrite(steps, forms, call, asked);
+      },
+      clears,
       lookAhead: (address, asked) => look(address, halved(asked)),
       usesDevice: offline === "keep",
       get: (all, asked) => startGet(all, { ...asked, reportsError: true }),
@@ -228,7 +245,7 @@ export function makeBucket<Value>(
     get: async (key, given) => startGet(formsOf(name, key, keys), optionsOf("get", given)),
     async put(key, value, given) {
       const all = formsOf(name, key, keys);
-      return startPut(all, encode(all.fresh, value), optionsOf("put", given));
+      return startPut(all, encode(all.fresh, value as Value), optionsOf("put", given));
     },
     async delete(key, given) {
       const finds = (given as { readonly [DELETE_FINDS]?: DeleteFinds } | null | undefined)?.[DELETE_FINDS];
@@ -236,12 +253,14 @@ export function makeBucket<Value>(
     },
     async create(key, value, given) {
       const all = formsOf(name, key, keys);
-      const bytes = encode(all.fresh, value);
+      const bytes = encode(all.fresh, value as Value);
       const asked = optionsOf("create", given);
-      return startEdit(all, asked, async (forms) => {
+      const creating = startEdit(all, asked, async (forms) => {
         const call = new Creation(steps, bytes, asked);
         return { ...(await new BucketWrite(steps, forms, call, asked).finish()), created: call.isCreated };
       });
+      clears.onCreating(all, creating);
+      return creating;
     },
     async update(key, change, given) {
       const all = formsOf(name, key, keys);
@@ -249,7 +268,8 @@ export function makeBucket<Value>(
       parseArgument("The `change` argument of update", change, FUNCTION, "Nothing was sent.");
       // A guest without the right is refused before its function runs.
       writable(all);
-      const call = new Update(steps, change, asked);
+      clears.beforeWrites(() => [all]);
+      const call = new Update(steps, change as Change<Value>, asked);
       const updating = startEdit(all, asked, async (forms) => {
         const result = await new BucketWrite(steps, forms, call, asked).finish();
         call.isOver = true;
@@ -258,8 +278,11 @@ export function makeBucket<Value>(
       if (mayReadForms()) call.onCalled();
       return updating;
     },
-    list: (given) => lists.list(given),
-    live: ((given: unknown, further: unknown) => lists.live(given, further)) as Bucket<Value>["live"],
+    async list(given) {
+      const cleared = clears.beforeRead(() => formsOf(name, given?.prefix ?? "", keys), true);
+      return cleared ? untilAborted(cleared, given?.signal).then(() => lists.list(given)) : lists.list(given);
+    },
+    live: ((...given: unknown[]) => lists.live(given)) as Bucket<Value>["live"],
     async *watch(key, given) {
       const forms = formsOf(name, key, keys);
       const asked = optionsOf("watch", given);

@@ -9,12 +9,12 @@ import { BLANK } from "../../../base/blank.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../../../core/dynamo/replica/dvvset.ts";
-import { type Kinds, OBJECT, TEXT, kind, oneOf, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
+import { type Kinds, OBJECT, kind, oneOf, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
 import { within } from "../../../host/driver/time-limit.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import type { Draft } from "../../offline/draft.ts";
 import { encodeContext } from "../../../host/wire/context.ts";
-import { REQUEST, type RequestOptions } from "../call-options.ts";
+import { KEY, REQUEST, type RequestOptions, refuseMissing } from "../call-options.ts";
 import type { Change } from "../change-traits.ts";
 import { isLiveAt } from "../../values/expiry.ts";
 import type { BucketHost } from "./bucket-host.ts";
@@ -24,6 +24,7 @@ import { BulkWrite, type ChangePut, type Encoding } from "./bulk-write.ts";
 import { PACED_MAX, UNPACED_MAX } from "../../offline/guest-support.ts";
 import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "../../offline/kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
+import type { PendingClears } from "./pending-clears.ts";
 import type { CallTime, PutValue } from "./put.ts";
 import type { Timed } from "../../offline/request-host.ts";
 
@@ -69,6 +70,9 @@ export interface BulkSteps<Value> extends Encoding<Value> {
     asked: Asked,
     called?: CallTime,
   ) => BucketWrite<Value>;
+  /** Saves the draft of a delete of all that the key has now. `onValue` is called if that includes a value. */
+  readonly beginClearing: (forms: KeyForms, asked: Asked, onValue: () => void) => BucketWrite<Value>;
+  readonly clears: PendingClears;
   readonly lookAhead: (address: Key, asked: Asked) => Promise<Looked>;
   readonly usesDevice: boolean;
   /** Returns an unreadable value's error in the result. */
@@ -206,6 +210,7 @@ export function bulkCalls<Value>(
         const { forms, hasValue, context, put } = each;
         if (put?.change === undefined) put?.prepare?.();
         const own = context === undefined ? asked : { ...BLANK, ...asked, context };
+        if (each.onValue) return (each.write ??= steps.beginClearing(forms, own, each.onValue));
         return (each.write ??= steps.begin(forms, put?.change ?? (hasValue ? each : null), own, called));
       };
       const readAhead = async (each: BulkWrite<Value>, own: Asked): Promise<void> => {
@@ -282,6 +287,19 @@ export function bulkCalls<Value>(
     throw new BulkWriteError(keys, errors[0]);
   };
 
+  const writeCalled = (writes: readonly BulkWrite<Value>[], asked: Asked) => {
+    const keysOf = (): KeyForms[] => {
+      try {
+        return writes.map(({ forms }) => forms);
+      } catch {
+        // A key is invalid, so the call is going to fail without writing anything.
+        return [];
+      }
+    };
+    steps.clears.beforeWrites(keysOf);
+    return steps.clears.track(keysOf, writeAll(writes, asked));
+  };
+
   const deletionOf = ([address, clock]: readonly [Key, Clock]): BulkWrite<Value> => {
     const write = new BulkWrite(keyWithin(steps.name, address), steps, { all: [address], fresh: address });
     write.context = encodeContext({ key: address, clock, first: host.self() });
@@ -308,10 +326,10 @@ export function bulkCalls<Value>(
       const writes = mapEntries(given, (key, value, context, count) => {
         const write = new BulkWrite(key, steps);
         write.context = context instanceof Uint8Array ? new Uint8Array(context) : context;
-        write.setValue(value, steps.encodesJson && needsSlices(count));
+        write.setValue(value as Value, steps.encodesJson && needsSlices(count));
         return write;
       });
-      return writeAll(writes, asked);
+      return writeCalled(writes, asked);
     },
     async [PUT_CHANGES](puts, options) {
       const asked = optionsOf("putMany", options, putKinds);
@@ -320,19 +338,35 @@ export function bulkCalls<Value>(
         write.put = put;
         return write;
       });
-      return writeAll(writes, asked);
+      return writeCalled(writes, asked);
     },
     async deleteMany(given, options) {
       const asked = optionsOf("deleteMany", options, deleteKinds);
       const writes = itemsOf("deleteMany", given).map((key) => new BulkWrite(key, steps));
-      return writeAll(writes, asked);
+      return writeCalled(writes, asked);
     },
-    async clear(options) {
-      const known = { ...kinds, prefix: TEXT, incomplete: oneOf("refuse", "tell") };
+    async clear(...all) {
+      const [options] = all;
+      refuseMissing("The argument of clear", all, 0, "empty the whole bucket");
+      refuseMissing("The option `prefix` of clear", options, "prefix", "empty the whole bucket");
+      const known = { ...kinds, prefix: KEY, incomplete: oneOf("refuse", "tell") };
       const { prefix = "", incomplete, ...given } = optionsOf<Asked & ClearOptions>("clear", options, known);
       // Under last-write-wins, a delete would also remove what was written after the list.
       const asked = { ...given, policy: "siblings" } as const;
       const provisional = new Map<Key, Draft | undefined>();
+      const deleted = new Set<string>();
+      const early: Promise<BucketPutResult[]>[] = [];
+      const clearingOf = (forms: KeyForms): BulkWrite<Value> => {
+        const write = new BulkWrite(keyWithin(steps.name, forms.fresh), steps, forms);
+        write.onValue = () => void deleted.add(write.key);
+        return write;
+      };
+      const pending = steps.clears.add(formsOf(prefix), (keys) => {
+        const drafts = keys.flatMap((forms) => forms.all.map((form) => provisional.get(form)));
+        for (const forms of keys) for (const form of forms.all) provisional.delete(form);
+        early.push(writeAll(keys.map(clearingOf), asked, drafts));
+        early.at(-1)!.catch(() => withdraw(drafts));
+      });
       try {
         // The list can take long, so the deletes of the keys that the device knows are saved first.
         for (const { forms, context } of knownUnder(formsOf(prefix)).map(deletionOf))
@@ -344,10 +378,18 @@ export function bulkCalls<Value>(
         // The provisional deletes hide their keys from the list, which has brought the device's records up to date.
         const hidden = knownUnder(formsOf(prefix)).filter(([address]) => provisional.get(address) !== undefined);
         const listed = listing.map(({ value: { address, clock } }) => [address, clock] as const);
-        const writes = [...new Map([...hidden, ...listed])].map(deletionOf).sort((a, b) => (a.key < b.key ? -1 : 1));
-        const results = await writeAll(writes, asked, [...provisional.values()]);
-        return { deleted: writes.map(({ key }) => key), complete, reached: results.every(({ reached }) => reached) };
+        while (pending.creations.size > 0) await Promise.all(pending.creations);
+        const writes = [...new Map([...hidden, ...listed])].filter(([key]) => !pending.spares(key)).map(deletionOf);
+        // Of two writes of one key, the last counts.
+        const unsettled = pending.unsettled.filter(({ fresh }) => !pending.spares(fresh)).map(clearingOf);
+        writes.sort((a, b) => (a.key < b.key ? -1 : 1));
+        const writing = writeAll([...writes, ...unsettled], asked, [...provisional.values()]);
+        pending.end();
+        const results = [await writing, ...(await Promise.all(early))].flat();
+        for (const { key } of writes) deleted.add(key);
+        return { deleted: [...deleted].sort(), complete, reached: results.every(({ reached }) => reached) };
       } finally {
+        pending.end();
         await withdraw([...provisional.values()]);
       }
     },

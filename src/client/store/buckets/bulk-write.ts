@@ -29,6 +29,8 @@ export class BulkWrite<Value> {
   context: Context | undefined;
   /** In place of a value. */
   put: ChangePut<Value> | undefined;
+  /** Set for the delete with which a `clear` precedes a later write. It is called if the key has a value. */
+  onValue: (() => void) | undefined;
   /** Whether `put` is valid, and cannot exceed a limit if its key has no record. */
   isSafeIfNew = false;
   /** These two are dropped once the key is written, so that a long call frees its memory as it goes. */

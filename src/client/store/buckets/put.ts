@@ -42,6 +42,8 @@ export type PutValue = Uint8Array | null | { readonly bytes: Uint8Array | null }
 export type CallTime = Readonly<Record<"wall" | "now", Millis>>;
 
 export class Put<Value> implements WriteCall {
+  /** Called whenever the write finds that its key has a value. */
+  onValue: (() => void) | undefined;
   readonly #steps: BucketSteps<Value>;
   readonly #value: PutValue;
   readonly #given: WriteOptions;
@@ -88,6 +90,7 @@ export class Put<Value> implements WriteCall {
     host.conflicts.check(versions, address, found.siblings, found.clock);
     // This throws before a value that cannot be unsealed is replaced, or gets a sibling under another key.
     if (versions.seal) versions.unsealed(address, found.siblings);
+    if (found.siblings.some((one) => one.value !== null)) this.onValue?.();
     if (asked.finds !== undefined) {
       const read = versions.read(address, found.siblings);
       asked.finds({

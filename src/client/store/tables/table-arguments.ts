@@ -53,6 +53,7 @@ import {
   parseArgument,
   parseOptions,
 } from "../../../host/driver/arguments.ts";
+import { refuseMissing } from "../call-options.ts";
 import { describePart, isJson } from "../json.ts";
 import { HISTORY } from "../point-in-time/history-arguments.ts";
 import { capacityOf } from "./capacity-argument.ts";
@@ -129,7 +130,12 @@ const STEP = { table: ANY, put: ANY, update: ANY, change: ANY, delete: ANY, chec
 
 /** Rejects unknown options, because a write with a misspelt condition must not run unconditionally. */
 export function optionsOf<Options extends object>(call: string, given: unknown, kinds: Kinds<Options>): Options {
-  return parseOptions(call, given, kinds, NOTHING, "refused");
+  const options = parseOptions(call, given, kinds, NOTHING, "refused");
+  // A write whose only condition is missing, as in `{ version: read?.version }`, must not run unconditionally.
+  if ("version" in kinds && !("if" in options || "version" in options))
+    for (const name of Object.keys(CONDITIONS))
+      refuseMissing(`The option \`${name}\` of ${call}`, given, name, "write without a condition");
+  return options;
 }
 
 export function settingsOf(given: unknown): TableSettings {

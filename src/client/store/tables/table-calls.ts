@@ -78,7 +78,7 @@ export class TableCalls {
   readonly #over: AbortSignal;
   readonly #owner: Owner;
   readonly #checked = new CheckedWrites();
-  /** Set while an update under a schema may still be sent. Later writes wait for it, so that they keep their order. */
+  /** Set while a drop, or an update under a schema, may still be sent. Later writes wait, and so keep their order. */
   #turn: Promise<unknown> | undefined;
 
   /** `over` aborts when the store is closed permanently. */
@@ -93,7 +93,10 @@ export class TableCalls {
     // Called only to validate the name.
     this.#owner.table(table);
     const settings = settingsOf(given);
-    await this.sender.define(table, settings, optionsOf("setTable", options, REQUEST));
+    const asked = optionsOf("setTable", options, REQUEST);
+    // A table that is defined again after its drop must exist before the writes that waited for that drop are sent.
+    const end = this.#turn && this.sender.endOf(asked);
+    await this.#inTurn(this.#turn !== undefined, asked, end, () => this.sender.define(table, settings, asked));
     this.#owner.keyNames.set(table, [settings.partition, settings.sort ?? []].flat().sort());
   }
 
@@ -281,7 +284,10 @@ export class TableCalls {
   async #drop(table: string, index: string | undefined, options: WriteOptions): Promise<void> {
     // Called only to validate the name.
     this.#owner.table(table);
-    await this.sender.write(options, this.sender.endOf(options), (id) => ({ kind: "drop", table, index, ...id }));
+    const end = this.sender.endOf(options);
+    await this.#inTurn(true, options, end, () =>
+      this.sender.write(options, end, (id) => ({ kind: "drop", table, index, ...id })),
+    );
   }
 
   async #writeOne(table: TableHandle, kind: ItemWrite["kind"], item: unknown, change: unknown, given: unknown) {
@@ -290,34 +296,41 @@ export class TableCalls {
   }
 
   async #write(steps: readonly Step[], options: WriteOptions, kind: WriteKind = "write"): Promise<Written<unknown>[]> {
-    const { clock } = this.#host.parts();
     const hasChecks = steps.some(isChecked);
     // The default timeout starts anew for each request, so that a long queue of updates causes no errors.
     const end = options.timeoutMs === undefined ? undefined : this.sender.endOf(options);
-    if (hasChecks || this.#turn) options.signal?.throwIfAborted();
-    const before = this.#turn;
-    const waiting = before && within(clock, end, untilAborted(before, options.signal), "an earlier update");
-    const send = () => {
+    const { failed, refused, items, report } = await this.#inTurn(hasChecks, options, end, () => {
       const writes = steps.map(({ write }) => write);
       return hasChecks
         ? this.#checked.write(steps, options.operation, this.#requestsOf(kind, options, end))
         : this.#writeOnce(kind, writes, options, end ?? this.sender.endOf(options));
-    };
-    const sending = waiting ? waiting.then(send) : send();
-    if (hasChecks || before) {
-      // Any other write ends its turn as soon as it is sent, because it is never sent a second time.
-      const turn = Promise.allSettled([before, hasChecks ? sending : waiting]).then(() => {
-        if (this.#turn === turn) this.#turn = undefined;
-      });
-      this.#turn = turn;
-    }
-    const { failed, refused, items, report } = await sending;
+    });
     await this.#learnKeys(items, (at) => steps[at]!.table, options);
     return steps.map(({ table }, at) => ({
       written: refused ? !refused.includes(at) : failed === undefined,
       refused: refused ? refused.includes(at) : failed === at,
       ...gotOf(table, items[at], report),
     }));
+  }
+
+  /** With `holdsTurn`, later writes wait until this call has ended. Otherwise they wait only until it is sent. */
+  #inTurn<Result>(
+    holdsTurn: boolean,
+    { signal }: RequestOptions,
+    end: Deadline | undefined,
+    send: () => Promise<Result>,
+  ): Promise<Result> {
+    const before = this.#turn;
+    if (holdsTurn || before) signal?.throwIfAborted();
+    const waiting = before && within(this.#host.parts().clock, end, untilAborted(before, signal), "an earlier update");
+    const sending = waiting ? waiting.then(send) : send();
+    if (holdsTurn || before) {
+      const turn = Promise.allSettled([before, holdsTurn ? sending : waiting]).then(() => {
+        if (this.#turn === turn) this.#turn = undefined;
+      });
+      this.#turn = turn;
+    }
+    return sending;
   }
 
   #requestsOf(kind: WriteKind, options: RequestOptions, end: Deadline | undefined): WriteRequests {
