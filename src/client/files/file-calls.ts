@@ -14,6 +14,7 @@ import {
   parseArgument,
   parseOptions,
 } from "../../host/driver/arguments.ts";
+import { refuseMissing } from "../store/call-options.ts";
 import { Chunks } from "./chunks.ts";
 import { Collector } from "./collector.ts";
 import { download } from "./download.ts";
@@ -66,7 +67,8 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
   };
 
   const fileOf = async (info: FileInfo, manifest: Manifest, options: TransferOptions): Promise<StoredFile> => {
-    const { name, size: _size, type, ...rest } = info;
+    const { name, size: _size, type: claimed, ...rest } = info;
+    const type = rest.author === undefined || isPassive(claimed) ? claimed : "application/octet-stream";
     const content = await read(name, manifest, options);
     options.signal?.throwIfAborted();
     return Object.assign(new File(content, name, { type, lastModified: rest.at }), rest) as StoredFile;
@@ -141,7 +143,9 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     list: async (given) =>
       lists.list(parseOptions<ListOptions & Stoppable>("list", given, { ...WINDOW, ...STOPPABLE }, NOTHING, "refused")),
 
-    live: ((given: unknown, extra?: unknown) => {
+    live: ((...all: unknown[]) => {
+      const [given, extra] = all;
+      refuseMissing("The argument of live", all, 0, "follow all files");
       if (typeof given !== "string")
         return lists.liveList(parseOptions<ListOptions>("live", given, WINDOW, NOTHING, "refused"));
       parseOptions("live", extra, {}, NOTHING, "refused");
@@ -149,11 +153,19 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
     }) as Files["live"],
 
     async collect(given) {
+      refuseMissing("The option `prefix` of collect", given, "prefix", "collect the garbage of all files");
       const options = parseOptions<CollectOptions>("collect", given, COLLECT, "Nothing was removed.", "refused");
       return collector.collect({ ...options, prefix: options.prefix?.normalize("NFC") ?? "" });
     },
   };
 }
+
+/**
+ * Whether a browser runs no scripts in a file of this type. An object URL has the page's origin, so a guest's HTML or
+ * SVG could read the viewer's data. Browsers guess a type that is missing or invalid, and take the last of a list.
+ */
+const isPassive = (type: string): boolean =>
+  /^[\w.+-]+\/[\w.+-]+\s*(;[^,]*)?$/.test(type) && !/html|[/+]xml|xsl|unknown|^multipart/i.test(type);
 
 const needs = (manifest: Manifest, id: string): boolean =>
   [manifest, ...earlierOf(manifest)].some((one) => one.id === id);

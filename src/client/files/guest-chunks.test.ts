@@ -22,3 +22,15 @@ test("a role for the folder {self} cannot touch the parts of a file named {self}
   await own.collect({ prefix: `${self}/`, retainMs: 0 });
   expect(await keysOf(member, "$chunks/")).toEqual([chunk]);
 });
+
+test("a guest's file that could run scripts is returned with a type that browsers only download", async () => {
+  const { member, ada } = await guestRoom({ write: ["photos/"] });
+  const typeOf = async (writer: typeof ada, type: string) => {
+    await files(writer, "photos").put("a", new Blob(["<script></script>"], { type }));
+    return (await files(member, "photos").get("a"))!.type;
+  };
+  for (const type of ["text/html", "image/svg+xml", "text/xml", "text/plain;a=b,text/html", ""])
+    expect(await typeOf(ada, type)).toBe("application/octet-stream");
+  for (const type of ["image/png", "text/plain;charset=utf-8"]) expect(await typeOf(ada, type)).toBe(type);
+  expect(await typeOf(member, "text/html")).toBe("text/html");
+});
