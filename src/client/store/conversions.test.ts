@@ -2,7 +2,7 @@
 
 import { createCollection } from "@tanstack/db";
 import * as v from "valibot";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import type { Schema, Store } from "../../api.ts";
 import { conflictsOf, edited, record, resolving } from "../../crdt.ts";
@@ -252,4 +252,14 @@ test.each([{}, record()])("fields named like inherited properties are kept besid
   const entriesOf = (fields: unknown) => JSON.stringify(Object.entries(fields as Fields).sort());
   expect(entriesOf({ ...value, rows: 0 })).toBe(entriesOf({ ...odd, price: 3, rows: 0, title: "Tea" }));
   expect(entriesOf((value!["rows"] as Fields[])[0])).toBe(entriesOf({ ...odd, price: 1 }));
+});
+
+test("the types accept a value that was read, also with new input in it", async () => {
+  const day = z.iso.date().transform((text) => new Date(text));
+  const trips = ada.bucket("typed", { schema: z.object({ title: z.string(), from: day, stops: z.array(day) }) });
+  await trips.put("a", { title: "Alps", from: "2026-01-02", stops: ["2026-01-02"] });
+  await trips.put("a", (await trips.get("a")).value!);
+  const { value } = await trips.update("a", (trip) => ({ ...trip!, stops: [...trip!.stops, "2026-01-02"] }));
+  expect(value).toEqual({ title: "Alps", from: DAY, stops: [DAY, DAY] });
+  expectTypeOf({ title: "Alps", from: 1, stops: [] }).not.toExtend<Parameters<typeof trips.put>[1]>();
 });
