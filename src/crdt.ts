@@ -1,6 +1,6 @@
 /**
  * `tabring/crdt`: counters, sets and records that many devices can change concurrently. For counters and sets, callers
- * see a total or a plain Set. The history needed for merging is kept in a side table, so only values created by this
+ * see a total or a plain Set. The history needed for merging is kept in a hidden property, so only values created by this
  * module can be stored. Records are in `client/bindings/records`.
  */
 
@@ -10,6 +10,7 @@ import { WrongKindError } from "./client/bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
 import { CHANGE_IS_BLIND, CHANGE_REMOVES, CODEC_RUNS } from "./client/store/change-traits.ts";
 import { CHANGE_INTENT } from "./client/store/extension-host.ts";
+import { ADOPT_HISTORY, IS_COPYABLE, withHidden } from "./client/values/copies.ts";
 import { type Json, decodeJson, encodeJson } from "./reconcile/canonical-json.ts";
 import * as sets from "./reconcile/observed-remove-set.ts";
 import * as counters from "./reconcile/up-down-counter.ts";
@@ -26,12 +27,13 @@ export interface Counter {
 /** A function to pass to `update`. It works with any set whose items can be of type `Item`. */
 export type SetChange<Item> = <Present = never>(set: ReadonlySet<Present> | undefined) => ReadonlySet<Present | Item>;
 
-/** Describes one CRDT type, and maps each of its values to that value's history. */
+/** Describes one CRDT type. */
 interface Mergeable<Value extends object, History> {
   readonly name: string;
   /** The functions that change such a value, for error messages. */
   readonly changes: string;
-  readonly histories: WeakMap<Value, History>;
+  /** The hidden property in which a value, and each listener's copy of it, has a function that returns its history. */
+  readonly property: symbol;
   readonly empty: History;
   readonly show: (history: History) => Value;
   /** False if the caller has mutated the value, so that it no longer matches its history. */
@@ -47,12 +49,16 @@ class SharedCounter implements Counter {
   constructor(total: number) {
     this.total = total;
   }
+
+  get [IS_COPYABLE](): true {
+    return true;
+  }
 }
 
 const COUNTERS: Mergeable<Counter, counters.Shares> = {
   name: "counter",
   changes: "`add`",
-  histories: new WeakMap(),
+  property: Symbol("counter"),
   empty: new Map(),
   show: (shares) => new SharedCounter(counters.totalOf(shares)),
   shows: ({ total }, shares) => total === counters.totalOf(shares),
@@ -64,7 +70,7 @@ const COUNTERS: Mergeable<Counter, counters.Shares> = {
 const SETS: Mergeable<ReadonlySet<sets.SetItem>, sets.ObservedSet> = {
   name: "set",
   changes: "`including` or `excluding`",
-  histories: new WeakMap(),
+  property: Symbol("set"),
   empty: { seen: new Map(), items: new Map() },
   show: (set) => new Set(sets.itemsOf(set)),
   shows: (set, { items }) => set.size === items.size && [...set].every((item) => items.has(item)),
@@ -209,13 +215,16 @@ function changeOf<Value extends object, History>(
 }
 
 function valueOf<Value extends object, History>(type: Mergeable<Value, History>, history: History): Value {
-  const value = type.show(history);
-  type.histories.set(value, history);
-  return value;
+  let latest = history;
+  const value = withHidden(type.show(history), type.property, () => latest);
+  return withHidden(value, ADOPT_HISTORY, (newer: Value) => {
+    latest = historyOf(type, newer);
+    return true;
+  });
 }
 
 function historyOf<Value extends object, History>(type: Mergeable<Value, History>, value: Value): History {
-  const history = type.histories.get(value);
+  const history = (value as Record<symbol, (() => History) | undefined> | null | undefined)?.[type.property]?.();
   if (history !== undefined && type.shows(value, history)) return history;
   throw new InvalidArgumentError(
     `The value is not an unmodified ${type.name} from its bucket, so it cannot be merged. ${NOTHING} ` +

@@ -43,7 +43,8 @@ import { WeakValues } from "./client/store/buckets/weak-values.ts";
 import { ANY, InvalidArgumentError, OBJECT, TEXT, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
 import { warnIgnored, warnOnce } from "./host/driver/invalid-argument.ts";
 import { extensionHost } from "./client/store/extension-host.ts";
-import { reportAside } from "./client/values/live.ts";
+import { OwnCopies } from "./client/values/copies.ts";
+import { reportAside, sharedOf } from "./client/values/live.ts";
 import { openStore } from "./client/open/open-store.ts";
 
 export type { Edit };
@@ -207,7 +208,8 @@ export function useBucket<Value, Output extends Value = Value, Input = Output>(
 /**
  * Returns the current value of a live value or list, and re-renders the component when the value, `live.state` or
  * `live.error` changes. Pass the same object on every render; for a bucket with options, get the bucket from
- * `useBucket`. Throws an `InvalidArgumentError` if the argument is not a live value.
+ * `useBucket`. The result is the component's own copy. Throws an `InvalidArgumentError` if the argument is not a live
+ * value.
  *
  * ```ts
  * import { useLive, useStore } from "tabring/react";
@@ -221,16 +223,19 @@ export function useBucket<Value, Output extends Value = Value, Input = Output>(
  */
 export function useLive<Value>(live: Live<Value>): Value {
   parseArgument("The argument of useLive", live, LIVE, NOTHING);
-  const [state, current] = [() => live.state, () => live.current];
+  const shared = sharedOf(live);
+  const [copies] = useState(() => new OwnCopies());
+  const [state, current] = [() => live.state, () => shared.current];
   const [error, author] = [() => live.error, () => (live as Partial<LiveValue<Value>>).author];
   const expiresAt = () => (live as Partial<LiveValue<Value>>).expiresAt;
   const values = () => (live as Partial<LiveValue<Value>>).values;
-  useSyncExternalStore(live.subscribe, values, values);
-  useSyncExternalStore(live.subscribe, expiresAt, expiresAt);
-  useSyncExternalStore(live.subscribe, state, state);
-  useSyncExternalStore(live.subscribe, error, error);
-  useSyncExternalStore(live.subscribe, author, author);
-  return useSyncExternalStore(live.subscribe, current, current);
+  useSyncExternalStore(shared.subscribe, values, values);
+  useSyncExternalStore(shared.subscribe, expiresAt, expiresAt);
+  useSyncExternalStore(shared.subscribe, state, state);
+  useSyncExternalStore(shared.subscribe, error, error);
+  useSyncExternalStore(shared.subscribe, author, author);
+  const value = useSyncExternalStore(shared.subscribe, current, current);
+  return shared === live ? value : copies.of(value);
 }
 
 /**
@@ -241,12 +246,13 @@ export function useLive<Value>(live: Live<Value>): Value {
  *
  * The setter accepts a value, an updater function as for `update`, or undefined to delete the key. It re-renders
  * immediately, and returns a promise that resolves when the edit is saved. If the promise rejects, with the same errors
- * as `put`, the component reverts to the stored value.
+ * as `put`, the component reverts to the stored value. A value that is set while the state is "loading" never replaces
+ * one that the user has not seen: the promise then rejects with a `NotReadyError`.
  *
  * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
  *
  * The edits that are made during a write share the next one. A function can run again on what others have written, so
- * it should read only its argument. The value is the page's own copy, so you may mutate it and pass it to the setter.
+ * it should read only its argument. The value is the component's own copy, so you may mutate it and pass it to the setter.
  *
  * ```ts
  * import { createElement } from "react";
@@ -293,7 +299,7 @@ export function useList<Value>(
   options?: ListOptions,
 ): readonly Entry<Value>[] & { readonly complete?: boolean } {
   parseArgument("The second argument of useList", options ?? {}, OBJECT, NOTHING);
-  const live = useBucket<Value>(bucket).live(options);
+  const live = useBucket<Value>(bucket).live(options ?? {});
   const [entries, complete] = [useLive(live), live.state === "live"];
   return useMemo(() => Object.defineProperty([...entries], "complete", { value: complete }), [entries, complete]);
 }

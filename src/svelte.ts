@@ -9,6 +9,8 @@ import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindi
 import { liveStatus } from "./client/bindings/live-status.ts";
 import { InvalidArgumentError, isPlain, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
 import { extensionHost } from "./client/store/extension-host.ts";
+import { OwnCopies, isEqual } from "./client/values/copies.ts";
+import { type Shared, sharedOf } from "./client/values/live.ts";
 
 const NOTHING = "Nothing was subscribed.";
 const LIVE = kind(
@@ -16,12 +18,14 @@ const LIVE = kind(
   (given) => isPlain(given) && typeof given["subscribe"] === "function" && "current" in given,
 );
 
-const views = new WeakMap<object, object>();
+const views = new WeakSet<object>();
 
 /**
  * Returns a view of a live value whose properties are all reactive: `current`, `state`, `error`, and others such as
  * `author` and `unreadable`. If the live value depends on props or state, put the call in `$derived`. Throws an
  * `InvalidArgumentError` if the argument is not a live value.
+ *
+ * Each view has its own copy of the value. An effect runs again only when a property that it has read changes.
  *
  * ```ts
  * import { reactive } from "tabring/svelte";
@@ -34,11 +38,7 @@ export function reactive<Source extends Live<unknown>>(live: Source): Source {
   rejectGetters("reactive", [live]);
   parseArgument("The argument of reactive", live, LIVE, NOTHING);
   rejectOptions("reactive", arguments[1]);
-  if (!views.has(live)) {
-    const view = viewOf(live);
-    views.set(live, view).set(view, view);
-  }
-  return views.get(live) as Source;
+  return (views.has(live) ? live : viewOf(live)) as Source;
 }
 
 /**
@@ -56,12 +56,16 @@ export function reactiveStatus(store: Store): { readonly current: StoreStatus } 
   rejectGetters("reactiveStatus", [store]);
   extensionHost(store, "reactiveStatus");
   rejectOptions("reactiveStatus", arguments[1]);
-  const track = trackerOf(liveStatus(store));
+  const track = trackerOf(sharedOf(liveStatus(store)), () => ({}));
+  const copies = new OwnCopies();
+  let last = store.status;
   return {
     // Reads the store itself, so that the status is also current in an event handler while nothing renders it.
     get current() {
       track();
-      return store.status;
+      const { status } = store;
+      if (!isEqual(status, last)) last = status;
+      return copies.of(last);
     },
   };
 }
@@ -88,23 +92,40 @@ export function reactiveQuery<Item = Record<string, unknown>>(
 }
 
 function viewOf(live: Live<unknown>): object {
-  const track = trackerOf(live);
-  return new Proxy(live, {
-    get(target, name) {
-      // Getters and the iterator must run on the target, because they use private fields, which the proxy lacks.
-      if (name === Symbol.asyncIterator) return () => target[Symbol.asyncIterator]();
-      if (name !== "subscribe") track();
-      return Reflect.get(target, name, target) as unknown;
+  const shared = sharedOf(live);
+  const copies = new OwnCopies();
+  const trackers = new Map<string, () => void>();
+  // Getters and the iterator must run on the live value, because they use private fields, which the proxy lacks.
+  const read = (name: string | symbol): unknown =>
+    name === "current" ? shared.current : Reflect.get(live, name, live);
+  const view = new Proxy(live, {
+    get(_, name) {
+      if (name === Symbol.asyncIterator) return () => live[Symbol.asyncIterator]();
+      if (typeof name === "symbol" || name === "subscribe") return read(name);
+      if (!trackers.has(name))
+        trackers.set(
+          name,
+          trackerOf(shared, () => read(name)),
+        );
+      trackers.get(name)!();
+      return name === "current" && shared !== live ? copies.of(read(name)) : read(name);
     },
   });
+  views.add(view);
+  return view;
 }
 
-/** Returns a function that makes the running effect depend on the live value. */
-function trackerOf(live: Live<unknown>): () => void {
+/** Returns a function that makes the running effect depend on the result of `read`. */
+function trackerOf(live: Shared<unknown>, read: () => unknown): () => void {
   return createSubscriber((update) => {
     // Skip the immediate call: it happens during a read, where Svelte forbids changes of state.
     let isSubscribed = false;
-    const stop = live.subscribe(() => isSubscribed && update());
+    let last: unknown;
+    const stop = live.subscribe(() => {
+      const before = last;
+      last = read();
+      if (isSubscribed && !Object.is(before, last)) update();
+    });
     isSubscribed = true;
     return stop;
   });

@@ -5,6 +5,7 @@ import { BulkWriteError, IncompleteListError } from "../../base/errors.ts";
 import { kind, oneOf, parseArgument } from "../../host/driver/arguments.ts";
 import { callAside } from "../../host/driver/request-errors.ts";
 import { extensionHost } from "../store/extension-host.ts";
+import { sharedOf } from "../values/live.ts";
 import { isKnownDeleted } from "./deleted-keys.ts";
 
 const PAGE = 10_000;
@@ -133,14 +134,15 @@ export function watchAll(
     const unused = new Set(pages.keys());
     for (let isFull = true; isFull;) {
       const page = bucket.live({ limit, ...afterLast(entries) });
-      if (!unused.delete(page)) pages.set(page, page.subscribe(compareSoon));
+      if (!unused.delete(page)) pages.set(page, sharedOf(page).subscribe(compareSoon));
       if (page.error !== undefined && known === undefined) {
         onRefused(page.error);
         stop();
       }
       if (page.state === "loading" || page.error !== undefined) return undefined;
-      entries.push(...page.current);
-      isFull = page.current.length === limit;
+      const { current } = sharedOf(page);
+      entries.push(...current);
+      isFull = current.length === limit;
     }
     leave(unused);
     return entries;

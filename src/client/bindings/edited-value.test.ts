@@ -1,6 +1,6 @@
 /** Tests the value behind `useValue` on a link that has gone silent, and with callers that mutate it. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { record } from "../../crdt.ts";
 import { READER, guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";
 import { type Edit, EditedValue } from "./edited-value.ts";
@@ -129,4 +129,66 @@ test("the live values and lists behind the other hooks render a mutated value th
     expect([value.current, all.current[0]!.value]).toEqual([list, list]);
     expect([value.current === list, all.current === entries, all.current[0] === entries[0]]).not.toContain(true);
   }
+});
+
+describe.each([true, false])("typing before the value has loaded (cache: %s)", (cache) => {
+  async function typed(stored: string | undefined, edits: readonly Edit<string>[]) {
+    const { member, cluster, grant } = await guestRoom();
+    if (stored !== undefined) await notes(member).put("a", stored);
+    const store = await cluster.add({ grant, cache, throttle: { latencyMs: 100 } });
+    const { shown, edit } = new EditedValue<string>(store, "notes", "a", new Set());
+    expect(subscribed(shown).state).toBe("loading");
+    const saves: Promise<unknown>[] = [];
+    for (const each of edits) {
+      saves.push(
+        edit(each).then(
+          () => "saved",
+          ({ name }: Error) => name,
+        ),
+      );
+      await cluster.pass(30);
+    }
+    await cluster.pass(5_000);
+    return {
+      outcomes: await Promise.all(saves),
+      shown,
+      edit,
+      values: async () => (await notes(member).get("a")).values,
+    };
+  }
+
+  test("does not replace the stored text, which is then shown and can be edited", async () => {
+    const { outcomes, shown, edit, values } = await typed("An essay", ["a", "ab", undefined]);
+    // An edit whose call has resolved on the device alone stays as a sibling.
+    const [outcome, siblings] = cache ? ["saved", ["ab"]] : ["NotReadyError", []];
+    expect([outcomes, shown.current, await values()]).toEqual([
+      [outcome, outcome, "NotReadyError"],
+      "An essay",
+      ["An essay", ...siblings],
+    ]);
+    await edit("An essay!");
+    expect(await values()).toEqual(["An essay!"]);
+  });
+
+  test("is saved if the key is empty", async () => {
+    const texts = Array.from({ length: 20 }, (_, n) => "a".repeat(n + 1));
+    const { outcomes, values } = await typed(undefined, texts);
+    expect([new Set(outcomes), await values()]).toEqual([new Set(["saved"]), [texts.at(-1)]]);
+  });
+});
+
+test("a text that is typed while loading on a dead link does not hide the stored one", async () => {
+  const { ada, member, cluster, disconnect, reconnect } = await guestRoom();
+  await notes(member).put("a", "An essay");
+  ada.faults.addLatency(60_000);
+  const { shown, edit } = new EditedValue<string>(ada, "notes", "a", new Set());
+  subscribed(shown);
+  const first = edit("a");
+  await disconnect();
+  await Promise.all([first, edit("ab")]);
+  ada.faults.addLatency(0);
+  await reconnect();
+  await cluster.pass(120_000);
+  const { value, values } = await notes(member).get("a");
+  expect([value, shown.current, values.includes("ab")]).toEqual(["An essay", "An essay", true]);
 });

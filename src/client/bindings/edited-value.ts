@@ -1,14 +1,20 @@
 /**
  * A key that is edited in a form. Each edit is shown and handed to the bucket immediately. The store combines rapid
  * edits, and the bucket's live value shows a function's result on top of what others have written.
+ *
+ * An edit that is made before the value has loaded is blind, and so are the edits that build on it. It is saved only if
+ * the key turns out to have no other value.
  */
 
 import type { Bucket, BucketPutResult, Live, Store } from "../../api.ts";
+import { NotReadyError } from "../../base/errors.ts";
+import { hash52 } from "../../base/hash52.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { Unrepeatable } from "../offline/draft.ts";
 import { repeatedChange } from "../store/buckets/repeated-change.ts";
 import { CHANGE_INTENT, extensionHost } from "../store/extension-host.ts";
 import { exactJson } from "../store/json.ts";
-import { LiveSource } from "../values/live.ts";
+import { LiveSource, type Shared, sharedOf } from "../values/live.ts";
 
 type Change<Value> = (value: Value | undefined) => Value;
 
@@ -21,11 +27,17 @@ interface Write<Value> {
 /** A new value, a function that computes it from the current value, or undefined to delete the key. */
 export type Edit<Value> = Value | undefined | ((value: Value | undefined) => Value);
 
+/** If the call has resolved offline, the outbox keeps the edit as a sibling below the key's value. */
+class HasOtherValue extends Unrepeatable {}
+
 export class EditedValue<Value> {
   readonly shown: LiveSource<Value | undefined>;
   readonly #bucket: Bucket<Value>;
   readonly #key: string;
-  readonly #stored: Live<Value | undefined>;
+  readonly #live: Live<Value | undefined>;
+  readonly #stored: Shared<Value | undefined>;
+  /** The digests of the blind edits, and how many of those are unsettled. Undefined once the value is known. */
+  #blind: { readonly digests: Set<number>; unsettled: number } | undefined;
   readonly #writes: Set<Promise<void>>;
   /** The shown value as JSON. The page gets a copy, which it may mutate before it saves it. */
   #text: string | undefined;
@@ -45,9 +57,10 @@ export class EditedValue<Value> {
     this.#bucket = store.bucket(bucket);
     this.#key = key;
     this.#writes = writes;
-    const stored = (this.#stored = this.#bucket.live(key));
+    this.#live = this.#bucket.live(key);
+    const stored = (this.#stored = sharedOf(this.#live));
     this.#text = JSON.stringify(stored.current);
-    this.shown = new LiveSource(this.#copyOfShown(), stored.state, () => stored.subscribe(() => this.#show()));
+    this.shown = new LiveSource(this.#copyOfShown(), this.#live.state, () => stored.subscribe(() => this.#show()));
     const host = extensionHost(store, "useValue");
     this.shown.emptyOnSignOut(host.over, undefined);
     this.#lacksOutbox = () => {
@@ -61,12 +74,17 @@ export class EditedValue<Value> {
     const given = typeof edit === "function" ? (edit as Change<Value>) : undefined;
     const change = given && isQueued ? repeatable(given) : given;
     // Reject a value that cannot be stored here, so that it is never shown and replaces no other edit.
-    const before = change && this.shown.current !== undefined ? this.#copyOfShown() : undefined;
+    const before = change && this.shown.shared !== undefined ? this.#copyOfShown() : undefined;
     const value = edit === undefined ? undefined : copyOf(change ? change(before) : (edit as Value));
+    const { current } = this.#stored;
+    const blind = this.#blindEdits();
+    if (blind && edit === undefined) throw this.#notLoaded();
+    const write = { change: change ?? (blind && unlessOther(value as Value, blind.digests)), value };
     const own = { value };
     this.#edits.push(own);
-    const { current } = this.#stored;
-    const saved = isQueued ? this.#writeQueued({ change, value }) : this.#write({ change, value });
+    if (blind) blind.unsettled++;
+    blind?.digests.add(digestOf(value));
+    const saved = isQueued ? this.#writeQueued(write) : this.#write(write);
     // A complete value stays until it is saved, because a concurrent put could outrank it in the middle of a word.
     // So does a function's result that the live value does not show, for example because it is still loading.
     const isMissing = this.#stored.current === current && JSON.stringify(current) !== JSON.stringify(value);
@@ -75,6 +93,7 @@ export class EditedValue<Value> {
     const end = (isSaved: boolean): void => {
       this.#writes.delete(ended);
       if (isPinned) this.#pins--;
+      if (blind) blind.unsettled--;
       // A rejected edit must leave the screen even while an earlier one is still being saved.
       const at = this.#edits.indexOf(own);
       if (this.#pins === 0) this.#edits = [];
@@ -87,8 +106,29 @@ export class EditedValue<Value> {
     );
     this.#writes.add(ended);
     this.#show();
-    return saved;
+    return saved.catch((error: unknown) => {
+      throw error instanceof HasOtherValue ? this.#notLoaded() : error;
+    });
   };
+
+  #blindEdits() {
+    const { state } = this.#live;
+    const stored = this.#stored.current;
+    const blind = this.#blind;
+    if (blind === undefined && state === "loading" && stored === undefined)
+      return (this.#blind = { digests: new Set(), unsettled: 0 });
+    // The page sees the key's real value, unless it still shows a blind edit in its place.
+    const isOwn = blind?.digests.has(digestOf(stored)) === true;
+    const isKnown = blind?.unsettled === 0 ? state === "live" || (stored !== undefined && !isOwn) : false;
+    return isKnown ? (this.#blind = undefined) : blind;
+  }
+
+  #notLoaded(): NotReadyError {
+    return new NotReadyError(
+      `The key ${JSON.stringify(this.#key)} was edited before its value had loaded, and the edit would have replaced ` +
+        "a value that was never shown. Nothing was changed. Repeat the edit, or pass a function to the setter.",
+    );
+  }
 
   async #write({ change, value }: Write<Value>): Promise<BucketPutResult> {
     if (change !== undefined) return (await this.#bucket.update(this.#key, change)).result;
@@ -126,13 +166,25 @@ export class EditedValue<Value> {
 
   #show(): void {
     const value = this.#pins > 0 ? this.#edits.at(-1)!.value : this.#stored.current;
-    const [{ current }, text] = [this.shown, JSON.stringify(value)];
+    const { current, shared } = this.shown;
+    const text = JSON.stringify(value);
     // An equal value keeps its identity. Otherwise an effect that saves its own dependency would loop forever.
     const isSame = text === this.#text && isUnchanged(current, text);
     this.#text = text;
-    this.shown.set(isSame ? current : this.#copyOfShown(), this.#stored.state);
+    this.shown.set(isSame ? shared : this.#copyOfShown(), this.#live.state);
   }
 }
+
+/** A change that writes this value unless the key has one without any of these digests. */
+function unlessOther<Value>(value: Value, digests: ReadonlySet<number>): Change<Value> {
+  const change = (stored: Value | undefined): Value => {
+    if (stored === undefined || digests.has(digestOf(stored))) return value;
+    throw new HasOtherValue();
+  };
+  return Object.assign(change, { [CHANGE_INTENT]: [] });
+}
+
+const digestOf = (value: unknown): number => hash52(JSON.stringify(value) ?? "");
 
 /** A queued function runs again later, when the form that it reads may have changed. */
 function repeatable<Value>(change: Change<Value>): Change<Value> {

@@ -5,8 +5,8 @@ import { AccessError, NoTableError, type SchemaError } from "../../base/errors.t
 import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { extensionHost } from "../store/extension-host.ts";
-import { isJson } from "../store/json.ts";
-import { LiveSource, isSignedOut, warnAside } from "../values/live.ts";
+import { finderOf } from "../store/item-places.ts";
+import { LiveSource, isSignedOut, sharedOf, warnAside } from "../values/live.ts";
 import { type QueryRange, type QueryResult, followQuery } from "./query-follower.ts";
 
 /** Options for {@link liveQuery}. An unknown option causes an error. */
@@ -52,7 +52,6 @@ interface Queries {
 }
 
 const queriesOfTables = new WeakMap<object, Queries>();
-const textsWhenRead = new WeakMap<object, string>();
 
 /**
  * Returns the items that have this partition key as a live value, in sort key order. While it has listeners, it follows
@@ -104,20 +103,19 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
   const { over } = extensionHost(store, "liveQuery");
   // Start from the items of the same query with another limit, so that "show more" does not empty the list first.
   const other = running.get(name);
-  const known = other?.current.slice(0, range.limit) ?? [];
-  const hasMore = other !== undefined && (other.hasMore || other.current.length > range.limit);
+  const known = other ? sharedOf(other).current.slice(0, range.limit) : [];
+  const hasMore = other !== undefined && (other.hasMore || sharedOf(other).current.length > range.limit);
   let rest: Omit<QueryResult, "items"> = { hasMore, unreadable: other?.unreadable ?? [] };
-  // The page may mutate the array that it gets, so results are compared with a copy.
-  let before: readonly unknown[] = [...known];
   const show = (state: Live<unknown>["state"], result?: QueryResult, failure?: Error): void => {
     const error = failure?.message === source.error?.message ? source.error : failure;
     if (error !== undefined && error !== source.error) warnAside(range.table.name, error);
     const isGone = error instanceof AccessError || error instanceof NoTableError;
     const next = isGone ? { items: [], hasMore: false, unreadable: [] } : result;
+    const before = source.shared;
     const items = next === undefined ? before : reusing(before, next.items);
     const isSame = summaryOf(next ?? rest) === summaryOf(rest) && areSame(items, before);
-    if (!isSame) [before, rest] = [items, next ?? rest];
-    source.set(isSame ? source.current : [...items], state, false, error);
+    if (!isSame) rest = next ?? rest;
+    source.set(areSame(items, before) ? before : items, state, !isSame, error);
   };
   const source: LiveSource<readonly unknown[]> = new LiveSource<readonly unknown[]>(known, "loading", () => {
     const stopped = new AbortController();
@@ -127,12 +125,12 @@ function newQuery(store: Store, range: QueryRange, name: string, running: Querie
       stopped.abort();
       if (running.get(name) === query) running.delete(name);
       // The items and the error may be stale by the time the next listener subscribes.
-      if (!over.aborted) source.set(source.current, "loading");
+      if (!over.aborted) source.set(source.shared, "loading");
     };
   });
   const query = Object.defineProperties(source.emptyOnSignOut(over, []), {
     hasMore: { get: () => rest.hasMore && !isSignedOut(over) },
-    unreadable: { get: () => (isSignedOut(over) ? [] : rest.unreadable) },
+    unreadable: { get: () => (isSignedOut(over) ? [] : source.copies.of(rest.unreadable)) },
   }) as typeof source & LiveQuery<unknown>;
   return query;
 }
@@ -141,28 +139,10 @@ function summaryOf({ hasMore, unreadable }: Omit<QueryResult, "items">): string 
   return JSON.stringify([hasMore, unreadable.map(({ value }) => value)]);
 }
 
-/**
- * Replaces each item with an equal one from `before`, so that frameworks need not render it again. An item that the
- * page has mutated is never reused, because it was rendered with another content.
- */
+/** Replaces each item with an equal one from `before`, so that frameworks need not render it again. */
 function reusing(before: readonly unknown[], items: readonly unknown[]): unknown[] {
-  const known = new Map(before.map((item) => [textsWhenRead.get(item as object), item]));
-  return items.map((item) => {
-    const text = isPlain(item) ? textOf(item) : undefined;
-    if (text === undefined) return item;
-    textsWhenRead.set(item as object, text);
-    return known.has(text) && textOf(known.get(text)) === text ? known.get(text) : item;
-  });
-}
-
-/** Undefined unless the item is plain JSON. A schema may return other objects, which their JSON does not identify. */
-function textOf(item: unknown): string | undefined {
-  let isExact = true;
-  const text = JSON.stringify(item, function (this: Record<string, unknown>, name, part: unknown) {
-    isExact &&= isJson(this[name]);
-    return isExact ? part : undefined;
-  });
-  return isExact ? text : undefined;
+  const find = finderOf(before);
+  return items.map((item) => before[find(item)[0] ?? -1] ?? item);
 }
 
 function areSame(a: readonly unknown[], b: readonly unknown[]): boolean {

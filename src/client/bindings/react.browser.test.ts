@@ -418,3 +418,19 @@ test("another person's store resets the children's state, and signOut empties an
   await eventually(() => last().note[0]).toBeUndefined();
   await saving;
 });
+
+test("a component that changes its list or its value in place does not change another component's", async () => {
+  const { store, other } = await open();
+  await other.bucket("notes").putMany(["a", "b"].map((key) => [key, [key]] as const));
+  const useBoth = () => [useLive(store.bucket<string[]>("notes").live()), useValue<string[]>("notes", "a")[0]] as const;
+  const { last, rerender } = mount({ store }, () => [useBoth(), useBoth()] as const);
+  await eventually(() => last().map(([list, value]) => [list.length, value])).toEqual([
+    [2, ["a"]],
+    [2, ["a"]],
+  ]);
+  const [[list, value]] = last();
+  (list as unknown[]).reverse();
+  value!.push("mine");
+  rerender();
+  expect(last()[1]).toMatchObject([[{ key: "a" }, { key: "b" }], ["a"]]);
+});

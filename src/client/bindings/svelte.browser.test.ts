@@ -6,7 +6,7 @@ import { conflictsOf, edited, record } from "../../crdt.ts";
 import { reactive } from "../../svelte.ts";
 import { testCluster } from "../../testing.ts";
 import Seats from "./testing/Seats.svelte";
-import { stateOf } from "./testing/svelte-state.svelte.ts";
+import { effectOf, stateOf } from "./testing/svelte-state.svelte.ts";
 
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 30_000, interval: 10 });
 
@@ -85,4 +85,25 @@ test("a component shows nothing of a user whose store it no longer has, or who h
   await eventually(shown).toHaveLength(2);
   await ada.signOut();
   await eventually(shown).toEqual([]);
+});
+
+test("a form that copies a reactive value keeps its typed text during a save and a change of state", async () => {
+  const { cluster, store } = await open();
+  const notes = store.bucket<{ text: string }>("notes");
+  await notes.put("a", { text: "buy" });
+  const [note, other] = [reactive(notes.live("a")), reactive(notes.live("a"))];
+  const form = stateOf({ text: "" });
+  onTestFinished(effectOf(() => void (form.text = note.current?.text ?? "")));
+  await eventually(() => form.text).toBe("buy");
+  note.current!.text = "changed in place";
+  expect(other.current).toEqual({ text: "buy" });
+  const saving = notes.put("a", { text: (form.text = "buy milk") });
+  await Promise.resolve();
+  flushSync();
+  form.text += " and eggs";
+  await saving;
+  cluster.cut([0]);
+  await cluster.pass(20_000);
+  flushSync();
+  expect([note.state, form.text]).toEqual(["offline", "buy milk and eggs"]);
 });

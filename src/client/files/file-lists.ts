@@ -2,7 +2,8 @@
 
 import type { Bucket, Entry, ListOptions, Live, Person, UnreadableEntry } from "../../api.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
-import { LiveSource } from "../values/live.ts";
+import { isEqual } from "../values/copies.ts";
+import { LiveSource, sharedOf } from "../values/live.ts";
 import type { FileInfo, FileListing, LiveFiles } from "./file-api.ts";
 import type { FileBucket } from "./file-bucket.ts";
 import { NotAFileError } from "./file-errors.ts";
@@ -84,11 +85,14 @@ export class FileLists {
 
   #view<Value>(entries: Live<readonly Entry<Shown>[]>, map: (all: readonly Entry<Shown>[]) => Value): Live<Value> {
     const { over } = this.#host;
+    const shared = sharedOf(entries);
     const view: LiveSource<Value> = new LiveSource(map([]), "loading", () => {
-      const stop = entries.subscribe((all) => view.set(map(all), entries.state, false, entries.error));
+      const stop = shared.subscribe((all) =>
+        view.set(kept(view.shared, map(all)), entries.state, false, entries.error),
+      );
       const end = (): void => {
         // Closing the store has just taken the puts that it has not saved off the bucket's list.
-        view.set(map(entries.current), "offline", false, view.error);
+        view.set(kept(view.shared, map(shared.current)), "offline", false, view.error);
         view.end();
       };
       if (over.aborted) end();
@@ -109,6 +113,14 @@ export class FileLists {
     this.#infos.set(entry, info);
     return info;
   }
+}
+
+/** A change of a manifest need not show in the file's metadata, and a change of state changes no file. */
+function kept<Value>(before: Value, now: Value): Value {
+  if (isEqual(before, now)) return before;
+  if (!Array.isArray(before) || !Array.isArray(now)) return now;
+  const known = new Map((before as FileInfo[]).map((info) => [info.name, info]));
+  return (now as FileInfo[]).map((info) => kept(known.get(info.name), info)) as Value;
 }
 
 function inBucket<Options extends ListOptions>(options: Options): Options {

@@ -100,9 +100,9 @@ export function contentOf(instance: object): unknown {
   const { toJSON, toString } = instance as { toJSON?: unknown; toString?: unknown };
   if (typeof toJSON === "function") return toJSON.call(instance) as unknown;
   const members = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance) ?? {}));
-  const names = [...Object.keys(instance), ...members.flatMap(([name, { get }]) => (get ? name : []))];
+  const names = [...Object.keys(instance), ...members.flatMap(([name, member]) => ("get" in member ? name : []))];
   const content = names.map((name) => (instance as Fields)[name]);
-  if (typeof toString === "function" && toString !== ({} as Fields)["toString"]) content.push(toString.call(instance));
+  if (typeof toString === "function" && toString !== Object.prototype.toString) content.push(toString.call(instance));
   return content.length > 0 ? content : undefined;
 }
 
@@ -111,4 +111,27 @@ export function canStandFor(before: unknown, after: unknown, isKnownEqual = fals
   if (Object.is(before, after)) return true;
   if (!isKnownEqual && !isEqual(before, after)) return false;
   return (before as { [ADOPT_HISTORY]?(after: unknown): boolean } | undefined)?.[ADOPT_HISTORY]?.(after) ?? true;
+}
+
+/** The copies that one reader has of a live value. A part that has not changed keeps its copy, and so its identity. */
+export class OwnCopies {
+  #copies: WeakMap<object, unknown> | undefined;
+
+  of<Value>(shared: Value, depth = 0): Value {
+    if (typeof shared !== "object" || shared === null) return shared;
+    let copy = (this.#copies ??= new WeakMap()).get(shared) as Value | undefined;
+    // The three levels are a list, its entries and their values.
+    if (copy === undefined)
+      this.#copies.set(shared, (copy = deepCopy(shared, depth < 2 ? (part) => this.of(part, depth + 1) : undefined)));
+    return copy;
+  }
+
+  /** Like `of`, but replaces a list that the reader has reordered, so that a second `reverse` does not undo the first. */
+  inOrder<Value>(shared: Value): Value {
+    const isKnown = Array.isArray(shared) && this.#copies?.has(shared) === true;
+    const copy = this.of(shared) as unknown[];
+    if (isKnown && (copy.length !== shared.length || shared.some((item, i) => copy[i] !== this.of(item, 1))))
+      this.#copies!.delete(shared);
+    return this.of(shared);
+  }
 }

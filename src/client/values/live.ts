@@ -1,6 +1,9 @@
 /**
  * An observable value with any number of listeners. Its source runs only while there is at least one listener.
  *
+ * Each listener gets a copy of its own, and so does `current`, so that a component can sort a list or bind a form to a
+ * value without disturbing another. The package's own code changes nothing, and reads the original through `sharedOf`.
+ *
  * A slow `for await` loop skips intermediate values and gets the newest value next.
  */
 
@@ -8,6 +11,7 @@ import type { Live } from "../../api.ts";
 import { AccessError } from "../../base/errors.ts";
 import { FUNCTION, parseArgument, rejectOptions } from "../../host/driver/arguments.ts";
 import { callAside } from "../../host/driver/request-errors.ts";
+import { OwnCopies } from "./copies.ts";
 
 /** Reports an error that no caller waits for, as the platform reports the error of an event listener. */
 export function reportAside(error: unknown): void {
@@ -30,11 +34,31 @@ export function isSignedOut(over: AbortSignal): boolean {
   return over.aborted && SIGNED_OUT in Object(over.reason);
 }
 
+/** A live value's original, which must not be changed or handed to the application. */
+export type Shared<Value> = Pick<Live<Value>, "current" | "subscribe">;
+
+const SHARED = Symbol.for("tabring.shared-value");
+
+/** Returns the live value itself if the application has made it. */
+export function sharedOf<Value>(live: Live<Value>): Shared<Value> {
+  return (live as { readonly [SHARED]?: Shared<Value> })[SHARED] ?? live;
+}
+
+interface Listener<Value> {
+  readonly notify: (value: Value) => void;
+  readonly end: () => void;
+  /** The number of changes that there had been at its last call. */
+  changes: number;
+}
+
 export class LiveSource<Value> implements Live<Value> {
+  /** The copies behind `current`. */
+  readonly copies = new OwnCopies();
+  readonly [SHARED]: Shared<Value>;
   #current: Value;
   #state: Live<Value>["state"];
   #error: Error | undefined;
-  readonly #listeners = new Set<{ readonly notify: (value: Value) => void; readonly end: () => void }>();
+  readonly #listeners = new Set<Listener<Value>>();
   readonly #start: () => () => void;
   #stop: (() => void) | undefined;
   #ended = false;
@@ -42,7 +66,7 @@ export class LiveSource<Value> implements Live<Value> {
   #due: (() => void) | undefined;
   #isQueued = false;
   #isRefreshing = false;
-  #hasPendingChange = false;
+  #changes = 0;
   #personal: { readonly over: AbortSignal; readonly empty: Value } | undefined;
 
   /** `start` runs when the first listener subscribes. The function that it returns runs when the last one leaves. */
@@ -50,6 +74,8 @@ export class LiveSource<Value> implements Live<Value> {
     this.#current = current;
     this.#state = state;
     this.#start = start;
+    const shared = { subscribe: (listener: (value: Value) => void) => this.#add(listener, () => undefined) };
+    this[SHARED] = Object.defineProperty(shared, "current", { get: () => this.shared }) as Shared<Value>;
   }
 
   /** Makes the value `empty` for good once the person of the store with this `over` signal has signed out. */
@@ -59,6 +85,11 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   get current(): Value {
+    return this.copies.of(this.shared);
+  }
+
+  /** The original of `current`. */
+  get shared(): Value {
     this.#catchUp();
     return this.#permitted(this.#current);
   }
@@ -77,15 +108,16 @@ export class LiveSource<Value> implements Live<Value> {
   readonly subscribe = (listener: (value: Value) => void, options?: unknown): (() => void) => {
     rejectOptions("subscribe", options);
     parseArgument("The listener of subscribe", listener, FUNCTION, "No listener was added.");
-    return this.#add(listener, () => undefined);
+    const copies = new OwnCopies();
+    return this[SHARED].subscribe((value) => listener(copies.inOrder(value)));
   };
 
   /** Notifies all listeners if the value, state or error differs from before, or if `hasChanged` is true. */
   set(given: Value, givenState: Live<Value>["state"] = "live", hasChanged = false, error?: Error): void {
     const [value, state] = [this.#permitted(given), this.#ended ? "offline" : givenState];
-    this.#hasPendingChange ||= error !== this.#error;
+    if (hasChanged || error !== this.#error || !Object.is(value, this.#current) || state !== this.#state)
+      this.#changes++;
     this.#error = error;
-    this.#hasPendingChange ||= hasChanged || !Object.is(value, this.#current) || state !== this.#state;
     this.#current = value;
     this.#state = state;
     if (!this.#isRefreshing) this.#notify();
@@ -121,10 +153,11 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   #notify(): void {
-    if (!this.#hasPendingChange) return;
-    this.#hasPendingChange = false;
     for (const listener of [...this.#listeners])
-      if (this.#listeners.has(listener)) callAside(() => listener.notify(this.#current));
+      if (listener.changes !== this.#changes && this.#listeners.has(listener)) {
+        listener.changes = this.#changes;
+        callAside(() => listener.notify(this.#current));
+      }
   }
 
   /** Marks the value as final, which ends all `for await` loops. */
@@ -138,6 +171,7 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Value> {
+    const copies = new OwnCopies();
     let isFresh = true;
     let wake = (): void => undefined;
     const stop = this.#add(
@@ -153,7 +187,7 @@ export class LiveSource<Value> implements Live<Value> {
         if (this.#error instanceof AccessError) throw this.#error;
         else if (isFresh && this.#state !== "loading") {
           isFresh = false;
-          yield this.#permitted(this.#current);
+          yield copies.inOrder(this.#permitted(this.#current));
         } else if (this.#ended) return;
         else await new Promise<void>((resolve) => (wake = resolve));
     } finally {
@@ -162,10 +196,11 @@ export class LiveSource<Value> implements Live<Value> {
   }
 
   #add(notify: (value: Value) => void, end: () => void): () => void {
-    const listener = { notify, end };
     if (!this.#ended) this.#stop ??= this.#start();
+    const value = this.shared;
+    const listener = { notify, end, changes: this.#changes };
     this.#listeners.add(listener);
-    callAside(() => notify(this.current));
+    callAside(() => notify(value));
     return () => {
       if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
       this.#stop?.();

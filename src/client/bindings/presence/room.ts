@@ -220,7 +220,7 @@ export class Room<State extends object> implements Presence<State> {
   #show(): void {
     if (this.#left.signal.aborted) return;
     const { all } = this.#peers;
-    const { current } = this.others;
+    const current = this.others.shared;
     const isSame = all.length === current.length && all.every((present, i) => present === current[i]);
     const state = this.#isLinked && this.#refusal === undefined ? "live" : "offline";
     this.others.set(isSame ? current : all, state, false, this.#refusal);

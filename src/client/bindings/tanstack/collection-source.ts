@@ -133,7 +133,7 @@ export class CollectionSource {
 
   #report(status: TabringCollectionStatus): void {
     const partsOf = ({ state, errors, unreadable }: TabringCollectionStatus) => [state, ...errors, ...unreadable];
-    const [before, now] = [partsOf(this.status.current), partsOf(status)];
+    const [before, now] = [partsOf(this.status.shared), partsOf(status)];
     if (before.length !== now.length || before.some((part, at) => part !== now[at])) this.status.set(status);
     this.refused.show();
   }

@@ -11,6 +11,7 @@ import { composed } from "../../../base/spellings.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
 import { isKnownDeleted } from "../deleted-keys.ts";
+import { sharedOf } from "../../values/live.ts";
 import type { Fields } from "./rows.ts";
 
 /** With the defaults, three collections fit into the 64 follows of a guest. */
@@ -156,12 +157,13 @@ export class PrefixLists {
 
   #follow(list: PrefixList): void {
     // `subscribe` calls the listener before it has returned the function that `#take` may need.
-    list.stop = list.live.subscribe(() => list.stop && this.#take(list));
+    list.stop = sharedOf(list.live).subscribe(() => list.stop && this.#take(list));
     this.#take(list);
   }
 
   #take(list: PrefixList): void {
-    const { current, unreadable, state, error } = list.live;
+    const { unreadable, state, error } = list.live;
+    const { current } = sharedOf(list.live);
     // While a list loads again, it shows less than it did before.
     if (state === "loading" && list.state !== "loading" && !isDenied(list.error)) return;
     if (error === undefined || isDenied(error) || !(error instanceof AccessError))
@@ -181,7 +183,8 @@ export class PrefixLists {
 
   /** A list that is followed again while offline has only what the cache has. The other rows may well still exist. */
   #withUnseen({ live, entries }: PrefixList): PrefixList["entries"] {
-    const { current, state, unreadable } = live;
+    const { state, unreadable } = live;
+    const { current } = sharedOf(live);
     if (state === "live" || entries === current) return current;
     const listed = new Set([...current, ...unreadable].map(({ key }) => key));
     // A local entry may be a write that has been refused or withdrawn since.

@@ -100,7 +100,7 @@ export class RefusedRows {
   show(): void {
     if (this.#sync !== undefined && isSignedOut(this.#sync.host.over)) [this.#stored, this.#rejected] = [[], []];
     const rows = this.#sync === undefined ? [] : [...this.#stored, ...this.#rejected];
-    const { current } = this.live;
+    const current = this.live.shared;
     if (rows.length !== current.length || rows.some((row, at) => row !== current[at])) this.live.set(rows);
   }
 

@@ -15,8 +15,8 @@ import { AccessError, type TabringError } from "../../../base/errors.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import { type Key, SINGLE_USE } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";
-import { reportAside, warnAside } from "../../values/live.ts";
-import { DocumentDeletedError, removeKeys } from "./deletion.ts";
+import { reportAside, warnAside, sharedOf } from "../../values/live.ts";
+import { DocumentDeletedError, earlierDeletions, removeKeys } from "./deletion.ts";
 import { awaitFirstLink } from "./first-link.ts";
 import { LostPieces } from "./lost-pieces.ts";
 import { missingFrom } from "./missing-content.ts";
@@ -103,6 +103,7 @@ export class StoredDocument {
   #open: { readonly id: string; readonly update: Uint8Array; readonly context: Context } | undefined;
   /** Set if a piece could not be applied. `#stored` may then lack content, so compaction would lose it. */
   #isIncomplete = false;
+  readonly #earlierDeletions: Promise<unknown> | undefined;
 
   constructor(
     store: Store,
@@ -113,6 +114,7 @@ export class StoredDocument {
     this.#store = store;
     this.#host = host;
     this.#name = name;
+    this.#earlierDeletions = earlierDeletions(host, name);
     this.#prefix = prefixOf(name);
     this.#writer = host.randomHex(6);
     this.#listener = listener;
@@ -126,6 +128,7 @@ export class StoredDocument {
   async follow(until: AbortSignal): Promise<void> {
     this.#unfollowed = until;
     this.isLoaded = false;
+    if (this.#earlierDeletions !== undefined) await this.#earlierDeletions.then(() => until.throwIfAborted());
     // The listener ignores what a save or a compaction reads while the document is not followed.
     this.#applied = new WeakSet();
     const live = this.#allSpellings.live({ prefix: this.#prefix });
@@ -134,7 +137,7 @@ export class StoredDocument {
       this.#orphans.pause();
     };
     until.addEventListener("abort", onAbort);
-    const stop = live.subscribe((all) => {
+    const stop = sharedOf(live).subscribe((all) => {
       const parts = partsOfDocument(this.#name, all);
       const isComplete = live.state === "live" && live.error === undefined;
       this.#take(parts, isComplete ? "complete" : "partial");
@@ -281,6 +284,7 @@ export class StoredDocument {
   }
 
   async #load(until?: AbortSignal): Promise<void> {
+    if (this.#earlierDeletions !== undefined) await this.#earlierDeletions;
     const list = () =>
       this.#retry(() => this.#allSpellings.list({ prefix: this.#prefix, ...(until && { signal: until }) }), until);
     let found = await list();

@@ -10,11 +10,13 @@ import type {
   LiveValue,
   UnreadableEntry,
 } from "../../../api.ts";
+import { bytesEqual } from "../../../base/bytes.ts";
 import { FollowLimitError, IncompleteListError } from "../../../base/errors.ts";
-import { listOptions } from "../call-options.ts";
+import { listOptions, refuseMissing } from "../call-options.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { rejectOptions } from "../../../host/driver/arguments.ts";
 import { within } from "../../../host/driver/time-limit.ts";
+import { canStandFor } from "../../values/copies.ts";
 import { expiring } from "../../values/expiry.ts";
 import { LiveSource, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
 import { clockWithout } from "../../values/version-order.ts";
@@ -30,6 +32,7 @@ import { WeakValues } from "./weak-values.ts";
 
 const LOAD_AGAIN_MS = 5_000;
 const NO_VALUES = Object.freeze([]);
+const ENTRY_FACTS = ["at", "conflict", "expiresAt", "author", "local"] as const;
 
 export class BucketLists<Value> {
   readonly #host: BucketHost;
@@ -37,8 +40,9 @@ export class BucketLists<Value> {
   readonly #options: BucketOptions<Value>;
   readonly #versions: VersionReader<Value>;
   readonly #live = new WeakValues<Live<unknown>>();
-  /** An unchanged entry keeps its object identity, so that frameworks need not re-render it. */
   readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
+  /** The latest versions that each live entry stands for. */
+  readonly #sources = new WeakMap<Entry<Value>, Shown>();
   /** The values of keys that have no entry, because a concurrent delete is newer. */
   readonly #behindDelete = new WeakMap<Shown, readonly Value[]>();
   readonly #failures = new WeakMap<Shown, UnreadableEntry>();
@@ -52,12 +56,32 @@ export class BucketLists<Value> {
   }
 
   async list(given: unknown): Promise<Listing<Value>> {
-    return this.#list(listOptions("list", given), (shown, unreadable) => this.#listEntry(shown, unreadable));
+    const asked = listOptions("list", given);
+    const options = this.#withStoredAfter(asked);
+    // A cursor from another visit may be a key that an exact bucket or an early release has stored decomposed.
+    const isStored = options.after !== asked.after && (await this.#isStored(asked.after!, asked.signal));
+    return this.#list(isStored ? asked : options, (shown, unreadable) => this.#listEntry(shown, unreadable));
+  }
+
+  /** `after` is a key like any other: it must be valid, and its Unicode forms count as one. */
+  #withStoredAfter<Options extends ListOptions>(options: Options): Options {
+    const { after } = options;
+    if (after === undefined) return options;
+    const { all, fresh } = formsOf(this.#name, after, this.#options.keys);
+    const { seen, device } = this.#host;
+    const stored = all.length > 1 ? all.find((form) => seen.of(form)?.clock.length || device.knows(form)) : undefined;
+    return { ...options, after: keyWithin(this.#name, stored ?? fresh) };
+  }
+
+  async #isStored(key: string, signal: AbortSignal | undefined): Promise<boolean> {
+    const exact = new BucketLists(this.#host, this.#name, { ...this.#options, keys: "exact" }, this.#versions);
+    const found = await exact.stored(key, signal, 1).catch(() => []);
+    return found[0]?.key === key;
   }
 
   /** Lists the keys that have a value in any sibling, without decoding it. */
-  stored(prefix: string, signal: AbortSignal | undefined): Promise<Listing<Shown>> {
-    return this.#list({ prefix, ...(signal && { signal }) }, (shown) =>
+  stored(prefix: string, signal: AbortSignal | undefined, limit?: number): Promise<Listing<Shown>> {
+    return this.#list({ prefix, ...(limit && { limit }), ...(signal && { signal }) }, (shown) =>
       shown.versions.some(({ value }) => value !== null)
         ? { key: keyWithin(this.#name, shown.address), value: shown, at: 0, conflict: false }
         : undefined,
@@ -111,12 +135,14 @@ export class BucketLists<Value> {
     }
   }
 
-  live(given: unknown, further: unknown): Live<unknown> {
+  live(all: readonly unknown[]): Live<unknown> {
+    const [given, further] = all;
+    refuseMissing("The argument of live", all, 0, "follow the whole bucket");
     // `keys.map(bucket.live)` passes the index as a second argument. A number is not treated as options.
     rejectOptions("live", further);
     if (typeof given === "string" || typeof given === "number")
       return this.#live.of(`key ${given}`, () => this.#liveValue(given));
-    const options = listOptions("live", given);
+    const options = this.#withStoredAfter(listOptions("live", given));
     const { prefix = "", after, limit, reverse = false } = options;
     return this.#live.of(JSON.stringify([prefix, after, limit, reverse]), () => this.#liveList(options));
   }
@@ -129,13 +155,14 @@ export class BucketLists<Value> {
       const show = (): void => {
         const shown = key.shown();
         const before = entry;
-        entry = shown && this.#liveEntry(shown);
+        entry = shown && this.#kept(before, shown, this.#liveEntry(shown));
         const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
         const hidden = shown && this.#behindDelete.get(shown);
         if (hidden) this.#markSeen(shown);
         const next = entry ? (entry.values ?? [entry.value]) : (hidden ?? NO_VALUES);
-        const isSame = areSame(next, values);
-        if (!isSame) values = next;
+        const isSame = next.length === values.length && next.every((one, i) => canStandFor(values[i], one));
+        const isReplaced = !hidden && entry?.value !== before?.value;
+        if (!isSame || isReplaced) values = next;
         const hasChanged = !isSame || entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
         source.set(entry?.value, key.state(), hasChanged, error);
         if (this.#host.closed.aborted) source.end();
@@ -146,9 +173,9 @@ export class BucketLists<Value> {
     });
     // Reading `current` or `state` brings `entry` and `values` up to date.
     const field = (name: keyof Entry<Value>) => ({
-      get: () => (source.current === undefined ? undefined : entry?.[name]),
+      get: () => (source.shared === undefined ? undefined : entry?.[name]),
     });
-    const get = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : values);
+    const get = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : source.copies.of(values));
     const fields = { expiresAt: field("expiresAt"), author: field("author"), values: { get } };
     return Object.defineProperties(source, fields) as typeof source & LiveValue<Value>;
   }
@@ -156,7 +183,6 @@ export class BucketLists<Value> {
   #liveList(options: ListOptions): LiveList<Value> {
     // Throws immediately if the prefix is invalid.
     formsOf(this.#name, options.prefix ?? "", this.#options.keys);
-    // Listeners get a copy, which they may sort.
     let before: readonly Entry<Value>[] = [];
     let unreadable: readonly UnreadableEntry[] = [];
     const source: LiveSource<readonly Entry<Value>[]> = this.#source<readonly Entry<Value>[]>([], () => {
@@ -164,7 +190,10 @@ export class BucketLists<Value> {
       const show = (): void => {
         const refusal = this.#logged(keys.watched.refusal);
         const failures = new Set<UnreadableEntry>();
-        const entryOf = (shown: Shown) => this.#liveEntry(shown, failures);
+        const entryOf = (shown: Shown) => {
+          const entry = this.#liveEntry(shown, failures);
+          return entry && this.#kept(entryIn(before, entry.key, options.reverse), shown, entry);
+        };
         // Patching does not visit unchanged keys, so it would lose track of the unreadable ones.
         const addresses = keys.windows.length === 1 && unreadable.length === 0 ? changed : undefined;
         changed = refusal ? undefined : new Set();
@@ -175,7 +204,7 @@ export class BucketLists<Value> {
         const isSame = areSame(entries, before) && areSame([...failures], unreadable);
         if (!isSame) [before, unreadable] = [entries, [...failures]];
         const error = refusal ?? sealFailure(entries, unreadable, options);
-        source.set(isSame ? source.current : [...entries], keys.state, false, error);
+        source.set(isSame ? source.shared : entries, keys.state, false, error);
         if (this.#host.closed.aborted) source.end();
         else if (!refusal && entries.length !== options.limit) keys.cutShort?.widen();
         reportLimit();
@@ -196,7 +225,7 @@ export class BucketLists<Value> {
       };
     });
     // Reading `current` brings `unreadable` up to date.
-    const get = () => source.current && (isSignedOut(this.#host.closed) ? [] : unreadable);
+    const get = () => source.shared && (isSignedOut(this.#host.closed) ? [] : source.copies.of(unreadable));
     return Object.defineProperty(source, "unreadable", { get }) as typeof source & LiveList<Value>;
   }
 
@@ -302,6 +331,28 @@ export class BucketLists<Value> {
     return this.#entries.get(shown);
   }
 
+  /**
+   * An unchanged entry keeps its identity, and so does the unchanged value of a changed entry. One write passes through
+   * several states, and a form that copies the value at each of them would lose what was typed in between.
+   */
+  #kept(before: Entry<Value> | undefined, shown: Shown, entry: Entry<Value> | undefined): Entry<Value> | undefined {
+    if (entry === undefined) return undefined;
+    const source = before && this.#sources.get(before);
+    if (source === shown) return before;
+    let kept = entry;
+    // Equal bytes also cover a generated default, and an instance that cannot be compared.
+    if (before && canStandFor(before.value, entry.value, source && hasSameBytes(source, shown))) {
+      const { values = [] } = entry;
+      const isSame =
+        ENTRY_FACTS.every((name) => before[name] === entry[name]) &&
+        values.length === (before.values?.length ?? 0) &&
+        values.every((one, i) => canStandFor(before.values![i], one));
+      kept = isSame ? before : withValues({ ...entry, value: before.value }, values);
+    }
+    this.#sources.set(kept, shown);
+    return kept;
+  }
+
   /** Guests can write any bytes, so their values must not be able to make a whole list fail. */
   #tolerates({ versions }: Shown): boolean {
     return this.#options.unreadable === "report" || hasGuestValue(versions);
@@ -351,9 +402,28 @@ export class BucketLists<Value> {
       ...(author !== undefined && { author }),
       ...(isLocal === true && { local: true }),
     };
-    // A program that compares or serializes entries does not expect the siblings.
-    return entry.conflict ? Object.defineProperty(entry, "values", { value: values }) : entry;
+    return withValues(entry, values);
   }
+}
+
+/** A program that compares or serializes entries does not expect the siblings, so they are not enumerable. */
+function withValues<Value>(entry: Entry<Value>, values: readonly Value[]): Entry<Value> {
+  return entry.conflict ? Object.defineProperty(entry, "values", { value: values }) : entry;
+}
+
+function hasSameBytes({ versions: a }: Shown, { versions: b }: Shown): boolean {
+  return a.length === 1 && b.length === 1 && bytesEqual(a[0]!.value!, b[0]!.value!);
+}
+
+/** A binary search in a list's entries. */
+function entryIn<Value>(entries: readonly Entry<Value>[], key: string, reverse?: boolean): Entry<Value> | undefined {
+  let [low, high] = [0, entries.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (precedes(entries[middle]!.key, key, reverse)) low = middle + 1;
+    else high = middle;
+  }
+  return entries[low]?.key === key ? entries[low] : undefined;
 }
 
 /** The properties are not enumerable, so that the listing still equals a plain array of its entries. */
