@@ -15,7 +15,7 @@ function writers(count: number): Writer[] {
 const quantities = (bytes: Uint8Array) => [...(yjsQuantities(bytes) ?? [["not", "readable"]])];
 
 // Paper: D28.
-test("merging is commutative, associative and idempotent in its quantities, for histories of three shoppers", async () => {
+test("merging is commutative, associative and idempotent in its quantities, for three shoppers", async () => {
   const target = fc.dictionary(fc.constantFrom("emma", "faust", "walden"), fc.integer({ min: 1, max: 4 }));
   const steps = fc.array(
     fc.oneof(fc.record({ who: fc.nat(2), target }), fc.record({ who: fc.nat(2), from: fc.nat(2) })),

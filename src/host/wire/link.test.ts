@@ -226,7 +226,7 @@ describe("establishing a link", () => {
 });
 
 describe("messages", () => {
-  test("arrive whole and in order within their stream or lane, however frames, polls and buffers interleave", async () => {
+  test("arrive whole and in order in their stream or lane, however frames, polls and buffers interleave", async () => {
     const action = fc.oneof(
       fc.record({
         kind: fc.constant("send" as const),

@@ -133,10 +133,10 @@ describe("a plain bucket", () => {
     const value = { payer: "ada", cents: 5 };
     const undecodable = { issues: [{ message: expect.stringContaining("cannot be decoded") as string }] };
     expect(await refusalOf(ada.put("expenses/1", Uint8Array.of(255)))).toMatchObject(undecodable);
-    const sealed = ada.bucket("expenses", { seal: "A".repeat(43) });
-    expect(await refusalOf(sealed.put("1", value))).toMatchObject(undecodable);
     expect(await refusalOf(files(ada, "expenses").put("1", new Blob(["photo"])))).toMatchObject({ code: "access" });
     expect(await refusalOf(ada.bucket("expenses", record()).put("1", value))).toMatchObject(invalid());
+    const sealed = ada.bucket("expenses", { seal: "A".repeat(43) });
+    expect(await refusalOf(sealed.put("1", value))).toMatchObject(undecodable);
     expect(warn).toHaveBeenCalledWith(expect.stringContaining("`...record()` is not among"));
     expect(await expenses(server).list()).toEqual([]);
   });

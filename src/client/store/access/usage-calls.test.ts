@@ -105,13 +105,15 @@ test("reclaim spares every kind of value that holds the changes of others, by de
   const sealed = { ...counter(), seal: newSealKey() };
   const change = async (store: Store, key: string) => {
     await store.bucket("notes", counter()).update(`${key}/likes`, add(1));
-    await store.bucket("notes", sealed).update(`${key}/sealed`, add(1));
     await store.bucket("notes", setOf<number>()).update(`${key}/tags`, including(1));
     await store.bucket("notes", record<{ n: number }>()).update(`${key}/card`, (card) => ({ n: (card?.n ?? 0) + 1 }));
     await notes(store).update(`${key}/plain`, () => "text");
   };
   await change(member, "shared");
   for (const key of ["shared", "own"]) await change(ada, key);
+  // A store writes no plaintext to a bucket once it has sealed it.
+  await member.bucket("notes", sealed).update("shared/sealed", add(1));
+  for (const key of ["shared", "own"]) await ada.bucket("notes", sealed).update(`${key}/sealed`, add(1));
   const person = ada.status.person!;
   expect(await member.reclaim({ person })).toMatchObject({ keys: 5, spared: 5, kept: 5 });
   expect((await member.bucket("notes", counter()).get("shared/likes")).value?.total).toBe(2);

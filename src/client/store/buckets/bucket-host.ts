@@ -50,6 +50,8 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   readonly files: FileDelivery;
   readonly followed: FollowedPrefixes;
   readonly expired: ExpiredKeys;
+  /** The names of the buckets that this store has opened with `seal`. */
+  readonly sealedBuckets: Set<string>;
   readonly operations: OperationUses;
   readonly refusedWrites: Live<readonly RefusedWrite[]>;
   cluster(): string;
@@ -198,6 +200,7 @@ export function bucketHost(
       read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
     }),
     expired,
+    sealedBuckets: new Set(),
     seen,
     device,
     drafts,

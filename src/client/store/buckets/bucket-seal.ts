@@ -2,6 +2,7 @@
 
 import type { BucketOptions } from "../../../api.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
+import { SealError } from "./seal-error.ts";
 import type { ValueCipher } from "./value-cipher.ts";
 
 const cipherCode = onDemand("sealed buckets", () => import("./value-cipher.ts"));
@@ -29,4 +30,12 @@ export function sealOf<Value>(cluster: string, { seal: key, sealedAs }: BucketOp
   // Start now, because the page may be offline by its first call. That call reports a failure.
   seal.load().catch(() => undefined);
   return seal;
+}
+
+/** One place in a program that forgets the option would otherwise give the server the value. */
+export function plaintextError(address: string): SealError {
+  const message =
+    `This store has opened the bucket of ${JSON.stringify(address)} with \`seal\`, but this write would store ` +
+    "plaintext. Nothing was written. Pass the same `seal` wherever you open the bucket.";
+  return new SealError(message, address, "unsealed");
 }

@@ -13,6 +13,7 @@ import { FUNCTION, TEXT, parseArgument } from "../../../host/driver/arguments.ts
 import { parseValue } from "../../../host/driver/request.ts";
 import { asError } from "../../../host/driver/request-errors.ts";
 import { within } from "../../../host/driver/time-limit.ts";
+import { composed } from "../../../base/spellings.ts";
 import { untilAborted } from "../../../host/driver/until-aborted.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { CODEC_RUNS, type Change, DELETE_FINDS, type Runs } from "../change-traits.ts";
@@ -21,7 +22,7 @@ import { isJsonCodec } from "../json.ts";
 import type { Validator } from "../schema.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BucketLists } from "./bucket-lists.ts";
-import { sealOf } from "./bucket-seal.ts";
+import { plaintextError, sealOf } from "./bucket-seal.ts";
 import { BucketWrite, addressOf } from "./bucket-writes.ts";
 import { bulkCalls } from "./bulk-calls.ts";
 import { Creation } from "./creation.ts";
@@ -58,6 +59,7 @@ export function makeBucket<Value>(
     ...quorums
   } = others;
   const seal = sealOf(host.cluster(), options);
+  if (seal) host.sealedBuckets.add(composed(name));
   const isPlain = !(given?.codec ?? seal ?? validator ?? options.reconcile ?? given?.policy ?? given?.conflicts);
   const versions = new VersionReader(host, name, options, seal, isPlain);
   host.conflicts.onOpen(versions);
@@ -66,8 +68,11 @@ export function makeBucket<Value>(
   /** Copies the bytes, because the codec may reuse its buffer. */
   const encode = (address: Key, value: Value, bytesMax?: number): Uint8Array =>
     parseValue(codec.encode(validator ? (validator.write(address, value, address) as Value) : value), bytesMax);
-  const sealed = (address: Key, bytes: Uint8Array, bytesMax?: number): Uint8Array =>
-    seal ? parseValue(seal.cipher!.seal(address, bytes), bytesMax) : bytes;
+  const sealed = (address: Key, bytes: Uint8Array, bytesMax?: number): Uint8Array => {
+    if (seal) return parseValue(seal.cipher!.seal(address, bytes), bytesMax);
+    if (host.sealedBuckets.has(composed(name))) throw plaintextError(address);
+    return bytes;
+  };
 
   const whenReady = <Result>({ endsAt }: Timed, call: () => Promise<Result>): Promise<Result> =>
     seal ? within(host, endsAt, seal.load(), "its code to load").then(call) : call();

@@ -9,7 +9,7 @@ export class SealError extends TabringError {
   /**
    * - "wrong-key": the value was sealed with another key.
    * - "altered": the value was modified, or copied from another key, bucket or cluster.
-   * - "unsealed": the value was written without a seal.
+   * - "unsealed": the value was written without a seal, or a write would have stored it so.
    */
   readonly reason: "wrong-key" | "altered" | "unsealed";
   constructor(message: string, key: string, reason: SealError["reason"]) {

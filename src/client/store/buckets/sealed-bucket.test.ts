@@ -59,7 +59,7 @@ test("a foreign, moved or unsealed value fails every call by name, and stays unc
   await sealed(member).put("source", "tea");
   await member.put("notes/altered", (await member.get("notes/source")).values[0]!);
   await sealed(member, otherSeal).put("wrong-key", "tea");
-  await notes(member).put("unsealed", "tea");
+  await member.put("notes/unsealed", utf8Encode('"tea"'));
   for (const key of ["wrong-key", "altered", "unsealed"]) {
     const error = { name: "SealError", reason: key, key: `notes/${key}` };
     const { siblings } = await member.get(error.key);
@@ -113,7 +113,7 @@ test("the plaintext reaches neither the node nor the device", async () => {
   const steps: unknown[] = [];
   store.inspector.observe({ stepped: (...step) => void steps.push(step), stored: (...step) => void steps.push(step) });
   await during(sealed(store).put("a", "confidential"));
-  await during(notes(store).put("b", "public"));
+  await during(store.bucket("open").put("b", "public"));
   await cluster.clock.pass(1_000);
   for (const data of [steps, [...cluster.devices.get(1)!.values]]) {
     const text = JSON.stringify(data, (_, part: unknown) =>
@@ -190,4 +190,16 @@ test("the stored format is stable, and every changed byte or truncation is detec
     expect(() => cipher.open("notes/a", bytes.subarray(0, at))).toThrow(SealError);
   }
   expect(cipher.open("notes/a", cipher.seal("notes/a", new Uint8Array()))).toHaveLength(0);
+});
+
+test("a store that has sealed a bucket refuses to write plaintext into it, but still deletes", async () => {
+  const { member } = await guestRoom();
+  await sealed(member).put("a", "secret");
+  const refused = { name: "SealError", reason: "unsealed" };
+  await expect(notes(member).put("b", "secret")).rejects.toMatchObject(refused);
+  await expect(notes(member).update("b", () => "secret")).rejects.toMatchObject(refused);
+  await expect(notes(member).create("b", "secret")).rejects.toMatchObject(refused);
+  await expect(notes(member).putMany([["b", "secret"]])).rejects.toMatchObject(refused);
+  await notes(member).delete("a");
+  expect(await sealed(member).list()).toEqual([]);
 });

@@ -190,7 +190,7 @@ describe("slices", () => {
   });
 
   // Paper: D43.
-  test("for any load, work never exceeds its share or waits forever, and the share stays within its bounds", async () => {
+  test("for any load, work never exceeds its share or waits forever, and the share stays in bounds", async () => {
     const step = fc.oneof(
       { weight: 4, arbitrary: fc.record({ do: fc.constant("pass" as const), ms: fc.integer({ min: 1, max: 3_000 }) }) },
       { weight: 3, arbitrary: fc.record({ do: fc.constant("serve" as const), ms: fc.integer({ min: 0, max: 200 }) }) },

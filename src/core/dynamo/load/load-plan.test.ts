@@ -59,7 +59,7 @@ const worlds = fc
 
 describe("a plan for load", () => {
   // Paper: D47.
-  test("matches the ring, makes no node busier than the busiest was, and keeps token counts, owners and zones", async () => {
+  test("matches the ring, lets no node exceed the former peak, and keeps token counts, owners and zones", async () => {
     let swapped = 0;
     await fc.assert(
       fc.property(worlds, ({ view, demand }) => {

@@ -30,7 +30,7 @@ const arbPopulation: fc.Arbitrary<Population> = fc.record({
 });
 
 // Paper: D42.
-test("clients and nodes count the same, and each read has one cause: without failures, concurrent writers", async () => {
+test("clients and nodes count alike, and each read has one cause: without failures, concurrent writers", async () => {
   await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1_000 }), arbPopulation, (seed, population) => {
       const counts = countVersions(seed, population, 30);
