@@ -76,7 +76,8 @@ const KINDS = {
 };
 
 export const REACTIONS: Kind = kind(
-  `an object that maps up to ${REACTIONS_MAX} names (1 to 40 letters, digits, "-" or "_") to results of \`reaction\`, or to "removed"`,
+  `an object that maps up to ${REACTIONS_MAX} names (1 to 40 letters, digits, "-" or "_") to ` +
+    `results of \`reaction\`, or to "removed"`,
   (given) =>
     isPlain(given) &&
     Object.keys(given).length <= REACTIONS_MAX &&

@@ -47,7 +47,7 @@ async function computer() {
   return { ...made, startIn, visit, shell };
 }
 
-/** Replaces `rename` until the returned function is called. `vi.mock` would miss the modules that are loaded already. */
+/** Replaces `rename` until the result is called. `vi.mock` would miss the modules that are loaded already. */
 function failRenames(codeFor: (from: string, to: string) => string | undefined): () => void {
   const real = promises.rename;
   const use = (replacement: typeof real) => {

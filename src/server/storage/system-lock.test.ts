@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { ChildServer } from "../testing/child-server.ts";
 import { project } from "../testing/vite-project.ts";
 
-test("a folder is refused while a server uses it whose process cannot be seen, and is free after its crash", async () => {
+test("a folder is refused while an invisible process uses it, and is free after that one's crash", async () => {
   const { at, start } = await project();
   const child = await ChildServer.launch(["--keep", "--port", "0", "--quorum", "partitions=16", "--data", at("data")]);
   onTestFinished(async () => void (await child.ended("SIGKILL")));

@@ -9,7 +9,7 @@ import { LOCK_FILE, PRIVATE_MODE } from "./private-files.ts";
 
 const SQLITE_BUSY = 5;
 
-/** Returns the function that unlocks, or undefined if the lock is taken. Where locks do not work, it always succeeds. */
+/** Returns the function that unlocks, or undefined if the lock is taken. Where locks do not work, it succeeds. */
 export function takeSystemLock(folder: string): (() => void) | undefined {
   const path = join(folder, `${LOCK_FILE}.system`);
   // A start that is refused must leave the folder as it was.
@@ -17,6 +17,7 @@ export function takeSystemLock(folder: string): (() => void) | undefined {
   let database: { exec(sql: string): void; close(): void } | undefined;
   try {
     if (isNew) writeFileSync(path, "", { flag: "a", mode: PRIVATE_MODE });
+    // Bun lacks this module, so an import would keep the server from loading there.
     database = new (process.getBuiltinModule("node:sqlite").DatabaseSync)(path);
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE");
   } catch (error) {
