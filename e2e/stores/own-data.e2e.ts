@@ -9,6 +9,8 @@ import type { Invite } from "../../src/api.ts";
 import { inviteLink } from "../../src/client/open/invite.ts";
 import { newCluster } from "../../src/client/store/access/secret.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../../src/server/store-server.ts";
+import { launch } from "../support/driven-browser.ts";
+import { HiddenChromium } from "../support/hidden-chromium.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
 let folder: string;
@@ -89,7 +91,9 @@ const dropOwners = (page: Page, { cluster }: Invite) =>
   );
 
 for (const [kind, linkTo] of Object.entries(LINKS)) {
-  test(`a stranger's link gets nothing of a ${kind}, before or after the real link`, async ({ context }) => {
+  // A light client shares its code with the other two kinds.
+  const tag = kind === "light client" ? " @long" : "";
+  test(`a stranger's link gets nothing of a ${kind}, before or after the real link${tag}`, async ({ context }) => {
     const real = await start("real");
     const [stranger, link] = [await strangerTo(real), await linkTo(real)];
     const first = await ready(await open(context, await linkTo(stranger)));
@@ -118,7 +122,9 @@ for (const [kind, linkTo] of Object.entries(LINKS)) {
     expect(names).toEqual([]);
   });
 
-  test(`a ${kind} that missed two new secrets keeps its data, which the old link then lacks`, async ({ context }) => {
+  test(`a ${kind} that missed two new secrets keeps its data, which the old link then lacks @long`, async ({
+    context,
+  }) => {
     const real = await start("real");
     const old = await linkTo(real);
     const forgotten = await visit(context, real, old);
@@ -147,7 +153,7 @@ for (const [kind, linkTo] of Object.entries(LINKS)) {
     }
   });
 
-  test(`a ${kind}'s data without a recorded owner goes to the real link only`, async ({ context }) => {
+  test(`a ${kind}'s data without a recorded owner goes to the real link only${tag}`, async ({ context }) => {
     // A light client stores no members, so only the page's own server can tell.
     const real = await start("real");
     if (kind === "light client") site = real;
@@ -165,34 +171,47 @@ for (const [kind, linkTo] of Object.entries(LINKS)) {
   });
 }
 
-for (const how of ["with a freeze event", "without an event"])
-  test(`a tab beside one that is frozen ${how} has its data, and both go on as two nodes`, async ({ context }) => {
-    const invite = { ...newCluster(), seeds: ["same-browser"], found: true };
-    const first = await ready(await open(context, invite));
-    const node = await nodeOf(first);
-    await first.evaluate(() => window.tabring!.store.put("raw/key", Uint8Array.of(1)).then(Boolean));
-    await put(first, "before");
-    const paused = await pausePage(
-      first,
-      how === "without an event" ? "" : `document.dispatchEvent(new Event("freeze"))`,
-    );
+/** `freeze` returns a function that thaws the page. */
+async function openBesideFrozen(context: BrowserContext, freeze: (page: Page) => Promise<() => Promise<unknown>>) {
+  const invite = { ...newCluster(), seeds: ["same-browser"], found: true };
+  const first = await ready(await open(context, invite));
+  const node = await nodeOf(first);
+  await first.evaluate(() => window.tabring!.store.put("raw/key", Uint8Array.of(1)).then(Boolean));
+  await put(first, "before");
+  const thaw = await freeze(first);
 
-    const second = await ready(await open(context, invite));
-    expect(await nodeOf(second)).toBe(node);
-    expect(await notesIn(second)).toEqual(["before"]);
-    await put(second, "meanwhile");
-    // This starts before the frozen tab can hear that it has lost its node.
-    await paused.run(
-      `window.late = window.tabring.store.put("raw/late", Uint8Array.of(2)).then(() => "stored", String)`,
-    );
-    await paused.resume();
-    expect(await first.evaluate("window.late")).not.toBe("stored");
+  const second = await ready(await open(context, invite));
+  expect(await nodeOf(second)).toBe(node);
+  expect(await notesIn(second)).toEqual(["before"]);
+  await put(second, "meanwhile");
+  await thaw();
 
-    await expect.poll(() => nodeOf(first)).not.toBe(node);
-    await put(await ready(first), "after");
-    for (const page of [first, second]) {
-      await expect.poll(() => notesIn(page)).toEqual(["after", "before", "meanwhile"]);
-      expect(await page.evaluate(async () => (await window.tabring!.store.get("raw/key")).values.length)).toBe(1);
-    }
-    expect([await nodeOf(second), uncaught]).toEqual([node, []]);
+  await expect.poll(() => nodeOf(first)).not.toBe(node);
+  await put(await ready(first), "after");
+  for (const page of [first, second]) {
+    await expect.poll(() => notesIn(page)).toEqual(["after", "before", "meanwhile"]);
+    expect(await page.evaluate(async () => (await window.tabring!.store.get("raw/key")).values.length)).toBe(1);
+  }
+  expect([await nodeOf(second), uncaught]).toEqual([node, []]);
+}
+
+test("a tab beside one that is suspended without an event has its data, and both go on as two nodes", ({ context }) =>
+  openBesideFrozen(context, async (page) => {
+    const paused = await pausePage(page);
+    return async () => {
+      // This write starts before the tab can hear that it has lost its node.
+      await paused.run(`window.late = tabring.store.put("raw/late", Uint8Array.of(2)).then(() => "stored", String)`);
+      await paused.resume();
+      expect(await page.evaluate("window.late")).toContain("Error");
+    };
+  }));
+
+test("a tab beside one that Chromium has frozen has its data, and both go on as two nodes @long", async () => {
+  // Playwright's own pages count as focused, and Chromium does not freeze those.
+  await using browser = await launch(HiddenChromium);
+  await openBesideFrozen(browser.cover.context(), async (page) => {
+    const session = await page.context().newCDPSession(page);
+    await session.send("Page.setWebLifecycleState", { state: "frozen" });
+    return () => session.send("Page.setWebLifecycleState", { state: "active" }).then(() => page.bringToFront());
   });
+});

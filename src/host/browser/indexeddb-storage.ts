@@ -53,6 +53,11 @@ const ROW_STORES = ["journal", "bodies"] as const;
  * until the first entry of the next store. Without a sentinel there, it has to skip every recently deleted entry.
  */
 const SENTINEL = -1;
+/**
+ * Looking for a fence makes a small write over half as long again, so one look counts for this long. A tab that raises
+ * a fence waits that out.
+ */
+const FENCE_LEASE_MS = 500;
 const OPEN_TIMEOUT_MS = 10_000;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 const CALLS_MAX = 1_024;
@@ -232,7 +237,7 @@ async function resultsOf<Results extends unknown[]>(
   return requests.map((request): unknown => request.result) as Results;
 }
 
-/** Makes all writes of the storages with these fences fail from now on, and lifts all other fences. */
+/** Resolves once all writes of the storages with these fences fail. It lifts all other fences. */
 export async function raiseFences(databaseName: string, fences: readonly number[]): Promise<void> {
   const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
   try {
@@ -244,6 +249,7 @@ export async function raiseFences(databaseName: string, fences: readonly number[
     }
     transaction.commit();
     await inTime(completed(transaction), OPEN_TIMEOUT_MS);
+    await new Promise<void>((resolve) => pageClock.after(FENCE_LEASE_MS, resolve));
   } catch (error) {
     throw storageErrorOf(error, `taking over the database ${databaseName} from a frozen tab`);
   } finally {
@@ -350,6 +356,8 @@ export class IndexedDbStorage implements RowStorage {
   #reopenTries = 0;
   #hasSentinels = false;
   #isFlushed = true;
+  /** The start of the last write that has found no fence. */
+  #unfencedAt = { now: -Infinity, wall: -Infinity };
   /** Calls that wait until the database is open again, in order. */
   readonly #waiting: { readonly go: (database: NodeDatabase) => void; readonly refuse: (error: unknown) => void }[] =
     [];
@@ -657,7 +665,7 @@ export class IndexedDbStorage implements RowStorage {
           stopTimer();
           this.#started.delete(transaction);
         };
-        if (mode === "readwrite") this.#checkFence(transaction.objectStore(stores[0]!));
+        if (mode === "readwrite") this.#checkFence(transaction, stores[0]!);
         body(transaction)
           .finally(settled)
           .then(resolve, (error: unknown) => {
@@ -688,11 +696,16 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   /** `add` aborts the transaction if the key exists. Unlike a read, it needs no reply before the commit. */
-  #checkFence(store: IDBObjectStore): void {
+  #checkFence(transaction: IDBTransaction, name: string): void {
     const { fence } = this.#options;
     if (fence === undefined) return;
+    // The monotonic clock may stop while a page is suspended, and the wall clock may be set back.
+    const at = { now: pageClock.now(), wall: pageClock.wall() };
+    if (Math.max(at.now - this.#unfencedAt.now, at.wall - this.#unfencedAt.wall) < FENCE_LEASE_MS) return;
+    const store = transaction.objectStore(name);
     store.add(0, fence);
     store.delete(fence);
+    transaction.addEventListener("complete", () => (this.#unfencedAt = at));
   }
 
   async #connect(): Promise<void> {
