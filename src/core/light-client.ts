@@ -17,7 +17,6 @@
  */
 
 import { AssertionError } from "../base/assert.ts";
-import { BLANK } from "../base/blank.ts";
 import { crc32 } from "../base/crc32.ts";
 import { utf8Encode } from "../base/bytes.ts";
 import { dispatch, type Handlers } from "../base/dispatch.ts";
@@ -235,7 +234,6 @@ export class LightClient {
       view: ring?.view,
       ringDigest: ring?.digest,
       peers: withRouted(this.#detector.peers(), routed).map((peer) => ({
-        ...BLANK,
         ...peer,
         slow: false,
         protocol: this.#sender.versionWith(peer.node),

@@ -3,7 +3,6 @@
  * plain data.
  */
 
-import { BLANK } from "../base/blank.ts";
 import type { AdmissionStatus } from "./dynamo/load/admission.ts";
 import type { LoadEntry } from "./dynamo/load/load.ts";
 import type { DepartureProgress } from "./dynamo/membership/departure.ts";
@@ -91,7 +90,6 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     view: parts.membership.ring?.view,
     ringDigest: parts.membership.ring?.digest,
     peers: withRouted(parts.detector.peers(listsGuests ? undefined : []), parts.overlay.live()).map((peer) => ({
-      ...BLANK,
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
       protocol: parts.sender.versionWith(peer.node),

@@ -4,7 +4,6 @@
  * digests. The reader then derives the write's id from the content, so that all readers derive the same one.
  */
 
-import { BLANK } from "../base/blank.ts";
 import { hexBetween, utf8Encode } from "../base/bytes.ts";
 import { md5Of } from "../base/md5.ts";
 import { hasSeen, withoutStale } from "./actor-ages.ts";
@@ -50,7 +49,7 @@ export function recordToJson(record: FieldRecord): object {
   const writeToJson = ({ step: [actor, step], at, text }: FieldWrite, i: number) =>
     [places.get(actor), step, at, i === 0 ? digestOf(text) : text] as const;
   const fields = byName(record.fields).map(([name, writes]) => [name, writes.map(writeToJson)]);
-  return { ...BLANK, ...shownFields(record), [HISTORY_FIELD]: [FORMAT, seen, fields] };
+  return { ...shownFields(record), [HISTORY_FIELD]: [FORMAT, seen, fields] };
 }
 
 /** Reads a record from parsed JSON. Returns undefined if the JSON is not an object, or its history is invalid. */

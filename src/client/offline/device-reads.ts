@@ -3,7 +3,6 @@
  */
 
 import type { GetResult } from "../../api.ts";
-import { BLANK } from "../../base/blank.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { EMPTY, equal } from "../../core/dynamo/replica/dvvset.ts";
 import { type Deadline, within } from "../../host/driver/time-limit.ts";
@@ -53,7 +52,7 @@ export class DeviceReads {
     if (!device.serves(key, options)) {
       const got = await keptGet(host, key, options);
       device.over(key, got.set, isComplete(got) ? since : undefined);
-      return { ...BLANK, ...host.resultOf(key, got), reached: got.reached };
+      return { ...host.resultOf(key, got), reached: got.reached };
     }
     const isWorthWaiting = () => needsValue && !device.knows(key);
     for (;;) {

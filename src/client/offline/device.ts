@@ -6,7 +6,6 @@
  */
 
 import type { GetOptions, PutOptions } from "../../api.ts";
-import { BLANK } from "../../base/blank.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
 import { pruned } from "../../core/dynamo/horizon/markers.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
@@ -502,7 +501,7 @@ export class Device {
     const row = this.outbox.named(key, write.operation);
     const since = write.since ?? this.stamps.generation;
     sending.then(
-      ({ clock }) => this.receipts.add(key, { ...BLANK, ...write, since }, clock, row),
+      ({ clock }) => this.receipts.add(key, { ...write, since }, clock, row),
       () => undefined,
     );
   }

@@ -6,7 +6,6 @@
  * joined its cluster. They also wait and retry while the node is overloaded, which adds no disk load.
  */
 
-import { BLANK } from "../../base/blank.ts";
 import {
   AccessError,
   NotReadyError,
@@ -154,7 +153,7 @@ async function kept<Result>(
     const attemptMs = Math.min(missed === undefined ? leftMs / 2 : leftMs, missed && !hasFallback ? leftMs : quorumMs);
     const endsAt = deadline.orSilence(attemptMs);
     try {
-      return { ...BLANK, ...(await attempt(endsAt, missed)), reached: missed === undefined };
+      return { ...(await attempt(endsAt, missed)), reached: missed === undefined };
     } catch (error) {
       // A slow link has used up the caller's time. Another attempt would only queue a second copy behind the first.
       if (error instanceof QuorumError && deadline.limitMs < 1 && attemptMs > PROGRESS_EVERY_MS) throw error;

@@ -8,7 +8,6 @@
  *   entry is never written as a new version, and only waits for a quorum to confirm it.
  */
 
-import { BLANK } from "../../base/blank.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { AccessError } from "../../base/errors.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
@@ -157,7 +156,7 @@ export function recordOf(row: Row): DvvSet {
 
 export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite, order = at): Row {
   const row = { key, operation, at, w, pw, dw, order, state: "queued" } as const;
-  if (actor === undefined) return { ...BLANK, ...row, clock: context };
+  if (actor === undefined) return { ...row, clock: context };
   const clock = joinClocks(context, [{ actor, counter: counterOf(context, actor) + 1 }]);
   return { ...row, clock, write: { value, context, actor } };
 }

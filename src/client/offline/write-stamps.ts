@@ -6,7 +6,6 @@
  * Limits: the stamps of DOUBTS_MAX unacknowledged writes. An outbox entry keeps its own.
  */
 
-import { BLANK } from "../../base/blank.ts";
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { TabringError, TooManySiblingsError } from "../../base/errors.ts";
 import { type Generation, floorOf, horizonOf } from "../../core/dynamo/horizon/horizon.ts";
@@ -65,7 +64,7 @@ export class WriteStamps {
     // A node without a view sends nothing.
     if (this.#contact.view !== undefined) this.#doubts.set(name, since);
     try {
-      const result = await put({ ...BLANK, ...write, since });
+      const result = await put({ ...write, since });
       this.#doubts.delete(name);
       return result;
     } catch (error) {
@@ -79,7 +78,7 @@ export class WriteStamps {
       // The write was computed from a followed value, which is as old as the stamp and may have been forgotten.
       if (write.siblingsMax === 1) throw new TooManySiblingsError(1, key);
       if (restamped?.(generation) === false) throw error;
-      return this.send(key, { ...BLANK, ...write, since: generation }, restamped ?? (() => true), put);
+      return this.send(key, { ...write, since: generation }, restamped ?? (() => true), put);
     }
   }
 }

@@ -3,7 +3,6 @@
  */
 
 import type { ReadSibling } from "../../api.ts";
-import { BLANK } from "../../base/blank.ts";
 import { operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
@@ -38,8 +37,7 @@ export function expiryOf(versions: readonly Pick<ReadSibling, "expiresAt">[]): {
 function withAuthor(sibling: Sibling): ReadSibling {
   for (const { actor } of sibling.dots) {
     const author = personIn(actor);
-    if (author !== undefined && sibling.operation.startsWith(operationPrefix(author)))
-      return { ...BLANK, ...sibling, author };
+    if (author !== undefined && sibling.operation.startsWith(operationPrefix(author))) return { ...sibling, author };
   }
   return sibling;
 }

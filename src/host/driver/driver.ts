@@ -6,7 +6,6 @@
  * sender is closed. Limits: the limits of the ports, and the node's `requestsMax` for requests in flight.
  */
 
-import { BLANK } from "../../base/blank.ts";
 import type { Seed } from "../../base/prng.ts";
 import { unreachable } from "../../base/assert.ts";
 import type { AccessChange, AccessChangeResult, GuestStanding } from "../../core/extensions/access/guest-protocol.ts";
@@ -676,7 +675,7 @@ export class Driver {
     const abandoned = (): void => this.#step({ kind: "client-abandoned", request });
     // The kind of the event decides the kind of its answer.
     const result = this.#callers.wait(request, (what) => read(what as What), closedMessage, signal, abandoned);
-    this.#step("request" in event ? (event as Happening) : { ...BLANK, ...event, request });
+    this.#step("request" in event ? (event as Happening) : { ...event, request });
     return result;
   }
 

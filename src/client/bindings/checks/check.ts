@@ -1,7 +1,6 @@
 /** `check`: turns a bucket's options and a rule into the check that a server runs on the writes of guests. */
 
 import type { Schema, TypedBucketOptions } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { SchemaError, type SchemaIssue } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import type { CheckedWrite } from "../../../core/extensions/access/value-checks.ts";
@@ -120,7 +119,7 @@ export function check<
     const read = readOf(write);
     try {
       for (const change of changesOf(write, write.isTable ? ofItems : declared, allow !== undefined)) {
-        const verdict: unknown = allow === undefined || allow({ ...BLANK, ...change, key: write.key, writer, read });
+        const verdict: unknown = allow === undefined || allow({ ...change, key: write.key, writer, read });
         if (verdict instanceof Promise) {
           verdict.catch(() => undefined);
           throw new InvalidArgumentError(`\`allow\` returned a promise. ${SYNCHRONOUS}`);

@@ -4,7 +4,6 @@
  */
 
 import type { Bucket, BucketGetResult, BucketOptions } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { AccessError, QuorumError } from "../../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";
@@ -122,20 +121,18 @@ export function makeBucket<Value>(
 
   /** The default timeout starts when a call reaches the front of its key's queue, so a long queue causes no errors. */
   const timed = <Asked extends ReadOptions>(asked: Asked): Asked => ({
-    ...BLANK,
     ...asked,
     endsAt: endOf(host, asked, offline === "keep" ? REQUEST_MS : defaultConfig.requestTimeoutMs),
   });
 
   /** Options for a read that may fail without failing the call. Leaves half of the time for the remaining steps. */
   const halved = (asked: ReadOptions): ReadOptions => ({
-    ...BLANK,
     ...asked,
     endsAt: timed(asked).endsAt!.part((ms) => ms / 2),
   });
 
   const look = async (address: Key, asked: Read, needsValue = true): Promise<Looked> => {
-    const all = { ...BLANK, ...quorums, ...asked };
+    const all = { ...quorums, ...asked };
     const got =
       offline === "keep"
         ? await host.kept.get(address, all, needsValue)
@@ -154,7 +151,7 @@ export function makeBucket<Value>(
     let shown: ReturnType<typeof versions.read> | undefined;
     try {
       shown = versions.read(address, got.siblings);
-      return { ...BLANK, ...got, ...shown };
+      return { ...got, ...shown };
     } catch (error) {
       if (!asked.reportsError) throw error;
       return { ...got, values: [], value: undefined, error: asError(error) };
@@ -188,7 +185,7 @@ export function makeBucket<Value>(
     newRuns: () =>
       (codec as { readonly [CODEC_RUNS]?: (store: object) => Runs })[CODEC_RUNS]?.(host) ?? ((run) => run()),
     isLastWriteWins: (address, asked) =>
-      host.device.contact.lastWinsPolicy(address, { ...BLANK, ...quorums, ...asked }) !== undefined,
+      host.device.contact.lastWinsPolicy(address, { ...quorums, ...asked }) !== undefined,
   };
 
   const get = async (forms: KeyForms, given: ReadOptions, onFound?: OnFound) => {
@@ -228,7 +225,7 @@ export function makeBucket<Value>(
       whenReady: (asked, write) => counted(() => whenReady(asked, write)),
       check(all, bytes, asked) {
         const { fresh } = writable(all);
-        host.prepare(fresh, bytes && sealed(fresh, bytes), { ...BLANK, ...quorums, ...asked }, { at: host.wall() });
+        host.prepare(fresh, bytes && sealed(fresh, bytes), { ...quorums, ...asked }, { at: host.wall() });
       },
       begin(all, what, asked, called) {
         const forms = writable(all);

@@ -5,7 +5,6 @@
  */
 
 import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../../../core/dynamo/replica/dvvset.ts";
@@ -146,7 +145,7 @@ export function bulkCalls<Value>(
         signal?.throwIfAborted();
         if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
         try {
-          return await request(item, { ...BLANK, ...asked, ...retry, isGated, signal: own });
+          return await request(item, { ...asked, ...retry, isGated, signal: own });
         } catch (error) {
           if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
           await pause(host, retryPauseMs({ ...retry }, endsAt), own);
@@ -204,12 +203,12 @@ export function bulkCalls<Value>(
         // A guest's role may limit values to any size.
         if (isSliced && put?.validate) each.isSafeIfNew = put.validate() <= SAFE_LENGTH_MAX && !host.guest();
         else put?.prepare?.();
-        if (distinct.get(forms.fresh) === each) steps.check(forms, bytes, { ...BLANK, ...asked, context });
+        if (distinct.get(forms.fresh) === each) steps.check(forms, bytes, { ...asked, context });
       };
       const begin = (each: BulkWrite<Value>): BucketWrite<Value> => {
         const { forms, hasValue, context, put } = each;
         if (put?.change === undefined) put?.prepare?.();
-        const own = context === undefined ? asked : { ...BLANK, ...asked, context };
+        const own = context === undefined ? asked : { ...asked, context };
         if (each.onValue) return (each.write ??= steps.beginClearing(forms, own, each.onValue));
         return (each.write ??= steps.begin(forms, put?.change ?? (hasValue ? each : null), own, called));
       };
@@ -370,7 +369,7 @@ export function bulkCalls<Value>(
       try {
         // The list can take long, so the deletes of the keys that the device knows are saved first.
         for (const { forms, context } of knownUnder(formsOf(prefix)).map(deletionOf))
-          provisional.set(forms.fresh, steps.begin(forms, null, { ...BLANK, ...asked, context }).draft);
+          provisional.set(forms.fresh, steps.begin(forms, null, { ...asked, context }).draft);
         const listing = await within(host, asked.endsAt, steps.lists.stored(prefix, asked.signal), "the list of keys");
         const complete = listing.complete!;
         if (!complete && incomplete !== "tell")

@@ -6,7 +6,6 @@
  */
 
 import type { BucketPutResult, Context } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { AccessError, TimedOutError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
@@ -107,7 +106,7 @@ export class DirectCall<Value> {
     const onThrown = () => void (batch = [this]);
     if (batch.length > 1) for (const each of batch) each.#state = "shared";
     // The calls have the same `timeoutMs`, so the last one has the latest deadline.
-    const shared = { ...BLANK, ...asked, endsAt: batch.at(-1)!.#asked.endsAt ?? asked.endsAt };
+    const shared = { ...asked, endsAt: batch.at(-1)!.#asked.endsAt ?? asked.endsAt };
     try {
       const sharing = { reads: readers.size > 0, combine, onThrown };
       const result = await writeDirectly(this.#steps, this.#call, address, shared, this.#forms.fresh, sharing);

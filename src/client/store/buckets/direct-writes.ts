@@ -4,7 +4,6 @@
  */
 
 import type { BucketPutResult } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { OperationReusedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../../base/errors.ts";
 import { personIn } from "../../../core/dynamo/protocol/person.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
@@ -87,7 +86,7 @@ async function changeDirectly<Value>(
   for (let tries = 1; ; tries++) {
     const timed = steps.timed(given);
     const { got, isSolitary } = await lookBeforeChange(steps, call, address, timed);
-    const asked = { ...BLANK, ...timed, isChecked: got.reached && !host.device.contact.missesServer };
+    const asked = { ...timed, isChecked: got.reached && !host.device.contact.missesServer };
     const earlier = call.earlier?.(address, got);
     if (earlier !== undefined) return "options" in earlier ? write(steps, address, earlier, asked) : earlier;
     let own: Plan | undefined;
@@ -151,7 +150,7 @@ async function write<Value>(
 ): Promise<BucketPutResult> {
   const { contact } = host.device;
   const at = Math.max(host.wall(), (options.laterThan ?? 0) + 1);
-  const prepared = host.prepare(key, value, { ...BLANK, ...quorums, ...options }, { at });
+  const prepared = host.prepare(key, value, { ...quorums, ...options }, { at });
   const spared = options.conditions?.spared;
   const unnamed = { ...prepared.write, ...(isConditional && { siblingsMax: 1, spared }) };
   // A context cannot cover a later dot of the coordinator's actor without the spared versions that it has minted.
@@ -165,7 +164,7 @@ async function write<Value>(
       const sent = contact.mayOutrunOthers(key, write.w) ? { ...write, spansDevices: true as const } : write;
       const answer = await keptPut(host, key, sent, asked);
       clock = answer.clock;
-      const row = rowOf(key, { ...BLANK, ...write, actor: undefined }, host.device.outbox.nextOrder());
+      const row = rowOf(key, { ...write, actor: undefined }, host.device.outbox.nextOrder());
       return putResult(key, host.sender.requests.acknowledged(row, write, answer, answer.reached));
     }
     host.assertAdmitted();

@@ -1,6 +1,5 @@
 /** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
 
-import { BLANK } from "../../../base/blank.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
@@ -116,7 +115,7 @@ export class Put<Value> implements WriteCall {
       this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
     const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
-    return { value, options: { ...BLANK, ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
+    return { value, options: { ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
   }
 
   /** Made at first use, which keeps the random operation id out of the first step of a server's large `putMany`. */
@@ -126,7 +125,6 @@ export class Put<Value> implements WriteCall {
     const given = this.#given;
     const operation = given.operation ?? host.newOperation();
     return (this.#options = {
-      ...BLANK,
       ...given,
       operation: host.guest() ? host.ids().own(parseOperation(operation)) : operation,
       isCallersId: given.operation !== undefined,

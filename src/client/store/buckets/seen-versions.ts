@@ -5,7 +5,6 @@
  * Limits: KEYS_MAX keys. An evicted key is read again before its next write.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { BoundedMap } from "../../../base/bounded-map.ts";
 import { SIBLINGS_MAX } from "../../../base/limits.ts";
 import type { Generation } from "../../../core/dynamo/horizon/horizon.ts";
@@ -67,7 +66,6 @@ export class SeenVersions {
     this.add(key, written);
     const seen = this.#keys.get(key)!;
     this.#keys.set(key, {
-      ...BLANK,
       ...seen,
       written,
       given,

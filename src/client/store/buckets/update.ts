@@ -1,7 +1,6 @@
 /** `Bucket.update`: a write that is computed from the key's value, and again if that turns out to be another. */
 
 import type { BucketPutResult } from "../../../api.ts";
-import { BLANK } from "../../../base/blank.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { UnrepeatableUpdateError } from "../../../base/errors.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
@@ -120,7 +119,6 @@ export class Update<Value> implements WriteCall {
     const spared = unseenBy(clock, found.siblings);
     const steps = this.#runs.steps?.();
     const options: Plan["options"] = {
-      ...BLANK,
       ...this.#given,
       operation,
       context:
@@ -209,7 +207,7 @@ export class Update<Value> implements WriteCall {
     // Tabs that go on without the server pass their changes to each other, and cannot all give them new actors later.
     if (era?.generation === 0 || host.device.contact.spreadsWithoutServer) return undefined;
     const isComplete = reached === true && host.device.contact.hasServersCopy(report!);
-    return era === undefined ? { generation: 0, floor: 0 } : { ...BLANK, ...era, isComplete };
+    return era === undefined ? { generation: 0, floor: 0 } : { ...era, isComplete };
   }
 
   /** Whether the last run has the actors that a run in this era would have. */

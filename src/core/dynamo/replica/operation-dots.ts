@@ -14,7 +14,6 @@
  * Limits: KEYS_MAX keys, evicting the least recently written first, and SIBLINGS_MAX actors per key.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { LatestMap } from "../../../base/bounded-map.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { type Dot, counterOf, joinClocks } from "./dvvset.ts";
@@ -64,7 +63,7 @@ export class OperationDots {
     this.#last.set(key, [{ actor, counter: (used?.counter ?? 0) + 1 }, ...others]);
     const [oldest] = this.#last.keys();
     if (this.#last.size > KEYS_MAX && oldest !== undefined) this.#last.delete(oldest);
-    return { ...BLANK, ...write, context, actor, policy: lastWins ? policy : write.policy };
+    return { ...write, context, actor, policy: lastWins ? policy : write.policy };
   }
 
   /** The `lendAbove` of the next put of the key. */

@@ -7,7 +7,6 @@
  * Limits: the last `writeAgesMax` writes, in memory only. Ages above AGE_MS_MAX are not reported.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { BoundedMap } from "../../../base/bounded-map.ts";
 import { type Key, type Millis, SIBLINGS_DECODED_MAX } from "../protocol/identifiers.ts";
 import type { WriteAge } from "../protocol/message.ts";
@@ -21,7 +20,7 @@ interface Time {
 }
 
 export function withAges<Reply extends object>(reply: Reply, ages: readonly WriteAge[]): Reply {
-  return ages.length > 0 ? { ...BLANK, ...reply, ages } : reply;
+  return ages.length > 0 ? { ...reply, ages } : reply;
 }
 
 export class WriteAges {

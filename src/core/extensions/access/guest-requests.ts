@@ -16,7 +16,6 @@
  * The queue has a further place for each possible guest. Up to CONSULTING_MAX puts consult besides those in flight.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { InFlightMap } from "../../../base/in-flight-map.ts";
 import { lackingHolders } from "../follow/follow-sources.ts";
@@ -149,7 +148,6 @@ export class GuestRequests {
     const epoch = this.#env.epochOf(from);
     const terms = { from, person, epoch, asked, deadline, budget, startBy: (now + deadline) / 2 };
     const request: Request = {
-      ...BLANK,
       ...terms,
       stage: "queued",
       found: [],

@@ -9,7 +9,6 @@
  * Limits: one session per link. The failure detector counts guests as light clients (`lightPeersMax`).
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { hash52 } from "../../../base/hash52.ts";
 import { SetMap } from "../../../base/set-map.ts";
 import type { FailureDetector } from "../../dynamo/membership/failure-detector.ts";
@@ -185,11 +184,11 @@ export class GuestSessions {
       const { rights, entry, pass, stored } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
-      const own = { ...BLANK, ...standing, ...this.#quotaFor(session), ...this.#scopesFor(node, stored) };
+      const own = { ...standing, ...this.#quotaFor(session), ...this.#scopesFor(node, stored) };
       // Only members act on `checked`, and an older guest would reject a role that has it.
       const definition = { ...own.definition, checked: undefined };
       const { checkReads } = this.#node;
-      const isSent = this.#env.send(node, accessMessage({ ...BLANK, ...own, definition, checkReads }), "foreground");
+      const isSent = this.#env.send(node, accessMessage({ ...own, definition, checkReads }), "foreground");
       if (isSent && stored !== undefined) stored.isTold = true;
     }
   }

@@ -9,7 +9,6 @@
  * Limits: LISTS_MAX pages of lists are read at once, and at most one page for each lease waits.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { type Generation, floorOf } from "../../dynamo/horizon/horizon.ts";
 import { presentMembers } from "../../dynamo/membership/membership.ts";
 import type { Completion, Environment } from "../../dynamo/protocol/environment.ts";
@@ -108,7 +107,7 @@ export class DiskLists {
         this.#checking.delete(content);
       },
     });
-    const entry = { ...BLANK, ...wanted, until: undefined, content };
+    const entry = { ...wanted, until: undefined, content };
     this.#index.add(entry);
     this.#windows.set(ticket, content);
     return content;
@@ -191,7 +190,7 @@ export class DiskLists {
 
   #start(job: PageJob, content: DiskWindow): void {
     const order = content.begin(job);
-    if (order !== undefined) this.reader.start({ ...BLANK, ...order, job, content });
+    if (order !== undefined) this.reader.start({ ...order, job, content });
   }
 
   #onRead({ job, content, window }: Order, page: PageRead): void {

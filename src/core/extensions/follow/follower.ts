@@ -16,7 +16,6 @@
  * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import { isGuestId } from "../../dynamo/protocol/person.ts";
 import { type Generation, floorOf } from "../../dynamo/horizon/horizon.ts";
 import { isInTransit, handlesLargeValues } from "../../dynamo/load/silence.ts";
@@ -562,7 +561,7 @@ export class Follower {
         Object.assign(source, { asked: request, askedAt: this.#env.now, values, until: following.until });
       if (node === this.#env.self) for (const { source } of batch) source.withheldAt = this.#withheldAt;
       this.#renewals.set(request, new Map(batch.map(({ following, source }) => [source, following])));
-      const leases = batch.map(({ following, source }) => ({ ...BLANK, ...windowIn(following), ...source.log! }));
+      const leases = batch.map(({ following, source }) => ({ ...windowIn(following), ...source.log! }));
       if (!this.#send(node, { kind: "follow-renew", request, leases, values }))
         for (const { source } of batch) this.#forgetRequest(source);
     }
@@ -737,7 +736,6 @@ export class Follower {
   #notifyCaller(following: Following): void {
     if (!following.waits) return;
     const state = {
-      ...BLANK,
       ...(following.state ??= stateOf(this.#env, following, this.#isLight ? undefined : this.#coverage)),
       until: following.until,
       listing: following.listing,
@@ -757,7 +755,7 @@ export class Follower {
     const hasMore = news.size > 0;
     following.told = hasMore ? undefined : state;
     const complete = state.complete && !hasMore;
-    const update = { ...BLANK, ...state, records, complete, waits: state.waits || hasMore };
+    const update = { ...state, records, complete, waits: state.waits || hasMore };
     this.#node.followed(following.request, following.isUnloaded === true ? { ...update, isUnloaded: true } : update);
     const [next] = unloads && this.#reloaded.delete(following) ? this.#toReload : [];
     if (next !== undefined) this.#reload(next);

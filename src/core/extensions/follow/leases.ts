@@ -1,6 +1,5 @@
 /** Tracks which nodes receive updates for which keys. A peer's lease expires unless it is renewed. */
 
-import { BLANK } from "../../../base/blank.ts";
 import type { LinkTimes } from "../../dynamo/load/silence.ts";
 import type { Key, Millis, NodeId, Partition } from "../../dynamo/protocol/identifiers.ts";
 import type { FollowedWindow } from "../../dynamo/protocol/message.ts";
@@ -70,7 +69,6 @@ export class Leases {
     if (before !== undefined) this.#end(name, before);
     else if (this.#leases.size >= this.#sizeMax) return undefined;
     const lease = {
-      ...BLANK,
       ...windowOf(asked),
       node,
       begunAt: before?.begunAt ?? now,

@@ -12,7 +12,6 @@
  * Limits: OPEN_MAX unconfirmed keys, beyond which a full comparison replaces them; GAPS_MAX gaps.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import type { StoredRecord } from "../../dynamo/protocol/effect.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../dynamo/replica/dvvset.ts";
@@ -116,7 +115,7 @@ export class Arrivals {
     const known = this.#known.get(key) ?? [];
     const dots = added.filter(({ value }) => value !== null).map((sibling) => sibling.dots[0]!);
     if (place === "record" && dots.some((dot) => !covers(known, dot))) this.#opened(key, record.set);
-    return { ...BLANK, ...record, arrivals };
+    return { ...record, arrivals };
   }
 
   /** The only keeper stores a record. Nobody could confirm it, so it gets no tags, and none counts as confirmed. */

@@ -4,7 +4,6 @@
  * record overtake it, or arrive long after it has changed.
  */
 
-import { BLANK } from "../../../base/blank.ts";
 import type { Message } from "../../dynamo/protocol/message.ts";
 import type { Generation } from "../../dynamo/horizon/horizon.ts";
 
@@ -99,4 +98,4 @@ export const takesStamp = (kind: Message["kind"]): boolean => ROLES[kind] !== un
 
 export const stampOf = (message: Message): Stamp | undefined => (message as { readonly stamp?: Stamp }).stamp;
 
-export const stamped = <M extends Message>(message: M, stamp: Stamp): M => ({ ...BLANK, ...message, stamp });
+export const stamped = <M extends Message>(message: M, stamp: Stamp): M => ({ ...message, stamp });
