@@ -63,7 +63,8 @@ const seeds = (first, count, ...flags) => simulator(first, count, [...flags, "--
 function checkComponentTypes() {
   // The cache would still contain components that have been deleted.
   rmSync(join(root, "app", ".svelte-check"), { recursive: true, force: true });
-  const args = ["--workspace=app", "--tsconfig=./tsconfig.json", "--tsgo", "--fail-on-warnings"];
+  const project = ["--workspace=app", "--tsconfig=./tsconfig.components.json", "--config=./svelte.config.js"];
+  const args = [...project, "--tsgo", "--fail-on-warnings"];
   return check("svelte-check/bin/svelte-check", args);
 }
 

@@ -43,9 +43,9 @@
     <strong role="status" data-testid="checker-status">{status}</strong>
   </header>
   {#if shown !== undefined}
-    {@const { outcome, summary, replay, plan, printed } = shown}
+    {const { outcome, summary, replay, plan, printed } = $derived(shown)}
     {#if outcome !== "failed" || replay === undefined}
-      <p class="card breaks" class:heed={outcome !== "passed"}>{summary}</p>
+      <p class={["card breaks", { heed: outcome !== "passed" }]}>{summary}</p>
     {/if}
     {#if replay !== undefined}
       <div style:--story-height="calc(100dvh - {outcome === 'failed' ? 4 : 10}rem)">

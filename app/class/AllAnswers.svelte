@@ -33,9 +33,9 @@
     >
       {#each pupils as pupil (pupil.id)}
         {#each pupil.answers.filter(({ task }) => shown.has(task)) as { task, tries } (task)}
-          {@const { title, questions } = markingOf(task, own)}
+          {const { title, questions } = $derived(markingOf(task, own))}
           {#each questions as question, round (round)}
-            {@const ballot = ballotOf(pupil, task, round)}
+            {const ballot = $derived(ballotOf(pupil, task, round))}
             {#if ballot !== undefined}
               <tr data-right={isCorrect(question, ballot.last)} data-tries={tries}>
                 <th scope="row"><bdi>{pupil.name}</bdi></th>

@@ -70,7 +70,7 @@
   <p class="small optional breaks" role="status">{told}</p>
   <ul class="stack">
     {#each room.groups as group, i (group.id)}
-      {@const students = room.studentsOf(group)}
+      {const students = $derived(room.studentsOf(group))}
       <li class="tight" data-testid="teach-group">
         <div class="row">
           <input

@@ -26,7 +26,7 @@
   {#if known.length > 0}
     <div class="snug">
       {#each known as seat, i (seat.pupil.id)}
-        <button class="breaks" class:primary={i === 0} data-testid="pupil-continue" onclick={() => sit(seat)}>
+        <button class={["breaks", { primary: i === 0 }]} data-testid="pupil-continue" onclick={() => sit(seat)}>
           Continue as {seat.pupil.name}{#if hasGroups && seat.group}, {seat.group.name}{/if}
         </button>
       {/each}

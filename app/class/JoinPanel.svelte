@@ -20,7 +20,9 @@
 </script>
 
 <section class="card stack" aria-labelledby="join-title">
-  <h2 id="join-title" class:unseen={invite !== undefined}>{access.link.isEnded ? "Closed to newcomers" : "Joining"}</h2>
+  <h2 id="join-title" class={{ unseen: invite !== undefined }}>
+    {access.link.isEnded ? "Closed to newcomers" : "Joining"}
+  </h2>
   {#if invite !== undefined}
     {@render codes()}
     {#if invite.sameBrowser}

@@ -50,5 +50,5 @@
     maxlength={NAME_LENGTH_MAX}
     bind:value={number}
   />
-  <button class:primary>{action}</button>
+  <button class={{ primary }}>{action}</button>
 </form>

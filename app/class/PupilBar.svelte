@@ -119,7 +119,7 @@
 
 <section
   aria-label="Your class"
-  class:heed={notice === undefined && (me.isTeacherAway || me.backlog !== undefined)}
+  class={{ heed: notice === undefined && (me.isTeacherAway || me.backlog !== undefined) }}
   data-testid="pupil"
   data-delivery={delivery}
 >

@@ -23,13 +23,12 @@
     <h1>Your teacher’s question</h1>
     <p role="status">It is not open now. It appears here while your teacher asks it in your class.</p>
   {:else}
-    {@const { text, choices, right } = hold.question}
+    {const { text, choices, right } = $derived(hold.question)}
     <h1 class="breaks" dir="auto">{text}</h1>
     <div class="snug">
       {#each choices as words, i (i)}
         <button
-          class:primary={i === (right ?? last)}
-          class:fault={i === last && right !== undefined && i !== right}
+          class={{ primary: i === (right ?? last), fault: i === last && right !== undefined && i !== right }}
           aria-pressed={i === last}
           aria-disabled={isOver}
           data-choice={i}

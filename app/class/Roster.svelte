@@ -30,9 +30,7 @@
 </script>
 
 <section
-  class="snug"
-  class:strip={isStrip}
-  class:voting={asked?.question.isSelfReported === false}
+  class={["snug", { strip: isStrip, voting: asked?.question.isSelfReported === false }]}
   aria-label="Students"
   data-testid="teach-roster"
   data-here={here}
@@ -46,7 +44,7 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (The strip scrolls.) -->
   <ul class="row" aria-label="Names" tabindex={isStrip ? 0 : undefined}>
     {#each rows as { id, name, isDone, isHere, isOutdated } (id)}
-      <li class="breaks" class:done={isDone} class:away={!isHere} data-answered={isDone}>
+      <li class={["breaks", { done: isDone, away: !isHere }]} data-answered={isDone}>
         {#if isDone}<span role="img" aria-label={verb}>✓</span>{/if}
         <bdi>{name}</bdi>
         {#if !isHere}<small>away</small>{:else if isOutdated}<small>(must reload)</small>{/if}

@@ -37,11 +37,11 @@
     <label class="check">
       <input type="checkbox" data-testid="teach-hold" checked={room.hold.isOn} onchange={hold} />Hold back results
     </label>
-    <button class:heed={frozen} data-testid="teach-freeze" onclick={() => room.set({ frozen: !frozen })}>
+    <button class={{ heed: frozen }} data-testid="teach-freeze" onclick={() => room.set({ frozen: !frozen })}>
       {frozen ? "Continue the class" : "Stop the class"}
     </button>
     {#if next !== undefined || on !== undefined}
-      <button class="next" class:primary={on === undefined} data-testid="teach-next" onclick={goOn}>
+      <button class={["next", { primary: on === undefined }]} data-testid="teach-next" onclick={goOn}>
         {next === undefined ? "Finish in the shop" : `Next: ${next.question ? "your question" : next.title}`}
       </button>
     {/if}

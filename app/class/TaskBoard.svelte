@@ -34,7 +34,7 @@
   }
 </script>
 
-<div class="board" class:own={isOwn}>
+<div class={["board", { own: isOwn }]}>
   {#if !isOwn}
     <!-- A simulation cannot run backwards, so a round that is held back again gets a new one. -->
     {#key `${round} ${isRevealed}`}<TaskStage {place} {round} {isRevealed} />{/key}
@@ -43,13 +43,13 @@
     {#if introduction !== undefined && round === 0 && !showsVotes}
       <p class="soft" data-testid="teach-introduction">{unbroken(introduction)}</p>
     {/if}
-    <p class="question" class:known={isRevealed && !isOwn} dir="auto" data-testid="teach-question">
+    <p class={["question", { known: isRevealed && !isOwn }]} dir="auto" data-testid="teach-question">
       {unbroken(question.words)}
     </p>
     {#if showsVotes}
       <VoteTally {question} {ballots} {isRevealed} />
     {:else if question.offered.length > 0}
-      <ul class:short={question.offered.every(({ length }) => length <= 12)}>
+      <ul class={{ short: question.offered.every(({ length }) => length <= 12) }}>
         {#each question.offered as words (words)}<li>{words}</li>{/each}
       </ul>
     {/if}

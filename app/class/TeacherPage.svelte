@@ -156,8 +156,7 @@
 
 <main data-testid="teach-panel">
   <div
-    class="wall"
-    class:filled={histories !== undefined || (place !== undefined && place !== "#/lab/room")}
+    class={["wall", { filled: histories !== undefined || (place !== undefined && place !== "#/lab/room") }]}
     data-testid="teach-wall"
   >
     <header class="row">
@@ -197,16 +196,18 @@
       {/if}
       <p class="small optional" role="status">{unconfirmedWords(access.unconfirmed)}</p>
       <!-- A history only hides the stage, because the room's ring would end if it were removed. -->
-      <div class="stage" class:joining={place === undefined} hidden={histories !== undefined}>
+      <div class={["stage", { joining: place === undefined }]} hidden={histories !== undefined}>
         {#if place === undefined}
           <JoinPanel {access} {address} invite={forPupils} {codes} />
         {:else if place === "#/lab/room"}
-          {@const students = pupils.map(({ id, person, name }) => ({
-            id,
-            person,
-            name,
-            here: room!.present.includes(id),
-          }))}
+          {const students = $derived(
+            pupils.map(({ id, person, name }) => ({
+              id,
+              person,
+              name,
+              here: room!.present.includes(id),
+            })),
+          )}
           <RoomBoard store={cluster.store!} group={room.groups[0].id} {students} />
         {:else if rounds > 0 && place.startsWith("#/lab/exercise/")}
           {#key place}<ExerciseBoard {room} {pupils} {place} show={project} />{/key}
@@ -231,7 +232,7 @@
   </div>
 
   {#if room !== undefined && access !== undefined}
-    <div class="desk" class:stack={!isProjecting} hidden={isProjecting}>
+    <div class={["desk", { stack: !isProjecting }]} hidden={isProjecting}>
       <p class="soft">
         Keep this tab open. Answers are saved
         {hasKeeper ? "on the server" : "in the tabs that store the data, such as this one"}.

@@ -24,7 +24,7 @@
   </thead>
   <tbody>
     {#each rows as { said, first, last } (said)}
-      <tr class:right={said === right} data-right={said === right || undefined}>
+      <tr class={{ right: said === right }} data-right={said === right || undefined}>
         <th scope="row">
           {#if said === right}<span role="img" aria-label="Right:">✓</span>{/if}
           {said}

@@ -118,7 +118,7 @@
   }
 </script>
 
-<div class="cluster" class:hasRing={ring} role="group" aria-label={label} {...rest}>
+<div class={["cluster", { hasRing: ring }]} role="group" aria-label={label} {...rest}>
   <div class="parts">
     {#if ring}
       <div class="keys"><KeyRing {ring} {nodes} /></div>
@@ -127,11 +127,11 @@
       <svg aria-hidden="true">
         {#if width > 0}{@render backdrop?.({ width, height })}{/if}
         {#each links as { from, to, cut } (`${from} ${to}`)}
-          {@const [a, b] = [centres.get(from), centres.get(to)]}
+          {const [a, b] = $derived([centres.get(from), centres.get(to)])}
           {#if a && b}
-            {@const { x, y } = between(a, b, 0.5)}
-            {@const turn = (Math.atan2(b.y - a.y, b.x - a.x) * 180) / Math.PI}
-            <path class="link" class:broken={cut} d="M{a.x} {a.y}L{b.x} {b.y}" />
+            {const { x, y } = $derived(between(a, b, 0.5))}
+            {const turn = $derived((Math.atan2(b.y - a.y, b.x - a.x) * 180) / Math.PI)}
+            <path class={["link", { broken: cut }]} d="M{a.x} {a.y}L{b.x} {b.y}" />
             <g class="cut" transform="translate({x} {y}) rotate({turn})">
               {#if cut && !onLink}<polyline points={zigzag(2 * em, em / 5)} />{/if}
               {#if cut === "one-way"}<path d="M{-1.2 * em} {-em / 2}l{em / 2} {em / 2}l{-em / 2} {em / 2}" />{/if}
@@ -142,20 +142,21 @@
           <polyline class="cut" points={zigzag(height - em, em / 2.5)} transform="translate({x} {height / 2})" />
         {/each}
         {#each messages as message (message.id)}
-          {@const way = wayOf(message)}
+          {const way = $derived(wayOf(message))}
           {#if way}
-            {@const { start, end } = way}
+            {const { start, end } = $derived(way)}
             <g
-              class="message {way.isLost ? 'fault' : (message.tone ?? 'act')}"
-              class:travels={message.progress === undefined}
+              class={[
+                `message ${way.isLost ? "fault" : (message.tone ?? "act")}`,
+                { travels: message.progress === undefined },
+              ]}
               style:--travel="{message.travelMs ?? 700}ms linear {message.delayMs ?? 0}ms backwards"
             >
               {#if messages.length <= 24}
                 <path class="trail" d="M{start.x} {start.y}L{end.x} {end.y}" pathLength="1" />
               {/if}
               <path
-                class="parcel"
-                class:reply={message.isReply}
+                class={["parcel", { reply: message.isReply }]}
                 d={message.outline ?? DIAMOND}
                 style:--from="{start.x}px {start.y}px"
                 style:translate="{end.x}px {end.y}px"
@@ -179,7 +180,7 @@
         />
       {/each}
       {#each onLink ? links : [] as link (`${link.from} ${link.to}`)}
-        {@const { x, y } = between(centres.get(link.from)!, centres.get(link.to)!, 0.5)}
+        {const { x, y } = $derived(between(centres.get(link.from)!, centres.get(link.to)!, 0.5))}
         <div class="on-link" style:left="{x}px" style:top="{y}px">{@render onLink?.(link)}</div>
       {/each}
     </div>

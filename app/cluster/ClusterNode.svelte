@@ -31,11 +31,10 @@
 </script>
 
 <div
-  class="node {node.shape} {health}"
-  class:isList
-  class:isNamed={letter.length > 2}
-  class:isButton={node.attributes?.role === "button"}
-  class:chosen={node.isChosen}
+  class={[
+    `node ${node.shape} ${health}`,
+    { isList, isNamed: letter.length > 2, isButton: node.attributes?.role === "button", chosen: node.isChosen },
+  ]}
   role="img"
   aria-label={description}
   style:left="{at.x}px"
@@ -47,7 +46,7 @@
   {#if health === "down"}
     <svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>
   {/if}
-  {#if rank}<span class="badge {rank.role}" class:onLeft={node.labelSide === "left"}>{rank.number}</span>{/if}
+  {#if rank}<span class={[`badge ${rank.role}`, { onLeft: node.labelSide === "left" }]}>{rank.number}</span>{/if}
   <span
     class="labels {node.labelSide ?? ''}"
     style:width="{labelWidth}em"

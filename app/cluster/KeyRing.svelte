@@ -23,8 +23,8 @@
 <div>
   <svg viewBox="0 0 {SIZE} {SIZE}" role="img" aria-label="The ring of {count(firsts.length, 'partition')}">
     {#each arcsOf(firsts) as { owner, from, to } (from)}
-      {@const node = nodes.find(({ id }) => id === owner)}
-      {@const [begins, ends] = [from / firsts.length, to / firsts.length]}
+      {const node = $derived(nodes.find(({ id }) => id === owner))}
+      {const [begins, ends] = $derived([from / firsts.length, to / firsts.length])}
       <g style:--colour={node?.colour ?? "var(--line)"}>
         <path d={sector(begins, ends, INNER, OUTER)} class="arc" data-owner={owner}>
           <title>{count(to - from, "partition")} of {node?.letter ?? "nobody"}</title>

@@ -131,8 +131,8 @@
     {:else}
       <ul>
         {#each rows as [id, copies] (id)}
-          {@const title = catalogue.titleOf(id)}
-          {@const listing = catalogue.listed(id)}
+          {const title = $derived(catalogue.titleOf(id))}
+          {const listing = $derived(catalogue.listed(id))}
           <li class="tight" data-testid="cart-item" data-book={id} data-quantity={copies}>
             <div class="what spread">
               <span class="serif">{title}</span>

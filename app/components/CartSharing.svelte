@@ -55,11 +55,11 @@
 
 <div class="snug" data-testid="cart-sharing">
   <p class="small soft">Whoever has the link sees this cart live. They cannot change it, or see anything else.</p>
-  <button class:danger={link.current !== undefined} aria-disabled={isBusy} onclick={toggle}>
+  <button class={{ danger: link.current !== undefined }} aria-disabled={isBusy} onclick={toggle}>
     {isBusy ? "One moment…" : link.current === undefined ? "Create a read-only link" : "Stop sharing"}
   </button>
   {#if link.current !== undefined}
-    {@const text = address.linkOf({ ...guestInvite(invite, link.current.grant), view: true })}
+    {const text = $derived(address.linkOf({ ...guestInvite(invite, link.current.grant), view: true }))}
     <QrCode {text} label="The read-only link to this cart" />
     <LocalAddress {address} />
     <p class="small soft">

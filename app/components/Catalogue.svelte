@@ -64,8 +64,7 @@
           {/if}
         </div>
         <button
-          class="add"
-          class:primary={suggestsAdd && i === 0}
+          class={["add", { primary: suggestsAdd && i === 0 }]}
           data-testid="add-to-cart"
           disabled={!canAdd}
           onclick={() => add(book)}

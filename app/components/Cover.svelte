@@ -6,7 +6,7 @@
 </script>
 
 <div class="cover" style:--cloth={CLOTHS[cloth % CLOTHS.length]} aria-hidden="true">
-  <span class="title" class:long={title.length > 30}>{title}</span>
+  <span class={["title", { long: title.length > 30 }]}>{title}</span>
   <span class="author">{author}</span>
 </div>
 

@@ -82,7 +82,7 @@
       They are gone for good…
     </button>
     {#if plan !== undefined}
-      {@const shown = plan}
+      {const shown = $derived(plan)}
       <p role="status" data-testid="rare-price" data-may-lose={plan.mayLose}>
         {#if plan.isNeeded}<strong>The price of going on (a recovery):</strong>{/if}
         {priceOf(plan)}

@@ -72,7 +72,7 @@
   <!-- The buttons keep their positions and focus, so that a double click cannot land on a different button. -->
   <div class="snug">
     {#if rare?.isOpen}
-      <button class:primary={hasSeveralVoters} data-testid="rare-buy" aria-disabled={!canBuy} onclick={buy}>
+      <button class={{ primary: hasSeveralVoters }} data-testid="rare-buy" aria-disabled={!canBuy} onclick={buy}>
         Buy the last copy
       </button>
       <button data-testid="rare-restock" aria-disabled={!rare.canRestock} onclick={() => rare.restock()}>

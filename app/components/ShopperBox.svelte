@@ -47,7 +47,7 @@
     <p>
       Hello, <strong data-testid="shopper-name">{desk.pupil?.name ?? session.name}</strong>.
       {#if session.greeting?.lastBook !== undefined && session.lastBook !== undefined}
-        {@const last = session.lastBook}
+        {const last = $derived(session.lastBook)}
         <span class="soft">Last time you looked at</span>
         <button class="plain" data-testid="last-book" data-book={last} onclick={() => look(last)}>
           {titleOf(last)}

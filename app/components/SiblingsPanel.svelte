@@ -97,7 +97,7 @@
 
     <ul class="tiles" style:--tile="8.5rem">
       {#each cart.versions as version, i (version.operation)}
-        {@const clock = clockWords(reports?.clockOf(version.operation), version.dots, labelOf)}
+        {const clock = $derived(clockWords(reports?.clockOf(version.operation), version.dots, labelOf))}
         <li
           class="card stack"
           data-testid="sibling"
@@ -131,7 +131,7 @@
     </ul>
   </div>
   {#if cart.comparison !== undefined}
-    {@const comparison = cart.comparison}
+    {const comparison = $derived(cart.comparison)}
     <h3>{outcomes.length === 2 ? "Two" : "Three"} ways to merge them (reconciliation)</h3>
     <p class="small">
       Choose “{MERGE_CHOICES[SUGGESTED]}” to see what Amazon’s carts did. If you keep shopping instead, the shop uses “{
@@ -141,8 +141,7 @@
     <ul class="tiles" style:--tile="15rem">
       {#each outcomes as outcome (outcome.strategy)}
         <li
-          class="card stack outcome"
-          class:suggested={outcome.strategy === SUGGESTED}
+          class={["card stack outcome", { suggested: outcome.strategy === SUGGESTED }]}
           data-testid="outcome"
           data-strategy={outcome.strategy}
         >
@@ -157,11 +156,11 @@
           {@render items(outcome.quantities)}
           <ul class="small effects tight" data-testid="outcome-effects">
             {#each outcomeWords(outcome, comparison, titleOf, nameOf) as sentence (sentence)}
-              <li class:bad={isHarm(sentence)}>{sentence}</li>
+              <li class={{ bad: isHarm(sentence) }}>{sentence}</li>
             {/each}
           </ul>
           <button
-            class:primary={outcome.strategy === SUGGESTED}
+            class={{ primary: outcome.strategy === SUGGESTED }}
             data-testid="reconcile-{outcome.strategy}"
             onclick={() => use(outcome.strategy)}
           >

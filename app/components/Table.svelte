@@ -33,7 +33,7 @@
         {/each}
       </tr>
     </thead>
-    <tbody class:numbers>
+    <tbody class={{ numbers }}>
       {@render children?.()}
     </tbody>
   </table>

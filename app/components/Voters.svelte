@@ -71,9 +71,9 @@
       </p>
       <ul class="row" aria-label="Voters">
         {#each seats as seat (seat.node)}
-          {@const { node, votes } = seat}
-          {@const isMissing = !reached.includes(seat)}
-          <li class:missing={isMissing} data-testid="rare-voter" data-node={node} data-reached={!isMissing}>
+          {const { node, votes } = $derived(seat)}
+          {const isMissing = $derived(!reached.includes(seat))}
+          <li class={{ missing: isMissing }} data-testid="rare-voter" data-node={node} data-reached={!isMissing}>
             <TabName {cluster} {node} />: {count(votes, "vote")}{isMissing ? ", not reachable" : ""}
           </li>
         {/each}

@@ -37,7 +37,7 @@
 {:else if place.page === "trace"}
   <Loaded code={trace()} props={{}} waiting="Opening the lab…" {failed} />
 {:else if place.page === "seed"}
-  {@const waiting = "Simulating up to the moment that you chose…"}
+  {const waiting = $derived("Simulating up to the moment that you chose…")}
   <Loaded code={seeds()} props={{ place }} {waiting} {failed} />
 {:else if place.page === "paper"}
   <Loaded code={paperPage()} props={{}} waiting="Opening the paper’s results…" {failed} />

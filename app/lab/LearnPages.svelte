@@ -23,7 +23,7 @@
   {#if place.answers}
     <TeacherAnswers {assignment} seed={place.seed} />
   {:else}
-    {@const exercise = { assignment, seed: place.seed, posed: assignment.pose(place.seed) }}
+    {const exercise = $derived({ assignment, seed: place.seed, posed: assignment.pose(place.seed) })}
     <Bench {exercise}>
       {#snippet card(session)}<AssignmentCard {session} {...exercise} />{/snippet}
     </Bench>
@@ -31,7 +31,7 @@
 {:else}
   {#await keptProgress() then progress}
     {#if lesson !== undefined}
-      {@const predicted = (progress[lesson.id] ?? []).slice(0, lesson.rounds.length)}
+      {const predicted = $derived((progress[lesson.id] ?? []).slice(0, lesson.rounds.length))}
       <LessonPage {lesson} {predicted} />
     {:else if unit !== undefined}
       <UnitPage {unit} {progress} />

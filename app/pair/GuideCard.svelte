@@ -15,10 +15,10 @@
   const position = $derived([...STAGES, "came-back", "stayed-removed"].indexOf(stage));
 </script>
 
-<section class="card" class:heed={stage === "came-back"} aria-label="Guide" data-testid="try-guide">
+<section class={["card", { heed: stage === "came-back" }]} aria-label="Guide" data-testid="try-guide">
   <ol class="small" aria-label="Steps">
     {#each STAGES as name, index (name)}
-      <li class:done={index < position} aria-current={index === position ? "step" : undefined}>{name}</li>
+      <li class={{ done: index < position }} aria-current={index === position ? "step" : undefined}>{name}</li>
     {/each}
   </ol>
   <div class="words" role="status">

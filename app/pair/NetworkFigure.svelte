@@ -31,7 +31,7 @@
 <ClusterFigure label="The nodes and their links" {nodes} {links} {messages} lines={0} data-testid="try-ring">
   {#snippet onLink({ from, to, cut })}
     <button
-      class:cut
+      class={{ cut }}
       aria-label="{cut ? 'Heal' : 'Cut'} link between {from} and {to}"
       onclick={() => act({ kind: cut ? "heal" : "cut", links: [(from + to) as Link] })}
     >

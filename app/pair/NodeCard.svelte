@@ -15,7 +15,7 @@
   const returned = $derived(cluster.merge?.rule === "union" ? returningBooks(cluster.merge.versions) : []);
 </script>
 
-<section class="card" class:fault={isAlone} aria-label="Node {node}" data-node={node}>
+<section class={["card", { fault: isAlone }]} aria-label="Node {node}" data-node={node}>
   <header>
     <h2><span class="word">Node</span> <NodeBadge {node} /></h2>
     {#if !cluster.isReady}
@@ -42,14 +42,12 @@
   {:else}
     <ul>
       {#each BOOKS as book (book)}
-        {@const isHeld = versions[0]?.items.has(book) === true}
-        {@const isBack = isHeld && returned.includes(book)}
-        {@const verb = isHeld ? "Remove" : "Add"}
+        {const isHeld = $derived(versions[0]?.items.has(book) === true)}
+        {const isBack = $derived(isHeld && returned.includes(book))}
+        {const verb = $derived(isHeld ? "Remove" : "Add")}
         <li>
           <button
-            class="book {book}"
-            class:held={isHeld}
-            class:heed={isBack}
+            class={[`book ${book}`, { held: isHeld, heed: isBack }]}
             data-held={isHeld ? book : undefined}
             aria-label="{verb} {TITLES[book]} at {node}"
             onclick={() => act({ kind: isHeld ? "remove" : "add", node, book })}

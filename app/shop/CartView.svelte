@@ -56,11 +56,11 @@
   {:else if cart?.items === undefined}
     <p class="card" role="status">Looking for the cart… It appears when a tab or server that has it is online.</p>
   {:else}
-    {@const { cents } = priceOfCart(cart.items, bookOf)}
+    {const { cents } = $derived(priceOfCart(cart.items, bookOf))}
     <section class="card stack" aria-label="The cart">
       <ul class="snug">
         {#each cart.items as [id, copies] (id)}
-          {@const book = bookOf(id)}
+          {const book = $derived(bookOf(id))}
           <li class="spread" data-testid="cart-item" data-book={id} data-quantity={copies}>
             <span class="breaks">{copies} × <span class="serif">{book?.title ?? id}</span></span>
             <span class="soft numbers">{book === undefined ? "no price" : price(book.cents * copies)}</span>

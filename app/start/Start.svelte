@@ -212,7 +212,7 @@
           {refusal}
         </p>
       {:else if foreign !== undefined}
-        {@const { invite, page } = foreign}
+        {const { invite, page } = $derived(foreign)}
         <p class="breaks" role="alert" data-testid="invite-foreign">This link belongs to another address: {page}</p>
         <div class="row">
           <a class="button" href={page + fragmentOf(invite)} rel="noreferrer">Open it there</a>

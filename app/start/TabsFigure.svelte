@@ -25,7 +25,7 @@
       <path d="M0 18V8a8 8 0 0 1 8 -8H88a8 8 0 0 1 8 8V18Z" fill={NODE_COLOURS[i]} />
       <path class="window" d="M10 19V10a4 4 0 0 1 4 -4H42a4 4 0 0 1 4 4V19Z" />
       <rect x="22" y="28" width="22" height="32" rx="2" fill="#5673a6" />
-      <rect class:missing={books === 1} x="52" y="28" width="22" height="32" rx="2" fill="#a8503c" />
+      <rect class={{ missing: books === 1 }} x="52" y="28" width="22" height="32" rx="2" fill="#a8503c" />
     </g>
   {/each}
 </svg>

@@ -146,5 +146,8 @@ test("an export ends although members are unreachable", async () => {
   const store = cluster.stores[0]!;
   await store.bucket("notes").put("today", "jam");
   cluster.cut([0]);
-  await expect(Array.fromAsync(store.export())).rejects.toMatchObject({ name: "IncompleteGatheringError" });
+  const exporting = async () => {
+    for await (const piece of store.export()) expect(piece).toBeInstanceOf(Uint8Array);
+  };
+  await expect(exporting()).rejects.toMatchObject({ name: "IncompleteGatheringError" });
 });

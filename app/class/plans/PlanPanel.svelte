@@ -131,7 +131,7 @@
       </div>
       <ol bind:this={list} data-testid="plan-steps">
         {#each plan.steps as step, i (i)}
-          {@const [task, title] = [taskOfStep(step), stepTitle(step)] as const}
+          {const [task, title] = $derived([taskOfStep(step), stepTitle(step)] as const)}
           <li aria-current={task !== undefined && task.place === place ? "step" : undefined}>
             <span class="soft numbers">{i + 1}</span>
             <span class="title breaks"><bdi>{title}</bdi>{had.includes(task?.place ?? "") ? " ✓" : ""}</span>

@@ -90,7 +90,7 @@
       <div class="stage"><RoomRing {board} {present} /></div>
       <div class="panel">
         <button
-          class:primary={board.phase !== "found" && !(board.phase === "healed" && board.hasConflict)}
+          class={{ primary: board.phase !== "found" && !(board.phase === "healed" && board.hasConflict) }}
           data-testid="room-cut"
           disabled={smallest === 0}
           onclick={() => host?.control((ring) => (isCut ? ring.heal() : ring.cut()))}
@@ -99,7 +99,7 @@
         </button>
         <div class="sides">
           {#each SIDES as side (side)}
-            {@const { size, writes } = board.sides[side]}
+            {const { size, writes } = $derived(board.sides[side])}
             <p data-side={side} data-testid="room-{side}">
               <strong>{side === "left" ? "● Left" : "■ Right"}: {size}</strong>
               {#if isCut}<br />{writes} {writes === 1 ? "write" : "writes"}{/if}

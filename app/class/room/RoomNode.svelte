@@ -43,8 +43,8 @@
     {/if}
   </p>
 {:else}
-  {@const isCut = node.phase === "cut"}
-  <section class="side snug" class:isCut data-side={node.side} data-testid="room-side" aria-label="Your side">
+  {const isCut = $derived(node.phase === "cut")}
+  <section class={["side snug", { isCut }]} data-side={node.side} data-testid="room-side" aria-label="Your side">
     <div role="status">
       <h2>{node.side === "left" ? "● Left side" : "■ Right side"}</h2>
       {#if isCut}
@@ -73,7 +73,11 @@
     {/if}
   </section>
 
-  <p class="card result" class:fault={!remote.isBusy && node.result?.isFailure} role="status" data-testid="room-result">
+  <p
+    class={["card result", { fault: !remote.isBusy && node.result?.isFailure }]}
+    role="status"
+    data-testid="room-result"
+  >
     {#if remote.isBusy}
       Waiting for your node…
     {:else if remote.hasRestarted}
@@ -86,7 +90,7 @@
   <section class="snug" aria-labelledby="room-cart" aria-busy={remote.isBusy}>
     <div class="spread">
       <h2 id="room-cart" class="minor">{cart.length > 1 ? "You found siblings" : "The cart"}</h2>
-      <button class:primary={cart.length < 2} data-testid="room-read" onclick={() => remote.ask({ do: "read" })}>
+      <button class={{ primary: cart.length < 2 }} data-testid="room-read" onclick={() => remote.ask({ do: "read" })}>
         Read the cart
       </button>
     </div>
@@ -119,7 +123,7 @@
       </p>
       <div class="books">
         {#each BOOKS as book (book)}
-          {@const isIn = books.includes(book)}
+          {const isIn = $derived(books.includes(book))}
           <button aria-pressed={isIn} onclick={() => remote.ask({ do: isIn ? "remove" : "add", book })}>{book}</button>
         {/each}
       </div>

@@ -80,9 +80,9 @@
   <form id="assignment-form" class="snug" onsubmit={check}>
     <TaskInput {session} {posed} bind:chosen revealed={verdict === true} onStartAgain={() => (given = undefined)} />
   </form>
-  <div class="feedback snug" class:unseen={given === undefined && handedIn === undefined} bind:this={feedback}>
+  <div class={["feedback snug", { unseen: given === undefined && handedIn === undefined }]} bind:this={feedback}>
     {#if delivery !== undefined && handedIn !== undefined}
-      <p class="card" class:heed={delivery !== "arrived"} data-testid="assignment-kept" data-delivery={delivery}>
+      <p class={["card", { heed: delivery !== "arrived" }]} data-testid="assignment-kept" data-delivery={delivery}>
         {DELIVERY_WORDS[delivery]}
         {#if task.by === "choosing"}<span class="soft">You answered: {answerWords(posed, handedIn)}.</span>{/if}
       </p>
@@ -111,7 +111,7 @@
   <div class="row next">
     <button
       form="assignment-form"
-      class:primary={!verdict}
+      class={{ primary: !verdict }}
       data-testid="assignment-check"
       disabled={task.by === "choosing" && chosen.length === 0}
     >

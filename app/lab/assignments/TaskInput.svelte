@@ -69,7 +69,7 @@
     </legend>
     <div class="choices">
       {#each task.choices as { id, words } (id)}
-        <label class="check" class:long={words.length > 2}>
+        <label class={["check", { long: words.length > 2 }]}>
           <input
             type={task.several ? "checkbox" : "radio"}
             name="answer"

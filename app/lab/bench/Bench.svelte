@@ -224,7 +224,7 @@
 <svelte:window onresize={() => (isPhone = phone.matches)} />
 
 {#snippet list()}
-  {@const firsts = seenBy === undefined ? [] : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes)}
+  {const firsts = $derived(seenBy === undefined ? [] : firstOwners(scene.world.listsAt(seenBy.id), scene.nodes))}
   <Table label="The nodes" columns={["Node", "State", "Zone", "First owner of"]} data-testid="lab-list">
     {#snippet caption()}
       The nodes, as {viewer} sees the ring
@@ -251,7 +251,7 @@
   <div class="diagram"><Loaded code={spaceTime()} props={{ session }} failed="The diagram could not be loaded." /></div>
 {/snippet}
 {#snippet time()}
-  <div class="time" class:second={card}><TimeBar {session} /></div>
+  <div class={["time", { second: card }]}><TimeBar {session} /></div>
 {/snippet}
 {#snippet eyes()}
   <div class="row small aside views" role="group" aria-label="View of the cluster">
@@ -342,8 +342,7 @@
       {#snippet always()}{#if isPhone && !calm}{@render time()}{/if}{/snippet}
       {#if !calm}<PanelTabs {labels} bind:panel {open} />{/if}
       <div
-        class="card stack"
-        class:second={card}
+        class={["card stack", { second: card }]}
         data-covers={isPhone}
         id="panel"
         role={calm ? "region" : "tabpanel"}

@@ -89,10 +89,7 @@
 <svelte:window {onkeydown} />
 
 <div
-  class="page lab"
-  class:big
-  class:calm
-  class:guided={card}
+  class={["page lab", { big, calm, guided: card }]}
   style:--sheet="{covered}px"
   data-testid="lab-page"
   data-big={big}

@@ -70,11 +70,10 @@
 
 <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
 <section
-  class="sheet"
+  class={["sheet", { pulled: pulled !== undefined }]}
   aria-label="What to look at"
   data-testid="sheet"
   data-height={height}
-  class:pulled={pulled !== undefined}
   style:height={pulled === undefined ? undefined : `${pulled}px`}
   bind:offsetHeight={covers}
   {onkeydown}

@@ -32,7 +32,7 @@
 <div class="bar snug" data-testid="lab-time">
   <div class="row">
     <button
-      class:primary={!session.playing}
+      class={{ primary: !session.playing }}
       data-testid="lab-play"
       aria-keyshortcuts="p"
       onclick={() => session.toggle()}

@@ -11,11 +11,11 @@
 
 <p class="serif row" data-items={[...items].map(([id, copies]) => `${id}:${copies}`).join(" ")}>
   {#each books as id (id)}
-    {@const copies = items.get(id)}
+    {const copies = $derived(items.get(id))}
     {#if copies === undefined}
       <del>{titleOf(id)}<span class="unseen">, removed</span></del>
     {:else}
-      {@const words = quantitiesWords(new Map([[id, copies]]))}
+      {const words = $derived(quantitiesWords(new Map([[id, copies]])))}
       {#if others.some((other) => other.get(id) !== copies)}<mark>{words}</mark>{:else}<span>{words}</span>{/if}
     {/if}
   {:else}

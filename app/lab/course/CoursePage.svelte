@@ -50,7 +50,7 @@
   {/if}
   <ol class="units" data-testid="units">
     {#each UNITS as { id, title, question, terms, lessons: ids }, i (id)}
-      {@const done = linksIn(ids).filter(({ state }) => state === "done").length}
+      {const done = $derived(linksIn(ids).filter(({ state }) => state === "done").length)}
       <li>
         <a class="card" href={fragmentOfPlace({ page: "unit", id })} data-unit={id}>
           <span class="emblem"><UnitEmblem unit={id} /></span>

@@ -97,7 +97,7 @@
       <summary>As text, with the full values</summary>
       <ol class="tight small" data-testid="space-time-text">
         {#each history.slice(-STEPS_MAX) as step, i (i)}
-          {@const words = stepWords(step, session.labelOf)}
+          {const words = $derived(stepWords(step, session.labelOf))}
           {#if words !== undefined}
             <li class="breaks">
               <span class="soft numbers">{momentWords(step.at)}</span>

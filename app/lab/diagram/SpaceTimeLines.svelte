@@ -35,10 +35,10 @@
     {/if}
   {/each}
   {#each diagram.arrows as arrow, i (i)}
-    {@const { family, isReply, isLost } = arrow.message}
-    {@const end = endOf(arrow)}
-    {@const fate = isLost ? "lost" : arrow.receivedY === undefined ? "in-flight" : "arrived"}
-    <g class="arrow" class:reply={isReply} data-arrow={family} data-fate={fate}>
+    {const { family, isReply, isLost } = $derived(arrow.message)}
+    {const end = $derived(endOf(arrow))}
+    {const fate = $derived(isLost ? "lost" : arrow.receivedY === undefined ? "in-flight" : "arrived")}
+    <g class={["arrow", { reply: isReply }]} data-arrow={family} data-fate={fate}>
       <path d="M{x(arrow.from)} {arrow.sentY}L{end.x} {end.y}" class="shaft" />
       {#if isLost}
         <path d="M-4 -4L4 4M4 -4L-4 4" transform="translate({end.x} {end.y})" class="cross" />
@@ -48,7 +48,7 @@
     </g>
   {/each}
   {#each diagram.chips as { lane, y, lines, is }, i (i)}
-    {@const half = 2 * Math.max(...lines.map(({ length }) => length)) + 8.5}
+    {const half = $derived(2 * Math.max(...lines.map(({ length }) => length)) + 8.5)}
     <g transform="translate({x(lane)} {y})" class="chip" data-chip={is}>
       <rect x={-half} width={2 * half} height={lines.length * LINE_HEIGHT} rx="4" />
       {#each lines as line, row (row)}<text y={(row + 0.5) * LINE_HEIGHT} dy="0.35em">{line}</text>{/each}

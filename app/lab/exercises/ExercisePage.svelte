@@ -73,7 +73,9 @@
         }
       />
     {/await}
-    {#if delivery !== undefined}<p class="card" class:heed={delivery !== "arrived"}>{DELIVERY_WORDS[delivery]}</p>{/if}
+    {#if delivery !== undefined}
+      <p class={["card", { heed: delivery !== "arrived" }]}>{DELIVERY_WORDS[delivery]}</p>
+    {/if}
     <p class="row onward">
       {#each following as next (next)}
         <a class="alone" href={fragmentOfPlace({ ...place, id: next })}>Next: {EXERCISE_TITLES[next]}</a>

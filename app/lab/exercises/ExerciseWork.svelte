@@ -126,7 +126,7 @@
     <section class="history" aria-label={hasPassed ? "A sample history" : "The counterexample"} bind:this={history}>
       <Replay text={replay} plan={checked?.verdict.history?.plan} {steer}>
         {#snippet actions(story: Story)}
-          {@const href = fragmentOfPlace({ page: "replay", text: encodeReplay(story) })}
+          {const href = $derived(fragmentOfPlace({ page: "replay", text: encodeReplay(story) }))}
           <a class="alone" {href} target="_blank" rel="noopener" data-testid="exercise-replay">Link to this history</a>
           <button class="plain" onclick={backToCode}>Back to the code</button>
         {/snippet}

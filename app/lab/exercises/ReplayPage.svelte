@@ -37,7 +37,7 @@
 </svelte:head>
 <svelte:window onhashchange={() => (big = isBig(location.hash))} />
 
-<main class:big>
+<main class={{ big }}>
   {#await opened}
     <p role="status">Opening the history…</p>
   {:then { text, id }}

@@ -22,8 +22,7 @@
       <td class="numbers">
         {Number(value.toFixed(unit === "" ? 1 : 0))}{unit}
         <span
-          class="bar"
-          class:reference={i === 1}
+          class={["bar", { reference: i === 1 }]}
           style:width="{(100 * value) / (Math.max(yours, reference) || 1)}%"
         ></span>
       </td>
@@ -32,18 +31,18 @@
 {/snippet}
 
 <div
-  class="card snug breaks"
-  class:passed={outcome === "passed"}
-  class:fault={outcome === "failed"}
-  class:heed={outcome === "error" || outcome === "undecided"}
+  class={[
+    "card snug breaks",
+    { passed: outcome === "passed", fault: outcome === "failed", heed: outcome === "error" || outcome === "undecided" },
+  ]}
   data-testid="exercise-verdict"
   data-outcome={outcome}
 >
   {#if outcome === "passed"}
-    {@const end = summary.indexOf(". ") + 1 || summary.length}
+    {const end = $derived(summary.indexOf(". ") + 1 || summary.length)}
     <p><strong>✓ {summary.slice(0, end)}</strong>{summary.slice(end)}</p>
     {#if costs !== undefined}
-      {@const { yours, reference } = costs}
+      {const { yours, reference } = $derived(costs)}
       <table data-testid="exercise-costs">
         <thead>
           <tr>

@@ -19,7 +19,7 @@
   }
 </script>
 
-<button class:primary onclick={copy}>{words}</button>
+<button class={{ primary }} onclick={copy}>{words}</button>
 <span class="small" role="status">{outcome === "copied" ? "✓ Copied" : ""}</span>
 {#if typeof outcome === "object"}
   {#key outcome}

@@ -36,8 +36,8 @@
     {#if notes.length > 0}<p class="card heed small">{notes.join(" ")}</p>{/if}
     {#if handIn !== undefined}
       {#each book.homework.tasks as task, i (task)}
-        {@const answer = handIn.answers.get(task)}
-        {@const mark = entry.marks?.[task]}
+        {const answer = $derived(handIn.answers.get(task))}
+        {const mark = $derived(entry.marks?.[task])}
         <div class="answer tight" data-task={task}>
           <h3>{i + 1}. {taskTitle(task)}</h3>
           {#if mark?.question}<p class="small soft">{mark.question}</p>{/if}
@@ -51,12 +51,12 @@
           </p>
           {#if answer !== undefined && "source" in answer}
             {#if mark?.replay !== undefined}
-              {@const href = fragmentOfPlace({ page: "replay", text: mark.replay })}
+              {const href = $derived(fragmentOfPlace({ page: "replay", text: mark.replay }))}
               <p><a class="alone" {href} target="_blank" rel="noopener">Open the failing history</a></p>
             {/if}
             <pre><code>{answer.source}</code></pre>
           {:else if answer !== undefined && "run" in answer && mark?.key !== undefined}
-            {@const href = fragmentOfPage("/run", undefined, { key: mark.key, of: answer.run })}
+            {const href = $derived(fragmentOfPage("/run", undefined, { key: mark.key, of: answer.run }))}
             <p><a class="alone" {href} target="_blank" rel="noopener">Open this run in the lab</a></p>
           {/if}
         </div>

@@ -31,7 +31,7 @@
     </thead>
     <tbody>
       {#each rows as { entry, name, number, handIn, points, total, notes, atMs, isMissing } (entry.id)}
-        <tr class:heed={notes.length > 0}>
+        <tr class={{ heed: notes.length > 0 }}>
           <th scope="row">
             {#if isMissing}
               <bdi class="missing breaks">{name || number}</bdi>

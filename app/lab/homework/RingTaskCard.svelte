@@ -59,7 +59,7 @@
   </div>
   <TaskInput {session} {posed} bind:chosen={() => chosen, choose} />
   {#if isUnsaved()}<UnsavedWarning />{/if}
-  <p class="small" class:soft={!isComplete} role="status" data-testid="homework-saved">
+  <p class={["small", { soft: !isComplete }]} role="status" data-testid="homework-saved">
     {#if draft?.isSolved}
       <strong>✓ Solved.</strong> The run that reached the goal is in your hand-in.
     {:else if posed.task.by === "doing"}

@@ -30,7 +30,7 @@
   {#if known.length > 0}
     <div class="row">
       {#each known as student (student.number)}
-        <button class="breaks" class:primary={known.length === 1} onclick={() => choose(student)}>
+        <button class={["breaks", { primary: known.length === 1 }]} onclick={() => choose(student)}>
           Continue as <bdi>{student.name}</bdi> ({student.number})
         </button>
       {/each}
@@ -50,6 +50,6 @@
       </p>
     </div>
     {#if isRefused}<p class="bad" role="alert">Enter both your name and your student number.</p>{/if}
-    <p><button class:primary={known.length === 0}>Start</button></p>
+    <p><button class={{ primary: known.length === 0 }}>Start</button></p>
   </form>
 </Page>

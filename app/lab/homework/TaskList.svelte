@@ -48,12 +48,12 @@
   {#if isUnsaved()}<UnsavedWarning />{/if}
   <ol class="snug" data-testid="homework-tasks">
     {#each homework.tasks as task, i (task)}
-      {@const draft = drafts.find((each) => each.task === task)}
+      {const draft = $derived(drafts.find((each) => each.task === task))}
       <li>
         <a class="card" href={fragmentOfPage("/do", homework, { task })} data-task={task}>
           <span class="number serif" aria-hidden="true">{i + 1}</span>
           <span class="title serif">{taskTitle(task)}</span>
-          <span class="state small" class:soft={draft === undefined}>{stateOf(draft)}</span>
+          <span class={["state small", { soft: draft === undefined }]}>{stateOf(draft)}</span>
         </a>
       </li>
     {/each}
@@ -65,10 +65,10 @@
       nothing: download the file or copy its text, and send it the way your lecturer has asked.
     </p>
     <div class="row">
-      <button class:primary={drafts.length > 0} onclick={download}>Download the hand-in</button>
+      <button class={{ primary: drafts.length > 0 }} onclick={download}>Download the hand-in</button>
       <CopyButton text={handIn} words="Copy as text" />
     </div>
-    <p class="small breaks" class:unseen={downloaded === ""} role="status">
+    <p class={["small breaks", { unseen: downloaded === "" }]} role="status">
       {#if downloaded !== ""}Now send {downloaded} from your downloads. If you change an answer, download it again.{/if}
     </p>
   </section>

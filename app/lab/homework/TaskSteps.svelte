@@ -8,8 +8,8 @@
 </script>
 
 {#if next === undefined}
-  <a class="button" class:plain={quiet} href={fragmentOfPage("/do", homework)}>Review and hand in</a>
+  <a class={["button", { plain: quiet }]} href={fragmentOfPage("/do", homework)}>Review and hand in</a>
 {:else}
-  <a class="button" class:plain={quiet} href={fragmentOfPage("/do", homework, { task: next })}>Next task</a>
+  <a class={["button", { plain: quiet }]} href={fragmentOfPage("/do", homework, { task: next })}>Next task</a>
   <a class="button plain" href={fragmentOfPage("/do", homework)}>All tasks</a>
 {/if}

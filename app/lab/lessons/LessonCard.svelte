@@ -162,7 +162,7 @@
   data-step={round === undefined ? "over" : step}
   bind:this={card}
 >
-  <div class="tight" class:known={step !== "intro" && round !== undefined}>
+  <div class={["tight", { known: step !== "intro" && round !== undefined }]}>
     <h2 id="lesson-title" tabindex="-1">{lesson.title}</h2>
     {#if step === "intro"}
       <p>{unbroken(lesson.idea)}</p>
@@ -171,7 +171,7 @@
     {/if}
   </div>
 
-  <div class="snug" class:unseen={asks || step === "intro"} aria-live="polite">
+  <div class={["snug", { unseen: asks || step === "intro" }]} aria-live="polite">
     {#if round === undefined}
       <p class="takeaway" data-testid="lesson-takeaway">{unbroken(lesson.takeaway)}</p>
       {#if lesson.discuss !== undefined}
@@ -184,7 +184,7 @@
       </details>
       <p><button class="plain" onclick={again}>Repeat this lesson</button></p>
     {:else if step === "do"}
-      <p class:soft={session.stoppedAt !== undefined}>{round.action}</p>
+      <p class={{ soft: session.stoppedAt !== undefined }}>{round.action}</p>
       {#if session.stoppedAt !== undefined}
         <p data-testid="lesson-stop"><strong>{session.stoppedAt}</strong></p>
       {/if}
@@ -197,10 +197,10 @@
     {#if asks && round !== undefined}
       <fieldset class="tight">
         <legend tabindex="-1">{unbroken(round.question)}</legend>
-        <div class="choices" class:short={Object.values(round.choices).every(({ length }) => length <= 10)}>
+        <div class={["choices", { short: Object.values(round.choices).every(({ length }) => length <= 10) }]}>
           {#each Object.entries(round.choices) as [id, answer] (id)}
             <button
-              class:primary={!isHeld || vote === undefined || vote === id}
+              class={{ primary: !isHeld || vote === undefined || vote === id }}
               aria-pressed={isHeld ? vote === id : undefined}
               data-choice={id}
               onclick={() => predict(id)}

@@ -12,7 +12,9 @@
 
 <div class="snug" data-testid="lesson-outcome" data-answer={observed.answer} data-right={isRight}>
   <div>
-    <p class:right={isRight}><strong>{isRight ? "✓ You were right" : "Answer"}: {words(observed.answer)}</strong></p>
+    <p class={{ right: isRight }}>
+      <strong>{isRight ? "✓ You were right" : "Answer"}: {words(observed.answer)}</strong>
+    </p>
     {#if hasChanged}
       <p class="soft" data-testid="lesson-first">Your first prediction, which counts: {words(first)}</p>
       <p class="soft" data-testid="lesson-last">Your last prediction: {words(last)}</p>

@@ -49,12 +49,12 @@
   data-testid="lab-beliefs"
 >
   {#each believers as { node, view } (node.id)}
-    {@const ring = digests.indexOf(view.ringDigest)}
+    {const ring = $derived(digests.indexOf(view.ringDigest))}
     <tr>
       <th scope="row">{nodeLabel(node.name)}</th>
       <td><span class="ring ring-{ring % 4}">{ring + 1}</span></td>
       {#each scene.nodes as other (other.id)}
-        {@const peer = view.peers.find((each) => each.node === other.id)}
+        {const peer = $derived(view.peers.find((each) => each.node === other.id))}
         <td class={peer?.reachability ?? "none"}>
           {#if other.id === node.id}
             <span class="soft" title="itself">·</span>

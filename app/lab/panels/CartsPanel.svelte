@@ -85,9 +85,9 @@
 <div class="stack" style:--tile="13rem" data-testid="lab-carts">
   <div class="tiles snug">
     {#each ["phone", "laptop"] as const as by (by)}
-      {@const at = shopsAt[by]}
-      {@const hand = handAt(at)}
-      {@const cart = shown(hand.texts)}
+      {const at = $derived(shopsAt[by])}
+      {const hand = $derived(handAt(at))}
+      {const cart = $derived(shown(hand.texts))}
       <fieldset class="card stack" disabled={session.performing} data-testid="lab-shopper" data-shopper={by}>
         <legend class="unseen">The {by}</legend>
         <Choice label="The {by} shops at" of={names} words={nodeLabel} bind:value={shopsAt[by]} />
@@ -97,7 +97,7 @@
         {#if hand.how !== "nothing"}
           <ul class="books tight">
             {#each BOOKS as { id, title } (id)}
-              {@const copies = cart.get(id) ?? 0}
+              {const copies = $derived(cart.get(id) ?? 0)}
               <li class="row" data-book={id}>
                 <span class="title">{title}</span>
                 <button

@@ -35,8 +35,8 @@
   </p>
 {/if}
 {#each new Set(shown.map(({ keeper }) => keeper)) as keeper (keeper)}
-  {@const name = session.nameOf(keeper)}
-  {@const hints = shown.filter((hint) => hint.keeper === keeper)}
+  {const name = $derived(session.nameOf(keeper))}
+  {const hints = $derived(shown.filter((hint) => hint.keeper === keeper))}
   <section class="stack">
     <h2 class="minor">{nodeLabel(name)} keeps</h2>
     <ul class="boxes">

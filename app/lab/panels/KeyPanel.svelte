@@ -111,7 +111,7 @@
       sees it: first the nodes that keep a copy (owners), then the fallbacks
     {/snippet}
     {#each rows as row (row.node)}
-      <tr class:fallback={row.role === "fallback"}>
+      <tr class={{ fallback: row.role === "fallback" }}>
         <td>{row.place || "–"} <span class="small soft">{row.role}</span></td>
         <td><NodeName name={session.nameOf(row.node)} mark={session.markOf(row.node)} /></td>
         <td>
@@ -123,7 +123,7 @@
             {count(row.record.siblings.length, "version")}
           {/if}
           {#each row.record?.siblings ?? [] as sibling (sibling.operation)}
-            {@const titles = session.live?.titlesIn(textOf(sibling.value) ?? "")}
+            {const titles = $derived(session.live?.titlesIn(textOf(sibling.value) ?? ""))}
             {#if titles}<br /><cite class="small">{titles.join(", ") || "An empty cart"}</cite>{/if}
           {/each}
           {#each row.hints as hint (hint.target)}

@@ -114,7 +114,7 @@
     <div class="row">
       {#if can.has("drop")}
         {#each CATCHES as how (how)}
-          {@const disabled = picked.endedAt !== undefined || (how !== "drop" && picked.fate === "held")}
+          {const disabled = $derived(picked.endedAt !== undefined || (how !== "drop" && picked.fate === "held"))}
           <button data-act={how} {disabled} onclick={() => touch(how, picked.id)}>{DOES[how]}</button>
         {/each}
       {/if}

@@ -57,7 +57,7 @@
 {#if node === undefined}
   <p class="soft">Choose a node on the ring.</p>
 {:else}
-  {@const { name } = node}
+  {const { name } = $derived(node)}
   <p data-testid="lab-node-state" data-state={node.state}>
     <strong>{nodeLabel(name)}</strong> is {STATE_WORDS[node.state]}; zone {node.zone}, capacity
     {node.capacity}{node.isLight
@@ -68,7 +68,7 @@
     {#if ailments.length > 0}<span class="bad">{listed(ailments)}.</span>{/if}
   </p>
   {#if view !== undefined}
-    {@const heard = view.peers.filter(({ reachability }) => reachability === "up")}
+    {const heard = $derived(view.peers.filter(({ reachability }) => reachability === "up"))}
     <dl class="facts numbers">
       {@render fact("Phase", view.phase)}
       {@render fact("Requests under way", view.requests)}
@@ -108,8 +108,8 @@
         {/if}
       </fieldset>
       {#if node.state !== "gone" && node.state !== "wiped"}
-        {@const [slow, late, gray] = [node.networkSlowness > 1, node.addedLatencyMs > 0, node.grayMs > 0]}
-        {@const [full, slowDisk, skewed] = [node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0]}
+        {const [slow, late, gray] = $derived([node.networkSlowness > 1, node.addedLatencyMs > 0, node.grayMs > 0])}
+        {const [full, slowDisk, skewed] = $derived([node.diskFull, node.diskSlowness > 1, node.clockSkewMs !== 0])}
         <fieldset class="row">
           <legend>Network</legend>
           {@render action("Cut off", { do: "cut", side: [name], other: others }, { enabled: true })}

@@ -31,7 +31,7 @@
   </div>
   <div class="tabs" role="tablist" aria-label="Panels">
     {#each here.panels as name (name)}
-      {@const isOpen = panel === name}
+      {const isOpen = $derived(panel === name)}
       <button
         id="tab-{name}"
         role="tab"

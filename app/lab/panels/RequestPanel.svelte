@@ -60,7 +60,7 @@
       data-testid="lab-request"
     >
       {#each requests as request (request)}
-        {@const one = storyOf(scene.world.trace, request)}
+        {const one = $derived(storyOf(scene.world.trace, request))}
         <option value={request}>
           {one?.operation}
           {one?.key} at {one === undefined ? "" : name(one.node)}, {one?.outcome ?? "under way"}
@@ -73,9 +73,10 @@
     {#if story.answeredAt === undefined}
       is under way.
     {:else if story.outcome === "ok"}
-      {@const { report } = story}
-      {@const why =
-        report && `: ${report.answered.length} of ${report.counted} had answered, ${report.needed} were needed`}
+      {const { report } = $derived(story)}
+      {const why = $derived(
+        report && `: ${report.answered.length} of ${report.counted} had answered, ${report.needed} were needed`,
+      )}
       was answered after {spanWords(story.answeredAt - story.askedAt)}{why}.
       {#if story.operation === "get"}
         It found
@@ -99,8 +100,7 @@
     {#each story.legs as leg, i (i)}
       <li
         data-role={leg.role}
-        class:late={leg.isLate}
-        class:lost={leg.lostBy !== undefined || leg.replyLostBy !== undefined}
+        class={{ late: leg.isLate, lost: leg.lostBy !== undefined || leg.replyLostBy !== undefined }}
       >
         <span class="who">
           {name(leg.from)} → {name(leg.to)}

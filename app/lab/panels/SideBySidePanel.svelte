@@ -70,21 +70,21 @@
 </script>
 
 {#snippet cell(judged: JudgedCall | undefined, name: string)}
-  {@const { answer, tookMs = 0 } = judged ?? {}}
+  {const answer = $derived(judged?.answer)}
   <td data-cell={name} data-verdict={judged?.verdict}>
     {#if judged === undefined}<span class="soft">not asked</span>{:else}<strong>{VERDICTS[judged.verdict]}</strong>{/if}
     {#if judged !== undefined && answer !== undefined}
-      {@const { report } = answer}
+      {const { report } = $derived(answer)}
       <p class="breaks">{answerWords(judged.act, answer)}</p>
       <p class="soft">
-        {spanWords(tookMs)}{report && `; node ${session.labelOf(report.by)} answered ${proofWords(report)}`}
+        {spanWords(judged.tookMs ?? 0)}{report && `; node ${session.labelOf(report.by)} answered ${proofWords(report)}`}
       </p>
     {/if}
   </td>
 {/snippet}
 
 {#if scene.world.abilities.has("call")}
-  {@const act = scene.cuts.length > 0 ? ({ do: "heal" } as const) : cut}
+  {const act = $derived(scene.cuts.length > 0 ? ({ do: "heal" } as const) : cut)}
   <p class="small soft">
     A bucket is Dynamo: any copies may answer. A table has a leader, and needs a majority of the votes.
   </p>
@@ -96,7 +96,7 @@
   </div>
 
   {#each halves as half, i (i)}
-    {@const node = callerIn(half)}
+    {const node = $derived(callerIn(half))}
     <table class="small" data-half={i}>
       <caption>
         {halves.length === 1 ? "The whole network" : `The side of ${listed(half.map(({ name }) => nodeLabel(name)))}`}
@@ -110,7 +110,7 @@
       </thead>
       <tbody>
         {#each ["Read", "Write"] as word (word)}
-          {@const isWrite = word === "Write"}
+          {const isWrite = $derived(word === "Write")}
           <tr>
             <th scope="row">
               <button

@@ -47,13 +47,15 @@
 </script>
 
 {#snippet marked(version: Version, textOf: (version: Version) => string, lengthMax: number)}
-  {@const whole = partsOf(textOf(version))}
-  {@const others = graph.versions
-    .filter(({ isSibling }) => isSibling && version.isSibling)
-    .map(textOf)
-    .map(partsOf)}
+  {const whole = $derived(partsOf(textOf(version)))}
+  {const others = $derived(
+    graph.versions
+      .filter(({ isSibling }) => isSibling && version.isSibling)
+      .map(textOf)
+      .map(partsOf),
+  )}
   {#each partsOf(textOf(version).slice(0, lengthMax)) as part, i (i)}
-    <tspan class:differs={i % 2 === 0 && others.some((other) => !other.includes(whole[i]!))}>{part}</tspan>
+    <tspan class={{ differs: i % 2 === 0 && others.some((other) => !other.includes(whole[i]!)) }}>{part}</tspan>
   {/each}
 {/snippet}
 
@@ -81,10 +83,10 @@
         <path d={edgePath(places.get(edge.from)!, places.get(edge.to)!)} class="edge" />
       {/each}
       {#each graph.versions as version (version.operation)}
-        {@const place = places.get(version.operation)!}
+        {const place = $derived(places.get(version.operation)!)}
         <g
           transform="translate({place.column * WIDTH + 8} {place.row * HEIGHT + 10})"
-          class:sibling={version.isSibling}
+          class={{ sibling: version.isSibling }}
           data-version={version.value ?? "deleted"}
           data-sibling={version.isSibling}
         >

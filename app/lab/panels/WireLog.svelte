@@ -50,8 +50,8 @@
 </script>
 
 {#snippet nodeChoice(label: string, end: "from" | "to")}
-  {@const words = (id: NodeId | "") => (id === "" ? "any node" : session.labelOf(id))}
-  {@const pick = (id: NodeId | "") => change({ [end]: id || undefined })}
+  {const words = $derived((id: NodeId | "") => (id === "" ? "any node" : session.labelOf(id)))}
+  {const pick = $derived((id: NodeId | "") => change({ [end]: id || undefined }))}
   <Choice {label} of={["" as const, ...nodes]} {words} value={filter[end] ?? ""} {pick} testid="lab-wire-{end}" />
 {/snippet}
 
@@ -135,8 +135,8 @@
   {:else}
     <ul class="list tight" data-testid="lab-flights">
       {#each log.listed as { flight, family } (flight.id)}
-        {@const size = bytesOf(flight.id)}
-        {@const topic = flight.topic && ` (${TOPIC_WORDS[flight.topic]})`}
+        {const size = $derived(bytesOf(flight.id))}
+        {const topic = $derived(flight.topic && ` (${TOPIC_WORDS[flight.topic]})`)}
         <li>
           <button
             class="plain"
@@ -146,7 +146,7 @@
             onclick={() => (session.flight = flight.id)}
           >
             <svg viewBox="-8 -8 16 16" width="16" height="16" aria-hidden="true">
-              <path d={FAMILIES[family].outline} class:answer={flight.role === "reply"} />
+              <path d={FAMILIES[family].outline} class={{ answer: flight.role === "reply" }} />
             </svg>
             <NodeName name={session.nameOf(flight.from)} mark={session.markOf(flight.from)} /> →
             <NodeName name={session.nameOf(flight.to)} mark={session.markOf(flight.to)} />

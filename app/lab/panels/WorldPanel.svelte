@@ -138,7 +138,7 @@
 {/if}
 
 {#if scene.world.abilities.has("server")}
-  {@const isDown = scene.world.serverDown === true}
+  {const isDown = $derived(scene.world.serverDown === true)}
   <section class="stack">
     <h2 class="minor">The server</h2>
     <p class="small soft">

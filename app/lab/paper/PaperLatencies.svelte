@@ -75,7 +75,7 @@
   data-testid="paper-hours"
 >
   {#each served.byHour as part (part.fromHour)}
-    {@const { perSecond, reads, writes } = part}
+    {const { perSecond, reads, writes } = $derived(part)}
     <tr>
       <th scope="row">{hours(part)}</th>
       {#each [perSecond, reads.meanMs, reads.p999Ms, writes.meanMs, writes.p999Ms] as value, i (i)}

@@ -81,7 +81,7 @@
       numbers
     >
       {#each figure5 as each (each.mode)}
-        {@const loss = losses.find(({ mode, fault }) => mode === each.mode && fault === "power fails")}
+        {const loss = $derived(losses.find(({ mode, fault }) => mode === each.mode && fault === "power fails"))}
         <tr data-mode={each.mode} data-tail={each.p999Ms}>
           <th scope="row">{each.mode}</th>
           <td>{ms(each.p50Ms)}</td>
@@ -187,7 +187,7 @@
       numbers
     >
       {#each table2 as { coordination, reads, writes } (coordination)}
-        {@const paper = paperTable2[coordination]}
+        {const paper = $derived(paperTable2[coordination])}
         <tr data-coordination={coordination}>
           <th scope="row">{coordination}</th>
           <td>{ms(reads.p999)} ({paper.reads.p999})</td>

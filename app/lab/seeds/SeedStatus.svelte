@@ -44,7 +44,7 @@
   <p>
     <strong>Seed {seeded.place.seed}</strong> of the simulator: {world.shape}.
     {#if verdict !== undefined}
-      <strong class:broken={world.failure !== undefined} data-testid="lab-seed-verdict">
+      <strong class={{ broken: world.failure !== undefined }} data-testid="lab-seed-verdict">
         {world.failure === undefined ? `Finished: ${verdict}.` : `Broken: ${verdict}`}
       </strong>
     {:else}

@@ -58,26 +58,25 @@
     </p>
     <ul class="snug">
       {#each rows as { node, view } (node.id)}
-        {@const votes = votesIn(newest, node)}
-        {@const without = votesIn(view, node) > 0 ? "its vote was given away" : "no vote"}
+        {const votes = $derived(votesIn(newest, node))}
+        {const without = $derived(votesIn(view, node) > 0 ? "its vote was given away" : "no vote")}
         <li class="tight" data-seat={node.name} data-role={view?.role} data-votes={votes} data-lease={view?.hasLease}>
           <p class="small">
             <NodeName name={node.name} mark={session.markOf(node.id)} />
             <strong>{votes === 0 ? without : count(votes, "vote")}</strong>: {stateWords(node, view)}
           </p>
           {#if view !== undefined}
-            {@const { terms, lastIndex, committed } = view}
+            {const { terms, lastIndex, committed } = $derived(view)}
             <div
               class="log small"
               role="img"
               aria-label="{count(lastIndex, 'entry', 'entries')}, {committed} committed"
             >
               {#each indexes as index (index)}
-                {@const term = index > lastIndex ? undefined : terms[terms.length - 1 - lastIndex + index]}
+                {const term = $derived(index > lastIndex ? undefined : terms[terms.length - 1 - lastIndex + index])}
                 <span
                   data-term={term}
-                  class:open={index > committed}
-                  class:line={index === committed}
+                  class={{ open: index > committed, line: index === committed }}
                   style:--term={term === undefined ? undefined : NODE_COLOURS[term % NODE_COLOURS.length]}
                 >
                   {term ?? ""}

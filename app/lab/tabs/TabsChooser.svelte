@@ -22,7 +22,7 @@
       <p>Choose a cluster. Its tabs must be open in this browser; the lab asks them what they do.</p>
       <ul class="snug">
         {#each invites as { cluster } (cluster)}
-          {@const href = fragmentOfPlace({ page: "tabs", cluster })}
+          {const href = $derived(fragmentOfPlace({ page: "tabs", cluster }))}
           <li class="card row">
             <span class="name">{cluster}</span>
             <a class="button" {href} data-cluster={cluster} aria-label="Look at {cluster}">Look at it</a>

@@ -53,7 +53,7 @@
 </svelte:head>
 
 {#if traced !== undefined}
-  {@const { trace } = traced}
+  {const { trace } = $derived(traced)}
   <Bench {traced} isAlone={served !== undefined} heading={trace.title}>
     {#snippet status(session)}<TraceStatus {session} {trace} close={() => (traced = undefined)} />{/snippet}
   </Bench>

@@ -7,7 +7,7 @@
   let { story, narration }: { story: Story; narration: Narration | undefined } = $props();
 </script>
 
-<div class:fault={narration?.isFailure}>
+<div class={{ fault: narration?.isFailure }}>
   <button class="plain" aria-label="Earlier event" aria-disabled={!story.hasEarlier} onclick={() => story.step(-1)}>
     ‹
   </button>

@@ -37,17 +37,16 @@
 
 <g transform="translate({centre.x - SIZE / 2} {centre.y - SIZE / 2})">
   {#each arcsOf(firsts) as { owner, from, to } (from)}
-    {@const half = (owner === marked ? MARKED_BAND : BAND) * em}
+    {const half = $derived((owner === marked ? MARKED_BAND : BAND) * em)}
     <path
-      class="arc"
-      class:marked={owner === marked}
+      class={["arc", { marked: owner === marked }]}
       d={sector(shareAt(from), shareAt(to), radius - half, radius + half)}
       style:--colour={colourOf(owner)}
     />
   {/each}
   {#if key !== undefined && end !== undefined}
-    {@const tip = end - (2.3 * em) / (2 * Math.PI * radius)}
-    {@const head = text(pointAt(tip, radius))}
+    {const tip = $derived(end - (2.3 * em) / (2 * Math.PI * radius))}
+    {const head = $derived(text(pointAt(tip, radius)))}
     <path class="walk" d="M{text(pin)}A{radius} {radius} 0 {tip > 0.5 ? 1 : 0} 1 {head}" />
     <path class="ink" d="M.7 0L-.1 -.4V.4Z" transform="translate({head}) rotate({360 * tip}) scale({em})" />
     <circle class="ink" cx={pin.x} cy={pin.y} r={0.45 * em} />

@@ -31,8 +31,7 @@
 <div class="controls">
   <div>
     <a
-      class="button"
-      class:plain={suggested !== "open"}
+      class={["button", { plain: suggested !== "open" }]}
       href={newTabFragment(cluster.invite)}
       target="_blank"
       rel="noopener"
@@ -41,7 +40,7 @@
       Open a new tab
     </a>
     <button
-      class:primary={suggested === "cut"}
+      class={{ primary: suggested === "cut" }}
       data-testid="fault-cut-off"
       disabled={!usable}
       onclick={() => cluster.cutOff()}
@@ -49,7 +48,7 @@
       Cut this tab off
     </button>
     <button
-      class:primary={suggested === "heal"}
+      class={{ primary: suggested === "heal" }}
       data-testid="fault-heal"
       disabled={!isOpen}
       bind:this={heal}

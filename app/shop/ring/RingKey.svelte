@@ -15,7 +15,7 @@
 <div class="small">
   <ul aria-label="Shares of the ring" data-testid="ring-shares">
     {#each nodes as node (node)}
-      {@const percent = Math.round(100 * ring.shareOf(node))}
+      {const percent = $derived(Math.round(100 * ring.shareOf(node)))}
       <li style:flex-grow={percent} style:--colour={colourOf(node)}>
         <b>{labelOf(node)}</b>
         {percent}%{nodes.length <= 2 ? " of the ring" : ""}

@@ -35,6 +35,15 @@ const ofClient: { readonly [T in ClientMessage["type"]]: fc.Arbitrary<Extract<Cl
   ),
   signal: fc.record({ type: fc.constant("signal"), to: nodeId, session, payload }, { noNullPrototype: true }),
   leave: fc.record({ type: fc.constant("leave") }, { noNullPrototype: true }),
+  succession: fc.record(
+    {
+      type: fc.constant("succession"),
+      cluster: fc.stringMatching(/^[A-Za-z0-9_-]{1,64}$/),
+      challenge: fc.stringMatching(/^[0-9a-f]{64}$/),
+      pins: fc.array(nodeId, { maxLength: 4 }),
+    },
+    { noNullPrototype: true },
+  ),
 };
 const ofServer: { readonly [T in ServerMessage["type"]]: fc.Arbitrary<Extract<ServerMessage, { type: T }>> } = {
   joined: fc.record(

@@ -21,7 +21,7 @@
 
 {#snippet reason(id: string, lead: string)}
   <div>
-    <p class:right={isRight && id === answer}><strong>{lead}{plain(choices[id]![0])}</strong></p>
+    <p class={{ right: isRight && id === answer }}><strong>{lead}{plain(choices[id]![0])}</strong></p>
     <Prose text={choices[id]![1]} />
   </div>
 {/snippet}

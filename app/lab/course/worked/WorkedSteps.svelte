@@ -43,7 +43,7 @@
   }
 </script>
 
-<div class="worked" class:asking={question} data-testid="worked" bind:this={page}>
+<div class={["worked", { asking: question }]} data-testid="worked" bind:this={page}>
   {#if question !== undefined}
     <section class="card snug" aria-label="Question">
       {#key index}
@@ -59,7 +59,7 @@
     <div class="history">
       <StoryView {story} big={false} actions={undefined} status="Question {index + 1} of {history.questions.length}" />
     </div>
-    <div class="about tight small" class:first={index === 0}>
+    <div class={["about tight small", { first: index === 0 }]}>
       <Prose text={history.idea} />
       <div class="soft"><Prose text={history.notation} /></div>
     </div>

@@ -17,8 +17,8 @@
 </script>
 
 {#snippet row(group: ChoiceGroup)}
-  {@const { about, title, detail, choices } = group}
-  {@const isExpanded = expanded === title}
+  {const { about, title, detail, choices } = $derived(group)}
+  {const isExpanded = $derived(expanded === title)}
   <div class="group {about}" role="group" aria-label={about === "node" ? `Node ${title}` : `${title} ${detail}`}>
     <p class="breaks">
       <b>{title}</b>

@@ -12,7 +12,7 @@
 
 {#snippet entries(list: readonly Entry[], isDisk: boolean)}
   {#each list.filter(isOrWasSet) as { name, value, was } (name)}
-    <li class:changed={was}>
+    <li class={{ changed: was }}>
       <code title={value}>
         {#if isDisk}<span class="disk">disk</span>{/if}
         <b>{name}</b>
@@ -24,7 +24,7 @@
 {/snippet}
 
 {#each story.nodes as name, node (node)}
-  {@const { isDown, isLost, variables, disk } = stateAt(story, current, node)}
+  {const { isDown, isLost, variables, disk } = $derived(stateAt(story, current, node))}
   <div class="node" data-node={name} data-acts={story.steps[current]!.states.some((state) => state.node === node)}>
     <NodeName {name} mark={node % NODE_MARKS} />
     <ul class="breaks">

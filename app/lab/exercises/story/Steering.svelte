@@ -55,8 +55,8 @@
 
 {#snippet controls(current: number)}
   <!-- Nothing can follow a broken promise. -->
-  {@const isBroken = current === last && story.failure !== ""}
-  {@const from = story.steps[isBroken ? current - 1 : current]?.position}
+  {const isBroken = $derived(current === last && story.failure !== "")}
+  {const from = $derived(story.steps[isBroken ? current - 1 : current]?.position)}
   <div class="bar small" role="group" aria-label="Steering" aria-busy={isBusy} tabindex="-1" bind:this={bar}>
     {#if isOpen && current === last}
       {#if mayFinish}<button onclick={() => act("finish")}>Run to the end</button>{/if}

@@ -67,8 +67,8 @@
   {@attach pressable}
 >
   {#each layout.spans as { is, xs, step, lastStep, fromY, toY }, i (i)}
-    {@const [from, to] = [fromY * stretch, toY === undefined ? height : toY * stretch]}
-    <g data-when={when(step)} class={is} class:blamed={isBlamed(step) || isBlamed(lastStep)}>
+    {const [from, to] = $derived([fromY * stretch, toY === undefined ? height : toY * stretch])}
+    <g data-when={when(step)} class={[is, { blamed: isBlamed(step) || isBlamed(lastStep) }]}>
       {#if is === "partition"}<rect y={from} {width} height={to - from} />{/if}
       {#each xs as x (x)}<path d={is === "partition" ? zigzag(x, from, to) : `M${x} ${from}V${to}`} />{/each}
     </g>
@@ -80,8 +80,8 @@
     <path d="M{xs[0]} {fromY * stretch}V{toY === undefined ? height : toY * stretch}" class="gaps {is}" />
   {/each}
   {#each layout.arrows as arrow, i (i)}
-    {@const { d, tip, angle } = pathOf(arrow)}
-    {@const { step, fate } = arrow.end ?? { step: arrow.step, fate: "in-flight" }}
+    {const { d, tip, angle } = $derived(pathOf(arrow))}
+    {const { step, fate } = $derived(arrow.end ?? { step: arrow.step, fate: "in-flight" })}
     <g
       class="arrow"
       color={colourOf(arrow.node)}
@@ -104,8 +104,10 @@
   {#each layout.dots as { step, node, y }, i (i)}
     <g
       transform="translate({layout.x(node)} {y * stretch})"
-      class="dot"
-      class:blamed={isBlamed(step) && !layout.labels.some((label) => label.step === step && isMarkable(label))}
+      class={[
+        "dot",
+        { blamed: isBlamed(step) && !layout.labels.some((label) => label.step === step && isMarkable(label)) },
+      ]}
       color={colourOf(node)}
       data-step={step}
       data-when={when(step)}
@@ -115,17 +117,15 @@
     </g>
   {/each}
   {#each layout.labels as label, i (i)}
-    {@const { is, step, x, y, lines, side, ...size } = label}
+    {const { is, step, x, y, lines, side, ...size } = $derived(label)}
     <!-- A message's label stays on its arrow when the diagram is stretched, and any other stays centred. -->
-    {@const textX = is === "send" ? (side > 0 ? 3 : size.width - 3) : size.width / 2}
-    {@const textAnchor = is === "send" ? (side > 0 ? "start" : "end") : "middle"}
-    {@const anchor = is === "send" ? size.height : size.height / 2}
+    {const textX = $derived(is === "send" ? (side > 0 ? 3 : size.width - 3) : size.width / 2)}
+    {const textAnchor = $derived(is === "send" ? (side > 0 ? "start" : "end") : "middle")}
+    {const anchor = $derived(is === "send" ? size.height : size.height / 2)}
     <g
       transform="translate({x} {(y + anchor) * stretch - anchor})"
-      class="label"
+      class={["label", { blamed: isBlamed(step) && isMarkable(label), faint: label.isFaint }]}
       color={colourOf(label.node ?? 0)}
-      class:blamed={isBlamed(step) && isMarkable(label)}
-      class:faint={label.isFaint}
       data-is={is}
       data-step={step}
       data-when={when(step)}

@@ -72,14 +72,11 @@
 <svelte:window {onkeydown} />
 
 <div
-  class="story"
-  class:big
-  class:steered={moves}
-  class:narrow={narrow.current}
+  class={["story", { big, steered: moves, narrow: narrow.current }]}
   style:--tallest="{tallest}px"
   data-testid="story"
 >
-  <p class="failure breaks" class:kept={story.failure === ""} aria-live="polite" data-testid="story-failure">
+  <p class={["failure breaks", { kept: story.failure === "" }]} aria-live="polite" data-testid="story-failure">
     {story.failure || status}
   </p>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
@@ -98,7 +95,7 @@
         {#each steps as step, i (i)}
           <li>
             <button class="plain breaks" aria-current={i === current && "step"} onclick={() => choose(i)}>
-              <span class:bad={step.isBlamed}>
+              <span class={{ bad: step.isBlamed }}>
                 {i + 1}. {step.words.replaceAll("`", "")}{step.isBlamed ? " (Part of the failure.)" : ""}
               </span>
               {#each step.effects ?? [] as effect, j (j)}<code class="soft">{effect}</code>{/each}

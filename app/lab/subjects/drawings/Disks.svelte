@@ -41,7 +41,7 @@
   <ol>
     {#each copies as { name, role, value, condition, hint, counted } (name)}
       <li data-copy={name}>
-        <div class="disk" class:counted class:absent={role === "disk lost" || role === "has left"}>
+        <div class={["disk", { counted, absent: role === "disk lost" || role === "has left" }]}>
           {#if value !== undefined || condition}
             <p class="value {condition}">{value ?? "▚▞▚"}</p>
             {#if condition}<b class={condition}>{condition}</b>{/if}
@@ -50,7 +50,7 @@
             <p class="value hint"><b>hint for&nbsp;{hint.target}</b> {hint.value}</p>
           {/if}
         </div>
-        <b class:fallback={role === "fallback"}>{role ?? ""}</b>
+        <b class={{ fallback: role === "fallback" }}>{role ?? ""}</b>
         <span>{counted ? "✓ replied" : ""}</span>
       </li>
     {/each}

@@ -33,43 +33,42 @@
 
 <svg viewBox="0 0 600 440">
   {#each subject.rings as ring, i (i)}
-    {@const { owners, shares } = ring}
-    {@const arcs = arcsOf(owners)}
-    {@const left = (SIZE - shares.length * BAR) / 2}
+    {const { owners, shares } = $derived(ring)}
+    {const arcs = $derived(arcsOf(owners))}
+    {const left = $derived((SIZE - shares.length * BAR) / 2)}
     <g class="moves" style:translate="{(600 * (i + 0.5)) / count}px 0">
       <g
         class="moves"
         style:transform="translate(0, {middle}px) scale({scale}) translate({-SIZE / 2}px, {-SIZE / 2}px)"
       >
         {#each arcs as { owner, from, to } (from)}
-          {@const path = sector(from / owners.length, to / owners.length, INNER, OUTER)}
+          {const path = $derived(sector(from / owners.length, to / owners.length, INNER, OUTER))}
           <path class="arc" d={path} fill={NODE_COLOURS[owner]} />
         {:else}
           <circle class="bare" cx={SIZE / 2} cy={SIZE / 2} r={(INNER + OUTER) / 2} />
         {/each}
         {#each ring.hasTokens ? arcs : [] as { owner, to }, k (k)}
-          {@const { x, y } = pointAt(to / owners.length, (INNER + OUTER) / 2)}
+          {const { x, y } = $derived(pointAt(to / owners.length, (INNER + OUTER) / 2))}
           <!-- The last range continues past the top of the ring if it has the same owner as the first. -->
           {#if to < owners.length || owner !== owners[0]}
             {#if arcs.length <= shares.length + 1}
               <Disc {x} {y} r={38} letter={letterOf(owner)} colour={NODE_COLOURS[owner]!} />
             {:else}
-              {@const at = pointAt(to / owners.length, OUTER + 14)}
+              {const at = $derived(pointAt(to / owners.length, OUTER + 14))}
               <circle cx={at.x} cy={at.y} r="7" fill={NODE_COLOURS[owner]} />
             {/if}
           {/if}
         {/each}
         {#each dotsOf(ring) as { x, y, owner, hasMoved }, k (k)}
           <circle
-            class="moves"
-            class:hasMoved
+            class={["moves", { hasMoved }]}
             r={hasMoved ? 8 : 6}
             style:fill={NODE_COLOURS[owner]}
             style:translate="{x}px {y}px"
           />
         {/each}
         {#each shares as share, node (node)}
-          {@const x = left + BAR * node}
+          {const x = $derived(left + BAR * node)}
           <g class="moves" style:translate="{x}px {BASE}px">
             <rect
               class="moves"

@@ -13,7 +13,7 @@
 </script>
 
 {#snippet bar(rates: Rates, x: number, width: number, floor: number, scale: number)}
-  {@const [sent, admitted, throttled] = [scale * rates.sent, scale * rates.admitted, scale * rates.throttled]}
+  {const [sent, admitted, throttled] = $derived([scale * rates.sent, scale * rates.admitted, scale * rates.throttled])}
   <rect class="sent" {x} {width} y={floor - sent} height={sent} />
   <rect class="admitted" {x} {width} y={floor - admitted} height={admitted} />
   <rect fill="url(#throttled)" {x} {width} y={floor - admitted - throttled} height={throttled} />
@@ -27,16 +27,16 @@
   </pattern>
   <text class="strong" x={LEFT} y="20">Writes a second, by partition</text>
   {#each partitions as partition, i (partition.from)}
-    {@const { from, to, sent } = partition}
-    {@const [x, width] = [xOf(from), xOf(to) - xOf(from)]}
+    {const { from, to, sent } = $derived(partition)}
+    {const [x, width] = $derived([xOf(from), xOf(to) - xOf(from)])}
     {@render bar(partition, x + 3, Math.max(1, width - 6), BAND_Y - 2, BARS_HEIGHT / busiest)}
-    <rect class="partition" class:hot={sent > 0} {x} {width} y={BAND_Y} height="36" rx="5" />
+    <rect class={["partition", { hot: sent > 0 }]} {x} {width} y={BAND_Y} height="36" rx="5" />
     <text class="middle" x={x + width / 2} y={BAND_Y + 25}>{leaders[i]}</text>
   {/each}
   {#if share === undefined}
     <text class="end" x={LEFT + WIDTH} y="20">{budget}</text>
   {:else}
-    {@const y = BAND_Y - 2 - BARS_HEIGHT * Math.min(1, share / busiest)}
+    {const y = $derived(BAND_Y - 2 - BARS_HEIGHT * Math.min(1, share / busiest))}
     <path class="share" d="M{LEFT} {y}h{WIDTH}" />
     <text class="end" x={LEFT + WIDTH} y={y - 8}>{budget}</text>
   {/if}

@@ -36,11 +36,14 @@
   {#snippet lines()}
     <text class="soft" x={LEFT} y="18">Log, with terms. Entries with no price are Raft’s own.</text>
     {#each logs as { name, role, term, isCutOff, entries }, row (name)}
-      {@const y = yOf(row)}
-      <text class:strong={role === "leader"} x="96" y={y - 4} data-role={role}>{role}</text>
+      {const y = $derived(yOf(row))}
+      <text class={{ strong: role === "leader" }} x="96" y={y - 4} data-role={role}>{role}</text>
       <text class="term{term % 2} strong" x="96" y={y + 20}>term {term}</text>
       {#each entries as { term: ofTerm, value, isCommitted }, i (i)}
-        <g class="entry term{ofTerm % 2}" class:committed={isCommitted} transform="translate({LOG_X + CELL * i} {y})">
+        <g
+          class={[`entry term${ofTerm % 2}`, { committed: isCommitted }]}
+          transform="translate({LOG_X + CELL * i} {y})"
+        >
           <rect y="-26" width={CELL - 5} height="52" rx="6" />
           <text x={(CELL - 5) / 2} y={value === undefined ? 7 : -5}>{ofTerm}</text>
           {#if value !== undefined}<text class="strong" x={(CELL - 5) / 2} y="18">{value}</text>{/if}
@@ -49,7 +52,7 @@
       {#if isCutOff}<polyline points={ZIGZAG} transform="translate(0 {y + ROW / 2})" />{/if}
     {/each}
     {#if holders.length > 0}
-      {@const [x, top, bottom] = [LOG_X + CELL * latest, yOf(holders[0]!) - 31, yOf(holders.at(-1)!) + 31]}
+      {const [x, top, bottom] = $derived([LOG_X + CELL * latest, yOf(holders[0]!) - 31, yOf(holders.at(-1)!) + 31])}
       <rect class="majority" x={x - 4} y={top} width={CELL + 3} height={bottom - top} rx="9" />
       <text class="middle strong" x={x + CELL / 2} y={yOf(logs.length - 1) + 54}>majority</text>
     {/if}

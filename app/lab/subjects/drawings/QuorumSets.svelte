@@ -46,13 +46,13 @@
   {/each}
   <Messages {session} {places} />
   {#each nodes as { id, letter, isDown, value, role } (id)}
-    {@const { x, y } = places.get(id)!}
-    {@const isLatest = value === subject.write?.values[0]}
+    {const { x, y } = $derived(places.get(id)!)}
+    {const isLatest = $derived(value === subject.write?.values[0])}
     <text class="soft role" {x} y="164">{role}</text>
     <Disc {x} {y} r={isRoomy ? 44 : 33} {letter} {isDown} colour={NODE_COLOURS[session.markOf(id)]!} />
     <Copy {x} y={278} width={isRoomy ? 104 : 70} {value} isFaint={!isLatest} />
   {/each}
-  <text class="label" class:apart={common?.length === 0} x="300" y="424">{subject.verdict}</text>
+  <text class={["label", { apart: common?.length === 0 }]} x="300" y="424">{subject.verdict}</text>
 </svg>
 
 <style>

@@ -37,14 +37,14 @@
   {#snippet lines()}
     {#each stores as each, row (each)}
       <g transform="translate(0 {(stores.length === 1 ? 345 : 322) + 76 * row})">
-        <rect class:current={each === store} x="1" y="-35" width="598" height="70" rx="12" />
+        <rect class={{ current: each === store }} x="1" y="-35" width="598" height="70" rx="12" />
         <text class="store" x="18" y="8">{each === "bucket" ? "Bucket" : "Table"}</text>
         {#each sides as { tickets, told }, side (side)}
-          {@const names = tickets[each]}
+          {const names = $derived(tickets[each])}
           <g transform="translate({COLUMNS[side]!.centre} 0)">
             {#if names}
-              <path class="ticket" class:sold={names.length === 1} class:twice={names.length > 1} d={TICKET} />
-              <text class="name" class:sold={names.length === 1} y="8">{names.join(" + ") || "unsold"}</text>
+              <path class={["ticket", { sold: names.length === 1, twice: names.length > 1 }]} d={TICKET} />
+              <text class={["name", { sold: names.length === 1 }]} y="8">{names.join(" + ") || "unsold"}</text>
             {:else if told === "refused"}
               <text class="name bad" y="8">no majority</text>
             {:else}

@@ -43,13 +43,13 @@
   {#snippet lines()}
     {#if known === 0}<text x="300" y="227">{names.length} nodes, none in charge</text>{/if}
     {#each rounds as nodes, round (round)}
-      {@const total = rounds.slice(0, round + 1).flat().length}
+      {const total = $derived(rounds.slice(0, round + 1).flat().length)}
       <text x={xOf(round)} y="20" class="round">{round === 0 ? "start" : `round ${round}`}</text>
       <text x={xOf(round)} y="46"><tspan class="total">{total}</tspan> {total === 1 ? "knows" : "know"}</text>
       {#each nodes as { name, teller = "" } (name)}
-        {@const [from, to] = [places[teller], places[name]!]}
+        {const [from, to] = $derived([places[teller], places[name]!])}
         {#if from}
-          {@const middle = (from.x + to.x) / 2}
+          {const middle = $derived((from.x + to.x) / 2)}
           <path d="M{from.x} {from.y}C{middle} {from.y} {middle} {to.y} {to.x} {to.y}" />
         {/if}
       {/each}

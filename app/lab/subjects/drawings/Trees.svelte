@@ -45,10 +45,10 @@
   {#snippet lines()}
     {#each CENTRES as centre, side (side)}
       {#each levels as hashes, level (level)}
-        {@const y = yOf(level)}
+        {const y = $derived(yOf(level))}
         {#each hashes as { digests, isOnPath, verdict }, i (i)}
-          {@const [x, digest] = [xOf(side, level, i), digests[side]!]}
-          {@const width = level === 0 ? 104 : CELL - 5}
+          {const [x, digest] = $derived([xOf(side, level, i), digests[side]!])}
+          {const width = $derived(level === 0 ? 104 : CELL - 5)}
           {#if isOnPath && level + 1 < levels.length}
             {#each levels[level + 1]! as child, j (j)}
               <path class={child.verdict} d="M{x} {y + 15}L{xOf(side, level + 1, j)} {yOf(level + 1) - 15}" />
@@ -62,13 +62,15 @@
           {#if level === 0}
             <text class="hash" {x} y={y + 7}>{digestWords(digest)}</text>
           {:else if verdict}
-            <text class="hash" class:empty={digest === 0} {x} y={y + 7}>{signOf(verdict, digests)}</text>
+            <text class={["hash", { empty: digest === 0 }]} {x} y={y + 7}>{signOf(verdict, digests)}</text>
           {/if}
         {/each}
       {/each}
       <rect class="leaf" x={centre - 125} y={RECORDS_Y - 12} width="250" height={14 + 25 * records.length} rx="8" />
       {#each records as { key, values }, i (key)}
-        <text x={centre} y={RECORDS_Y + 14 + 25 * i} class:bad={values[0] !== values[1]}>{key}: {values[side]}</text>
+        <text x={centre} y={RECORDS_Y + 14 + 25 * i} class={{ bad: values[0] !== values[1] }}>
+          {key}: {values[side]}
+        </text>
       {/each}
     {/each}
     {#if root.verdict}<text class="sign" x="300" y={yOf(0) + 13}>{signOf(root.verdict, root.digests)}</text>{/if}

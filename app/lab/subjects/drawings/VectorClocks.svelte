@@ -25,17 +25,15 @@
 <svg viewBox="0 0 600 440">
   {#each cards as { value, writer, counters, isReplaced, parents, note, x, y, hasSibling } (value)}
     {#each cards.filter((card) => parents.includes(card.value)) as parent (parent.value)}
-      {@const [from, to] = [parent.y + HEIGHT / 2, y - HEIGHT / 2 - 2]}
-      {@const [start, end] = [parent.x + (x - parent.x) * 0.4, x - (x - parent.x) * 0.4]}
-      {@const turn = (Math.atan2(to - from, end - start) * 180) / Math.PI}
+      {const [from, to] = $derived([parent.y + HEIGHT / 2, y - HEIGHT / 2 - 2])}
+      {const [start, end] = $derived([parent.x + (x - parent.x) * 0.4, x - (x - parent.x) * 0.4])}
+      {const turn = $derived((Math.atan2(to - from, end - start) * 180) / Math.PI)}
       <path class="edge" d="M{start} {from}L{end} {to}" />
       <path class="edge" d="M-10 -7L0 0L-10 7" transform="translate({end} {to}) rotate({turn})" />
     {/each}
-    {@const middle = -(CELL * letters.length) / 2 - 4}
+    {const middle = $derived(-(CELL * letters.length) / 2 - 4)}
     <g
-      class="version"
-      class:isReplaced
-      class:coming={!counters}
+      class={["version", { isReplaced, coming: !counters }]}
       style:translate="{x}px {y}px"
       style:scale={isPair ? 1.4 : 1}
     >
@@ -43,8 +41,8 @@
       <text class="name" x={middle} y="0">{value}</text>
       <text class="soft" x={middle} y="27">at {writer}</text>
       {#each letters as letter, i (letter)}
-        {@const left = WIDTH / 2 - 6 - CELL * (letters.length - i)}
-        <g class="cell" class:raised={counters && letter === writer} class:zero={!counters?.[i]}>
+        {const left = $derived(WIDTH / 2 - 6 - CELL * (letters.length - i))}
+        <g class={["cell", { raised: counters && letter === writer, zero: !counters?.[i] }]}>
           <rect x={left} y={-HEIGHT / 2 + 7} width={CELL - 4} height={HEIGHT - 14} rx="9" />
           <text x={left + CELL / 2 - 2} y="-14" font-size="19">{letter}</text>
           <text x={left + CELL / 2 - 2} y="26" font-size="40" font-weight="700">{counters?.[i] ?? "?"}</text>

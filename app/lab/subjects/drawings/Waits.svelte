@@ -23,13 +23,13 @@
     <text x={LEFT} y={bottom + 22} class="middle soft">0</text>
     <text x={RIGHT} y={bottom + 22} class="end soft">{spanMs} ms</text>
     {#each lanes as { name, fault, askedMs, repliedMs, answersPings }, i (name)}
-      {@const y = yOf(i)}
+      {const y = $derived(yOf(i))}
       {#if answersPings !== undefined}<text x="66" y={y + (fault ? -4 : 7)}>ping {answersPings ? "✓" : "✗"}</text>{/if}
       {#if fault}<text x="66" y={y + (answersPings === undefined ? 7 : 20)} class="bad">{fault}</text>{/if}
       {#if askedMs !== undefined}
-        {@const [from, to] = [xOf(askedMs), xOf(repliedMs ?? session.frame.now - beganAt)]}
+        {const [from, to] = $derived([xOf(askedMs), xOf(repliedMs ?? session.frame.now - beganAt)])}
         <rect
-          class:open={repliedMs === undefined}
+          class={{ open: repliedMs === undefined }}
           x={from}
           y={y - 15}
           width={Math.max(5, to - from)}
@@ -49,8 +49,8 @@
       <text x="10" y={FLOOR - 60} class="soft">The wait for each write</text>
     {/if}
     {#each writes as { ms, isUsual }, i (i)}
-      {@const height = CHART_HEIGHT * Math.min(1, ms / spanMs)}
-      <rect class:usual={isUsual} x={12 + BAR * i} y={FLOOR - height} width={BAR - 3} {height} />
+      {const height = $derived(CHART_HEIGHT * Math.min(1, ms / spanMs))}
+      <rect class={{ usual: isUsual }} x={12 + BAR * i} y={FLOOR - height} width={BAR - 3} {height} />
       {#if labelOf(i) !== labelOf(i - 1)}<text x={12 + BAR * i} y={FLOOR + 23}>{labelOf(i)}</text>{/if}
     {/each}
   {/snippet}

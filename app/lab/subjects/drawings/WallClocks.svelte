@@ -17,7 +17,7 @@
 
 <svg viewBox="0 0 600 440">
   {#each subject.clocks as { id, letter, seconds, time, error, value, stamp, fate }, i (id)}
-    {@const colour = NODE_COLOURS[session.markOf(id)]!}
+    {const colour = $derived(NODE_COLOURS[session.markOf(id)]!)}
     <g transform="translate({155 + 290 * i} 106)">
       <circle class="face" r={RADIUS} stroke={colour} />
       <path class="ahead" d="M0 0L{tip(right)}A{RADIUS - 6} {RADIUS - 6} 0 0 1 {tip(seconds)}Z" />
@@ -28,13 +28,10 @@
       <circle r="7" fill="var(--ink)" />
       <text class="numbers" y="48" font-size="26" font-weight="700">{time}</text>
       <Disc x={-92} y={-70} {letter} {colour} />
-      <text class:wrong={seconds > right} y={RADIUS + 30} font-size="22">{error}</text>
+      <text class={{ wrong: seconds > right }} y={RADIUS + 30} font-size="22">{error}</text>
     </g>
     <g
-      class="write"
-      class:coming={!stamp}
-      class:kept={fate.endsWith("kept")}
-      class:dropped={fate.endsWith("dropped")}
+      class={["write", { coming: !stamp, kept: fate.endsWith("kept"), dropped: fate.endsWith("dropped") }]}
       transform="translate({155 + 290 * i} 316)"
     >
       <g class="sheet">

@@ -18,14 +18,14 @@
 
 <svg viewBox="0 0 600 440">
   {#each subject.zones as { name, nodes }, i (name)}
-    {@const isDark = nodes.every(({ isDown }) => isDown)}
-    <path class:isDark d="M{xOf(i) - 86} 400V72l86 -48l86 48V400Z" />
+    {const isDark = $derived(nodes.every(({ isDown }) => isDown))}
+    <path class={{ isDark }} d="M{xOf(i) - 86} 400V72l86 -48l86 48V400Z" />
     <text x={xOf(i)} y="94" font-size="26">{name}</text>
     {#if isDark}<text class="dark" x={xOf(i)} y="428" font-size="22">no power</text>{/if}
   {/each}
   <Messages {session} {places} />
   {#each subject.zones.flatMap(({ nodes }) => nodes) as { id, letter, isDown, value } (id)}
-    {@const { x, y } = places.get(id)!}
+    {const { x, y } = $derived(places.get(id)!)}
     {#if subject.repliers.includes(letter)}
       <rect x={x - 78} y={y - 46} width="156" height="134" rx="18" />
       <text class="replied" {x} y="428" font-size="22">{letter} replied</text>

@@ -54,7 +54,7 @@
   <svg viewBox="0 0 600 440">
     {@render lines?.()}
     {#each messages as { id, at, trail, words, family, isReply } (id)}
-      <g class="message" class:hint={family === "hint"} class:reply={isReply} data-family={family}>
+      <g class={["message", { hint: family === "hint", reply: isReply }]} data-family={family}>
         <path class="trail" d={trail} />
         {#if words === ""}<path d={FAMILIES[family].outline} transform="translate({at.x} {at.y}) scale(1.8)" />{/if}
       </g>
@@ -62,14 +62,15 @@
   </svg>
   {@render children?.()}
   {#each nodes as { name, x, y, tags, isFaint } (name)}
-    {@const { id = "", state } = session.scene.nodes.find((node) => node.name === name) ?? {}}
-    {@const isAbsent = isFaint || state === "gone" || state === "wiped"}
+    {const shown = $derived(session.scene.nodes.find((node) => node.name === name))}
+    {const state = $derived(shown?.state)}
+    {const isAbsent = $derived(isFaint || state === "gone" || state === "wiped")}
     <div class="place" style:left="{x / 20}em" style:top="{y / 20}em" style:--em="{size}em">
       <ClusterNode
         node={{
           id: name,
           letter: nodeLabel(name),
-          colour: NODE_COLOURS[session.markOf(id)]!,
+          colour: NODE_COLOURS[session.markOf(shown?.id ?? "")]!,
           state: isAbsent ? "away" : state === "down" || state === "frozen" ? state : undefined,
           tags,
           attributes: { "data-node": name },

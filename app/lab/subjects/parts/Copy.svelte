@@ -4,7 +4,7 @@
   let { x, y, width, value, isFaint = false }: Props = $props();
 </script>
 
-<g transform="translate({x} {y})" class:empty={value === ""} class:isFaint>
+<g transform="translate({x} {y})" class={{ empty: value === "", isFaint }}>
   <rect x={-width / 2} y="-19" {width} height="38" rx="8" />
   <text y="7">{value}</text>
 </g>

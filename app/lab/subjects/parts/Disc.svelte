@@ -4,7 +4,7 @@
   let { x, y, r = 30, letter, colour, isDown = false }: Props = $props();
 </script>
 
-<g class:isDown transform="translate({x} {y}) scale({r / 30})" style:--colour={colour}>
+<g class={{ isDown }} transform="translate({x} {y}) scale({r / 30})" style:--colour={colour}>
   <circle class="body" r="28" />
   <text y="10">{letter}</text>
   {#if isDown}
