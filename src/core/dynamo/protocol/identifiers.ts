@@ -31,7 +31,7 @@ export type RingDigest = number;
 
 export const KEY_BYTES_MAX = 1_024;
 export const VALUE_BYTES_MAX = 1_048_576;
-/** Concurrent values can merge to more than `VALUE_BYTES_MAX`. An update that shrinks them may write up to this much. */
+/** Concurrent values can merge to more than `VALUE_BYTES_MAX`. An update that shrinks them may write this much. */
 export const MERGED_VALUE_BYTES_MAX = 8 * VALUE_BYTES_MAX;
 /** A client's write to a key with this many siblings emits a trace event. */
 export const SIBLINGS_WARN = 25;
