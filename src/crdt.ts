@@ -1,7 +1,7 @@
 /**
  * `tabring/crdt`: counters, sets and records that many devices can change concurrently. For counters and sets, callers
- * see a total or a plain Set. The history needed for merging is kept in a hidden property, so only values created by this
- * module can be stored. Records are in `client/bindings/records`.
+ * see a total or a plain Set. The history needed for merging is kept in a hidden property, so only values created by
+ * this module can be stored. Records are in `client/bindings/records`.
  */
 
 import type { BucketOptions } from "./api.ts";

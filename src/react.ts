@@ -252,7 +252,7 @@ export function useLive<Value>(live: Live<Value>): Value {
  * Throws like `useStore`, and an `InvalidArgumentError` if the bucket name or the key is not a string.
  *
  * The edits that are made during a write share the next one. A function can run again on what others have written, so
- * it should read only its argument. The value is the component's own copy, so you may mutate it and pass it to the setter.
+ * it should read only its argument. The value is the component's own copy, which you may mutate and pass to the setter.
  *
  * ```ts
  * import { createElement } from "react";

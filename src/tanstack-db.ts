@@ -172,9 +172,9 @@ export function tabringCollectionOptions(config: unknown): object {
   if (inner !== undefined && inner !== schema)
     throw new InvalidArgumentError(`\`options\` has a schema of its own. ${NOTHING} Pass that schema as \`schema\`.`);
   // TanStack DB may validate a row before the store is open, so the collection remembers its conversions itself.
-  const checks = { ...(schema && { schema, [OWN_CONVERSIONS]: new Conversions() }), ...(upgrade && { upgrade }) };
-  const validator =
-    schema && validatorIn({ ...checks, ...(!(WRAP_BUCKET in { ...options }) && { codec: options?.codec as never }) });
+  const checks = { ...(schema && { schema, [OWN_CONVERSIONS]: new Conversions(true) }), ...(upgrade && { upgrade }) };
+  const codec = WRAP_BUCKET in { ...options } ? undefined : options?.codec;
+  const validator = schema && validatorIn({ ...checks, codec: codec as never });
   const source = new CollectionSource(typeof store === "function" ? store : () => store, {
     name,
     options: { ...(options as object), ...checks } as Settings["options"],
@@ -202,7 +202,7 @@ export function tabringCollectionOptions(config: unknown): object {
   const handlers = { onInsert: write, onUpdate: write, onDelete: write };
   return {
     ...common,
-    ...(validator && { schema: rowSchema(validator, name, common.getKey) }),
+    ...(validator && { schema: rowSchema(validator, name, common.getKey, (key) => source.row(key)) }),
     ...handlers,
     sync,
     utils,

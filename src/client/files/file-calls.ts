@@ -14,7 +14,7 @@ import {
   parseArgument,
   parseOptions,
 } from "../../host/driver/arguments.ts";
-import { refuseMissing } from "../store/call-options.ts";
+import { refuseMissing } from "../store/missing-arguments.ts";
 import { Chunks } from "./chunks.ts";
 import { Collector } from "./collector.ts";
 import { download } from "./download.ts";

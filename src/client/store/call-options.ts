@@ -97,17 +97,6 @@ export function isNotShared(name: string): boolean {
   return !/^([pd]?[rw]|timeoutMs|partTimeoutMs|signal|onProgress|force|incomplete|existing|deleted|into)$/.test(name);
 }
 
-/**
- * Throws if an argument or option is present, but undefined or null. It is for those whose omission widens a call, such
- * as the prefix of `clear`, because `folder?.path` is then more likely a mistake than a request for everything.
- */
-export function refuseMissing(what: string, holder: unknown, name: string | number, toDo: string): void {
-  if (typeof holder !== "object" || holder === null || !(name in holder)) return;
-  const given = (holder as Record<string, unknown>)[name];
-  if (given === undefined || given === null)
-    throw new InvalidArgumentError(`${what} is ${String(given)}. Nothing was sent. To ${toDo}, omit it.`);
-}
-
 export function requestOptions(call: RequestCall, given: unknown): RequestOptions {
   const kinds = isPlain(given) && "report" in given && "context" in given ? REQUEST_OR_RESULT : REQUEST;
   const isRead = call === "get" || call === "watch";

@@ -263,3 +263,39 @@ test("the types accept a value that was read, also with new input in it", async 
   expect(value).toEqual({ title: "Alps", from: DAY, stops: [DAY, DAY] });
   expectTypeOf({ title: "Alps", from: 1, stops: [] }).not.toExtend<Parameters<typeof trips.put>[1]>();
 });
+
+test.each([{}, record()])("typing 1, 10 and 100 into a live form stores each as new input (%#)", async (more) => {
+  const prices = open(ada, `typed-${++names}`, z.object({ price: cents }), more);
+  const live = prices.live("a");
+  onTestFinished(live.subscribe(() => undefined));
+  await prices.put("a", { price: 1 });
+  const first = (await prices.get("a")).value!;
+  for (const price of [10, 100, 1_000]) {
+    await prices.put("a", { price });
+    expect(live.current).toEqual({ price: price * 100 });
+  }
+  await prices.put("a", first);
+  expect(live.current).toEqual({ price: 100 });
+});
+
+test.each([{}, record()])("typing 1, 10 and 100 into a row converts each once (%#)", async (options) => {
+  const [bucket, schema] = [`keys-${++names}`, z.object({ id: z.string(), price: cents })];
+  const rows = createCollection(
+    tabringCollectionOptions({ store: ada, bucket, options, schema, getKey: ({ id }) => id }),
+  );
+  onTestFinished(() => rows.cleanup());
+  await rows.preload();
+  await rows.insert({ id: "a", price: 5 }).when("settled");
+  await Promise.all(
+    [1, 10, 100].map((price) => rows.update("a", (draft) => void (draft.price = price)).when("settled")),
+  );
+  expect((await open(bob, bucket, schema, options).get("a")).values).toEqual([{ id: "a", price: 10_000 }]);
+});
+
+test("an update of a table that sets a new output stores its input", async () => {
+  const schema = zod(z.iso.date().transform((text) => new Date(text)));
+  const items = ada.table("items", { schema });
+  await items.put({ id: "dated", title: "", field: "2020-01-01" });
+  await items.update({ id: "dated" }, { set: { field: DAY } });
+  expect((await bob.table("items").get({ id: "dated" })).item).toEqual({ id: "dated", title: "", field: "2026-01-02" });
+});

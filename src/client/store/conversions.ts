@@ -46,9 +46,24 @@ export function conversionsOf(store: object): Conversions {
   return ofStores.get(store)!;
 }
 
+interface KeyReadings {
+  /** The newest is first. */
+  readonly all: readonly Reading[];
+  /** How many of them the page has got since it last saw its own new input. */
+  readonly recentCount: number;
+  /** What the page's new input will look like, until the page has seen it. */
+  awaited?: { readonly output: unknown } | undefined;
+}
+
 export class Conversions {
-  /** The newest reading is first. The Unicode forms of a key count as one. */
-  readonly #readings = new LatestMap<string, readonly Reading[]>(KEYS_MAX);
+  /** The Unicode forms of a key count as one. */
+  readonly #keys = new LatestMap<string, KeyReadings>(KEYS_MAX);
+  readonly #getsOutputs: boolean;
+
+  /** `getsOutputs` is for a writer whose values the schema has converted already. */
+  constructor(getsOutputs = false) {
+    this.#getsOutputs = getsOutputs;
+  }
 
   /** The page has been shown `output` for `input`. An empty address is unknown. */
   add(address: string, input: unknown, output: unknown): void {
@@ -56,16 +71,37 @@ export class Conversions {
     // A function, so that the proxies of Vue and Svelte do not wrap it.
     if (isFields(output) && Object.isExtensible(output)) withHidden(output, READING, () => reading);
     if (address === "") return;
-    const others = this.of(address).filter((other) => !isEqual(other.output, reading.output));
-    this.#readings.set(address.normalize(), [reading, ...others].slice(0, READINGS_MAX));
+    const { all = [], recentCount = 0, awaited } = this.#keys.get(address.normalize()) ?? {};
+    const at = all.findIndex((other) => isEqual(other.output, reading.output));
+    const isOwn = awaited !== undefined && isEqual(awaited.output, reading.output);
+    this.#keys.set(address.normalize(), {
+      all: [reading, ...all.filter((_, i) => i !== at)].slice(0, READINGS_MAX),
+      // A user who types 1, 10 and 100 euros does not mean the 100 cents that the first keystroke has shown.
+      recentCount: isOwn ? 1 : recentCount + Number(at < 0 || at >= recentCount),
+      awaited: isOwn ? undefined : awaited,
+    });
   }
 
-  /** The readings that apply if this value is written to this key. */
-  of(address: string, value?: unknown): readonly Reading[] {
+  /** The page is writing `input`, which reads will show as `output`. */
+  onWrite(address: string, input: unknown, output: unknown): void {
+    const key = this.#keys.get(address.normalize());
+    if (key === undefined || this.#getsOutputs) return;
+    const written = convertedParts({ input, output });
+    if (!this.of(address).some((known) => isEqual(known.output, written.output))) key.awaited = deepCopy(written);
+  }
+
+  /** The readings that apply if this value is written to this key. With `isOutput`, it has no new input. */
+  of(address: string, value?: unknown, isOutput = this.#getsOutputs): readonly Reading[] {
     const own = (value as { readonly [READING]?: () => Reading } | null | undefined)?.[READING]?.();
-    const known = (this.#readings.size > 0 && this.#readings.get(address.normalize())) || [];
+    const key = this.#keys.size > 0 ? this.#keys.get(address.normalize()) : undefined;
+    const known = key?.all.slice(0, isOutput ? undefined : key.recentCount) ?? [];
     return own ? [own, ...known] : known;
   }
+}
+
+/** Makes an object count as an edit of the one that was `shown`, under any key. */
+export function asEditOf<Value>(value: Value, shown: object): Value {
+  return withHidden(value, READING, fieldOf(shown, READING));
 }
 
 /** Arrays stay whole, because their items are recognized by their other fields. */

@@ -9,7 +9,7 @@ import { InvalidArgumentError, rejectOptions, describeValue } from "../../host/d
 
 /** The most levels of arrays and objects in a value. Validators and frameworks recurse, and need room on the stack. */
 export const VALUE_DEPTH_MAX = 512;
-/** More than the largest value can have. A few objects with shared references can expand to more than fits in memory. */
+/** More than the largest value can have. A few shared references can expand to more than fits in memory. */
 const PARTS_MAX = 4_194_304;
 
 /**

@@ -48,8 +48,8 @@ export const SCHEMA_OPTIONS: Kinds<SchemaOptions> = {
 export type Address = string | ((shown: unknown) => string);
 
 /**
- * `subject` names the value in a `SchemaError`. `address` is the key under which the page gets or gives the value. It is
- * omitted for the package's own reads, and for a value that is in its stored form already.
+ * `subject` names the value in a `SchemaError`. `address` is the key under which the page gets or gives the value. It
+ * is omitted for the package's own reads, and for a value that is in its stored form already.
  */
 export interface Validator {
   /** Returns the value to store. */
@@ -70,7 +70,9 @@ export interface Validator {
 export interface SchemaValidator extends Required<Validator> {
   readonly accepts: Accepts;
   /** Gives the parts that the page has read under this address their stored form, and validates nothing. */
-  restore(address: string, value: unknown): unknown;
+  restore(address: string, value: unknown, isOutput?: boolean): unknown;
+  /** Whether the schema takes this stored value as it is. */
+  takes(stored: unknown): boolean;
   /** The names of the value's versions above 1 that the schema fixes; see `version-marks.ts`. */
   fixedIn(value: unknown): string[];
   /** The fields that the schema would convert if the value had no version. */
@@ -157,16 +159,21 @@ export function validatorOf(
       const own = fixedIn(value).length > 0 ? convertedIn(value as Fields) : undefined;
       return !own?.length && last && last.versions === versionsIn(value).join() ? last.mark : own;
     },
-    restore: (address, value) => tagged(restored(value, conversions?.of(address) ?? [])),
+    restore: (address, value, isOutput) => tagged(restored(value, conversions?.of(address, undefined, isOutput) ?? [])),
+    takes: (stored) => !validate(stored).issues,
     write(subject, value, address) {
       if (hasMarks) assertStorable(value);
       const readings = address === undefined ? [] : (conversions?.of(address, value) ?? []);
       const { input, result } = inputFor(restored(untagged(value), readings), value, run, reverse, hasMarks);
       if (result.issues) throw new SchemaError(subject, result.issues, "write", value);
-      const path =
-        readings.length > 0 ? lostItemIn(value, withUnknownFields(input, result.value), readings) : undefined;
-      if (path !== undefined) throw new SchemaError(subject, [{ path, message: NO_INPUT }], "write", value);
-      return tagged(storable(input, result.value));
+      const stored = storable(input, result.value);
+      if (readings.length > 0) {
+        const output = withUnknownFields(stored, result.value);
+        const path = lostItemIn(value, output, readings);
+        if (path !== undefined) throw new SchemaError(subject, [{ path, message: NO_INPUT }], "write", value);
+        conversions!.onWrite(address!, stored, output);
+      }
+      return tagged(stored);
     },
     onMerged(address, value) {
       const readings = conversions?.of(address) ?? [];

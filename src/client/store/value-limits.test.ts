@@ -25,7 +25,7 @@ describe("a value that cannot be stored", () => {
   afterAll(() => cluster.close());
 
   const circular: Fields = { id: "a" };
-  circular["owner"] = { left: circular, right: circular };
+  circular["owner"] = Object.fromEntries(Array.from({ length: 100 }, (_, n) => [n, circular]));
   const Tree: z.ZodType = z.lazy(() =>
     z.looseObject({ inner: Tree.optional(), owner: z.record(z.string(), Tree).optional() }),
   );

@@ -6,8 +6,8 @@
  */
 
 const DEPTH_MAX = 1_024;
-/** A codec may return a circular value. Ordinary values are too flat to pay for tracking their objects. */
-const TRACKED_FROM_DEPTH = 12;
+/** A value may be circular. Most values are flat, and need not pay for tracking their objects. */
+const TRACKED_FROM_DEPTH = 2;
 
 /** True on the prototype of a class whose instances have only public fields. Bundles share the symbol. */
 export const IS_COPYABLE = Symbol.for("tabring.is-copyable");
@@ -126,7 +126,7 @@ export class OwnCopies {
     return copy;
   }
 
-  /** Like `of`, but replaces a list that the reader has reordered, so that a second `reverse` does not undo the first. */
+  /** Like `of`, but replaces a list that the reader has reordered, or a second `reverse` would undo the first. */
   inOrder<Value>(shared: Value): Value {
     const isKnown = Array.isArray(shared) && this.#copies?.has(shared) === true;
     const copy = this.of(shared) as unknown[];

@@ -239,7 +239,10 @@ export function recordBucket(
 
   const inStoredForm = (address: string, edit: FieldEdit | undefined): FieldEdit | undefined => {
     if (validator === undefined || edit?.shown === undefined) return edit;
-    return { ...edit, view: viewOfTexts(comparableTexts("", validator.restore(address, edit.shown)), edit.view?.seen) };
+    return {
+      ...edit,
+      view: viewOfTexts(comparableTexts("", validator.restore(address, edit.shown, true)), edit.view?.seen),
+    };
   };
 
   /** An update as a function for the writer's `update`. Its `call` must be ended. */

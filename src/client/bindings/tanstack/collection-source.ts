@@ -9,7 +9,7 @@ import { LiveSource } from "../../values/live.ts";
 import { CollectionSync, type Settings, type SyncParams, type TabringCollectionStatus } from "./collection-sync.ts";
 import { RefusedRows } from "./refused-rows.ts";
 import { type RowWrite, RowWriter, writeOf } from "./row-writes.ts";
-import type { Fields } from "./rows.ts";
+import type { Fields, RowKey } from "./rows.ts";
 
 type GivenStore = Store | PromiseLike<Store> | undefined;
 
@@ -36,6 +36,11 @@ export class CollectionSource {
 
   get sync(): CollectionSync | undefined {
     return this.#sync;
+  }
+
+  /** The row that the page sees, with its mutations in flight. */
+  row(key: RowKey): Fields | undefined {
+    return this.#collection?.get(key);
   }
 
   start(params: SyncParams): () => void {

@@ -4,7 +4,8 @@ import type { Entry, Person, Schema } from "../../../api.ts";
 import { SchemaError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { isPlain } from "../../../host/driver/arguments.ts";
-import type { Validator } from "../../store/schema.ts";
+import { asEditOf } from "../../store/conversions.ts";
+import type { SchemaValidator } from "../../store/schema.ts";
 import { isEqual } from "../../values/copies.ts";
 import { historyOf } from "../records/record-values.ts";
 import { conflictsOf } from "../records/record.ts";
@@ -67,24 +68,32 @@ export const areAlike = (a: unknown, b: unknown): boolean => isEqual(a, b);
  * converted here as a write and a read would convert it, and `validator` remembers that for the bucket's write.
  */
 export function rowSchema(
-  validator: Validator,
+  validator: SchemaValidator,
   bucket: string,
   getKey: (row: Fields) => RowKey,
+  rowAt: (key: RowKey) => Fields | undefined,
 ): Schema & { readonly "~standard": { readonly vendor: string } } {
-  const addressOf = (row: unknown): string => {
+  const keyOf = (row: Fields): RowKey | undefined => {
     try {
       // A copy of another row has that row's `$key`.
-      return `${bucket}/${(row as { $key?: RowKey }).$key ?? getKey(row as Fields)}`;
+      return (row["$key"] as RowKey | undefined) ?? getKey(row);
     } catch {
       // `getKey` may need a field that the schema has yet to add or convert.
-      return "";
+      return undefined;
     }
+  };
+  /** Omits the added fields, which a strict schema would reject. Unchanged fields are marked as outputs. */
+  const fieldsOf = (row: Fields): Fields => {
+    const key = keyOf(row);
+    const before = key === undefined ? undefined : (rowAt(key) ?? ("$key" in row ? row : undefined));
+    const stored = before && validator.restore(`${bucket}/${key}`, storedFields(before));
+    if (stored === undefined || !validator.takes(stored)) return storedFields(row);
+    return asEditOf(storedFields(row), validator.read("a row", stored, "") as Fields);
   };
   const validate: Schema["~standard"]["validate"] = (row) => {
     try {
-      // A strict schema would reject the added fields.
-      const stored = validator.write("a row", isPlain(row) ? storedFields(row) : row, addressOf(row));
-      return { value: validator.read("a row", stored, addressOf) };
+      const stored = validator.write("a row", isPlain(row) ? fieldsOf(row) : row, "");
+      return { value: validator.read("a row", stored, (shown) => `${bucket}/${keyOf(shown as Fields)}`) };
     } catch (error) {
       if (error instanceof SchemaError) return { issues: error.issues };
       throw error;

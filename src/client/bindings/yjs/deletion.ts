@@ -75,7 +75,7 @@ export async function deleteDocument(store: Store, name: string): Promise<void> 
   return deleting.finally(() => pending.delete(deleting));
 }
 
-/** A new provider waits for this, or else an earlier call would delete what is typed into it. Undefined if none runs. */
+/** A new provider waits for this, or an earlier call would delete what is typed into it. Undefined if none runs. */
 export function earlierDeletions(host: object, name: string): Promise<unknown> | undefined {
   const own = [...(pendingDeletions.get(host) ?? [])].flatMap(([call, each]) =>
     each === composed(name) ? [call] : [],

@@ -12,7 +12,8 @@ import type {
 } from "../../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { FollowLimitError, IncompleteListError } from "../../../base/errors.ts";
-import { listOptions, refuseMissing } from "../call-options.ts";
+import { listOptions } from "../call-options.ts";
+import { refuseMissing } from "../missing-arguments.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { rejectOptions } from "../../../host/driver/arguments.ts";
 import { within } from "../../../host/driver/time-limit.ts";

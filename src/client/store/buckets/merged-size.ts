@@ -11,7 +11,7 @@ import { withTags } from "../type-tags.ts";
 /** A write that removes little can add more to a record's history, such as the name of a new writer. */
 const HISTORY_GROWTH_BYTES_MAX = 4_096;
 
-/** Throws a `ValueTooLargeError` unless the `bytes` of `value` may replace these versions, which merge to `before()`. */
+/** Throws a `ValueTooLargeError` unless `value` may replace these versions, which merge to `before()`. */
 export function assertFits(
   bytes: Uint8Array,
   value: unknown,

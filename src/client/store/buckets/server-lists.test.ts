@@ -34,7 +34,7 @@ async function startServers(count: number, parts: Partial<StoreParts> = {}) {
 }
 
 function liveAt(reader: TabringStore, options?: ListOptions) {
-  const live = reader.bucket<string>("notes").live(options);
+  const live = reader.bucket<string>("notes").live(options ?? {});
   live.subscribe(() => undefined);
   return live;
 }

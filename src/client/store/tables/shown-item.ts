@@ -47,9 +47,12 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
         ? undefined
         : { ...write, condition: "absent", knowsPaths: undefined, change: write.change && {} };
     if (write.kind !== "update") return isAsStored ? undefined : { ...write, condition: undefined };
-    const item = shown === undefined ? createdItem(table, write) : changedItem(write, shown);
-    const mark = markTextFor(table, itemToStore(table, structuredClone(item)));
-    if (isAsStored && (shown !== undefined || isEqual(item, changedItem(write, write.item))))
+    const given = shown === undefined ? createdItem(table, write) : changedItem(write, shown);
+    const storable = itemToStore(table, structuredClone(given));
+    const mark = markTextFor(table, storable);
+    // The change may set an output of the schema, such as a Date, whose input has to be stored instead.
+    const item = table.validator!.takes(structuredClone(given)) ? given : itemOf("The changed item", storable);
+    if (isAsStored && item === given && (shown !== undefined || isEqual(item, changedItem(write, write.item))))
       return mark === undefined ? undefined : { ...write, mark };
     const before = stored ?? write.item;
     // A key cannot change, so it keeps its spelling even if the schema normalizes it.

@@ -53,7 +53,7 @@ import {
   parseArgument,
   parseOptions,
 } from "../../../host/driver/arguments.ts";
-import { refuseMissing } from "../call-options.ts";
+import { refuseMissing } from "../missing-arguments.ts";
 import { describePart, isJson } from "../json.ts";
 import { HISTORY } from "../point-in-time/history-arguments.ts";
 import { capacityOf } from "./capacity-argument.ts";
