@@ -263,12 +263,12 @@ describe("fuzz", () => {
 
 describe("refused", () => {
   const long = "x".repeat(1_025) as Key;
-  const big = new Uint8Array(1_048_577);
+  const big = new Uint8Array(8_388_609);
   const get = { kind: "replica-get", request: 1, ring: 1, ttlMs: 1, counts: true } as const;
   const cases: Record<string, [Message, RegExp]> = {
     "an empty key": [{ ...get, key: "" as Key }, /key is empty/],
     "a key over 1,024 bytes": [{ ...get, key: long }, /1025, over/],
-    "a value over 1 MiB": [putOf([dot("1", 2)], sibling({ value: big, checksum: 0 })), /1048577, over/],
+    "a value over 8 MiB": [putOf([dot("1", 2)], sibling({ value: big, checksum: 0 })), /8388609, over/],
     "an unsorted clock": [putOf([dot("2", 1), dot("1", 1)]), /clock is unsorted/],
     "a repeated actor": [putOf([dot("1", 1), dot("1", 2)]), /repeats an actor/],
     "counter 0": [putOf([dot("1", 0)]), /counter is 0/],
