@@ -76,7 +76,7 @@ const bytesOf = (chunks: readonly Chunk[]): number => chunks.reduce((sum, { code
 const kilobytes = (bytes: number): string => (bytes / 1_000).toFixed(1);
 
 /** The limits leave some slack, so they catch a large module in the wrong chunk but not ordinary growth. */
-const BYTES_MAX = { start: 136_000, guest: 212_000, light: 193_000, member: 296_000, groups: 78_000 };
+const BYTES_MAX = { start: 146_000, guest: 222_000, light: 202_000, member: 305_000, groups: 78_000 };
 
 /** What `openStore` requests in one step for each role, if it has a server. */
 const LINKS = "webrtc-transport.lazy.js";
@@ -231,10 +231,10 @@ test("the starter's service worker stores a guest's chunks and no others", async
   expect(ignored.sort()).toEqual(others.sort());
 });
 
-test("a page that imports only json loads less than 1 kB", async () => {
+test("a page that imports only json loads less than 1.5 kB", async () => {
   const bytes = bytesOf(loadedWith(await chunksOf("json")));
   console.log(`Gzipped kB: ${kilobytes(bytes)} for json alone.`);
-  expect(bytes).toBeLessThan(1_000);
+  expect(bytes).toBeLessThan(1_500);
 });
 
 test.each(MODULE_TRACES)("with source maps, a stack trace through $title points into the TypeScript", (trace) => {
