@@ -20,9 +20,10 @@ import { asError } from "../driver/request-errors.ts";
 import { decodeMeta } from "../wire/record.ts";
 import { inTime, retried } from "./database-calls.ts";
 import {
-  ForeignDatabaseError,
   MissingDatabaseError,
   SCHEMA_BEFORE,
+  foreignDatabase,
+  isForeign,
   openNodeDatabase,
   type NodeDatabase,
   storageErrorOf,
@@ -98,7 +99,7 @@ export async function claimIdentity(
     } catch (error) {
       await claim.release();
       if (!(error instanceof StorageError) || !existing.includes(slot)) throw error;
-      if (!(error instanceof ForeignDatabaseError)) unreadable ??= error;
+      if (!isForeign(error)) unreadable ??= error;
     }
     return undefined;
   }
@@ -173,7 +174,7 @@ export async function isMember(databaseName: string): Promise<boolean> {
     return (await storedView(databaseName)) !== undefined;
   } catch (error) {
     // A database that cannot be read may belong to a member.
-    return !(error instanceof MissingDatabaseError || error instanceof ForeignDatabaseError);
+    return !(error instanceof MissingDatabaseError || isForeign(error));
   }
 }
 
@@ -265,7 +266,7 @@ async function readKey(host: Host, database: NodeDatabase): Promise<Uint8Array<A
   if (typeof key === "string") return Uint8Array.from(fromHex(key)!);
   const older = await database.get("identity", "node");
   if (older === undefined) return undefined;
-  if (typeof older === "string") throw new ForeignDatabaseError(database.name);
+  if (typeof older === "string") throw foreignDatabase(database.name);
   // WebKit reads null if it cannot unwrap a stored CryptoKey. Only a node that has met its cluster needs its id back.
   if (!older?.publicKey && (await metaOf(database))?.view === undefined) return undefined;
   if (!older?.publicKey) throw new DOMException("The browser cannot read the node's key.", "DataError");

@@ -110,14 +110,15 @@ export class MissingDatabaseError extends StorageError {
 }
 
 /** A database has the name of a node's, but was never one, so it has none of the cluster's data. */
-export class ForeignDatabaseError extends StorageError {
-  constructor(databaseName: string) {
-    super(
-      `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
-        "Clear this site's data, or choose another cluster id.",
-    );
-  }
+export function foreignDatabase(databaseName: string): StorageError {
+  const error = new StorageError(
+    `The database ${databaseName} was not created by Tabring. It was left unchanged. ` +
+      "Clear this site's data, or choose another cluster id.",
+  );
+  return Object.assign(error, { isForeign: true });
 }
+
+export const isForeign = (error: unknown): boolean => error instanceof StorageError && "isForeign" in error;
 
 /**
  * Opens a node's database, creating its stores if it is new. Rejects with a `StorageError`. Never waits indefinitely
@@ -176,7 +177,7 @@ export async function openNodeDatabase(
       });
     });
     const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
-    if (typeof storeId !== "string") throw new ForeignDatabaseError(databaseName);
+    if (typeof storeId !== "string") throw foreignDatabase(databaseName);
     return { database, storeId };
   } catch (error) {
     // The database may still open later, and must be closed then.
