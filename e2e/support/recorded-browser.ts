@@ -1,6 +1,6 @@
 /**
- * Converts all databases of a browser to text and back, for pages that run in Node on an in-memory IndexedDB. A line has
- * a database, its version, an object store, a key and a value. An empty object store has a line without a key.
+ * Converts all databases of a browser to text and back, for pages that run in Node on an in-memory IndexedDB. A line
+ * has a database, its version, an object store, a key and a value. An empty object store has a line without a key.
  */
 
 import "fake-indexeddb/auto";

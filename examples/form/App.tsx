@@ -30,7 +30,7 @@ function Conflict({ id, onChoose }: { id: string; onChoose: (text: string) => vo
 /** Each field has its own key, so that two people can fill in different fields at once. */
 function Field({ id, label, rows }: { id: string; label: string; rows: number }) {
   const [text = "", setText, state] = useValue<string>("inspections", id);
-  const isLoading = state === "loading"; // Typing now would replace a text that is not shown yet.
+  const isLoading = state === "loading"; // The user should see the stored text before typing.
   const [saving, setSaving] = useState(0);
   const [outcome, setOutcome] = useState("");
   const save = (typed: string) => {

@@ -507,9 +507,9 @@ export class UnsentWritesError extends TabringError {
       replicas === undefined
         ? `Signing out would lose writes that are on this device: ${writes}. Nothing was changed. ${remedy}, or pass ` +
             "`discardUnsent: true` to delete them."
-        : `This browser may have the only copy of the cluster's data: ${writes} writes, and ${replicas} replicas that ` +
-            "no member has taken over. They were kept. Open the store while another member is online and retry, or " +
-            "pass `confirm` or `discardUnsent: true` to delete them.",
+        : `This browser may have the only copy of the cluster's data: ${writes} writes, and ${replicas} of its ` +
+            "replicas that no member has taken over. They were kept. Open the store while another member is online " +
+            "and retry, or pass `confirm` or `discardUnsent: true` to delete them.",
     );
     this.unsent = unsent;
     this.refused = refused;

@@ -9,6 +9,7 @@ import { limitsOf } from "../../src/core/extensions/access/role.ts";
 import { linkBudget } from "../../src/core/extensions/overlay/neighbours.ts";
 import { defaultConfig as config, defaultParameters } from "../../src/core/dynamo/protocol/config.ts";
 import { CHANNEL_BYTES_MAX, SIBLING_BYTES_MAX } from "../../src/base/limits.ts";
+import { MERGED_VALUE_BYTES_MAX } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { BUCKETS_MAX } from "../../src/core/dynamo/membership/buckets.ts";
 import { textOf } from "./page-snippets.ts";
 
@@ -32,6 +33,9 @@ const [work = 0, itemWork = 0] = dynamodb("reading/page", "WORK_MAX", "ITEM_WORK
 const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> = {
   key: identifiers("KEY_BYTES_MAX"),
   value: identifiers("VALUE_BYTES_MAX"),
+  "levels of a value": from("client/store/json", "VALUE_DEPTH_MAX"),
+  "an update that shrinks a merged value": [MERGED_VALUE_BYTES_MAX],
+  "remembered [conversions](schemas.md#conversions)": from("client/store/conversions", "KEYS_MAX", "READINGS_MAX"),
   "siblings that a put may leave": [
     from("base/limits", "SIBLINGS_MAX"),
     SIBLING_BYTES_MAX.member,

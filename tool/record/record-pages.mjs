@@ -3,8 +3,8 @@
  * checkout TREE leaves them, with the nodes' identities. NAME.json receives the invite and the member's node id.
  *
  * - With `--alone`, NAME-member.tsv receives a browser whose only tab has created its cluster.
- * - Otherwise NAME receives the folder of a keeping server, and NAME-member.tsv and NAME-light.tsv receive a member and a
- *   light client of that server. Each has made further writes while the server was stopped.
+ * - Otherwise NAME receives the folder of a keeping server, and NAME-member.tsv and NAME-light.tsv receive a member and
+ *   a light client of that server. Each has made further writes while the server was stopped.
  *
  * `e2e/node/recorded-pages.test.ts` opens the results.
  */

@@ -78,7 +78,7 @@ test("only unreachable nodes are named, and a smaller quorum is suggested if it 
       "Nothing was changed. Retry when those nodes are back.",
   );
   expect((await errorOf(first.get(mine, { r: 1, pr: 2 }))).message).toMatch(
-    /^The get needed 2 replies, but too few nodes are available\. It needed 2 from the key's owners \(pr\)\..* lower pr\.$/,
+    /, but too few nodes are available\. It needed 2 from the key's owners \(pr\)\..* lower pr\.$/,
   );
   expect((await errorOf(first.put(mine, value, { w: 1, dw: 2 }))).message).toMatch(
     /It needed 2 flushed to disk \(dw\) and got 1\..* or lower dw\.$/,

@@ -277,7 +277,7 @@ export class TableCalls {
       // The call itself has succeeded, and may have written. The next call asks again.
       const reply = await this.sender.ask<"read">(request, options).catch(() => undefined);
       if (reply === undefined) return;
-      table.owner.keyNames.set(table.name, (reply.items[0]!.keyNames ?? Object.keys(key)).toSorted());
+      table.owner.keyNames.set(table.name, [...(reply.items[0]!.keyNames ?? Object.keys(key))].sort());
     }
   }
 
