@@ -142,7 +142,10 @@ test("a throttled device needs the line's time, also after a restart, until it i
 });
 
 test("an export ends although members are unreachable", async () => {
+  const passes = vi.spyOn(TestClock.prototype, "pass");
   await using cluster = await testCluster(3);
+  // Without its ticks in real time, the clock stands still unless a call advances it.
+  (passes.mock.contexts[0] as TestClock).stop();
   const store = cluster.stores[0]!;
   await store.bucket("notes").put("today", "jam");
   cluster.cut([0]);

@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { Doc } from "yjs";
+import { pageClock } from "../../../host/browser/page-clock.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { openStore } from "../../open/open-store.ts";
 import { newCluster } from "../../store/access/secret.ts";
@@ -18,14 +19,20 @@ test("edits that were unsaved when the page was left are sent after each return"
     await provider.synced;
     return doc.getText();
   }
+  const errors: unknown[] = [];
+  const listening = new AbortController();
+  onTestFinished(() => listening.abort());
+  addEventListener("error", ({ error }) => errors.push(error), listening);
+  addEventListener("unhandledrejection", ({ reason }) => errors.push(reason), listening);
   const text = await edited();
   for (const word of ["one ", "two "]) {
-    for (const letter of word) text.insert(text.length, letter);
+    // Each keystroke has its own task, so the last ones wait as a draft for the next save.
+    for (const letter of word) await pageClock.nextTask!().then(() => text.insert(text.length, letter));
     expect(store.unspread.current).toBeGreaterThan(0);
     transition("pagehide");
     transition("pageshow");
     await store.ready();
     await expect.poll(() => store.unspread.current, { timeout: 20_000 }).toBe(0);
   }
-  expect((await edited()).toJSON()).toBe("one two ");
+  expect([(await edited()).toJSON(), errors]).toEqual(["one two ", []]);
 });
