@@ -3,6 +3,8 @@
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { GuestStoreOptions } from "../../api.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
+import { BLOB } from "../../host/driver/device-disk.ts";
+import { UNLISTED } from "../offline/device-files.ts";
 import { linkDisk } from "../offline/link-disk.ts";
 import { issueGrant, personOfUser } from "../../host/wire/grant.ts";
 import { couriers } from "./couriers.ts";
@@ -128,6 +130,15 @@ test("signOut closes the user's other stores, with or without a cache, and ends 
   await expect.poll(() => stores.map(({ status }) => status.signedOut)).toEqual([true, true]);
   await expect(open(offline)).rejects.toThrow("offline");
   expect(link.status.state).toBe("waiting");
+});
+
+test("signOut deletes the Blob of a file that a crashed page had not yet recorded", async () => {
+  const disk = new DeviceDatabase(cluster, personOfUser(cluster, "ada"));
+  const name = `${UNLISTED}chunk/photos/cat${BLOB}`;
+  await disk.write([[name, new Blob(["cat"])]], false).finally(() => disk.close());
+  expect(await disk.read(name)).toHaveLength(1);
+  await (await open(() => grantOf("a", "ada"))).signOut();
+  expect(await disk.read(name)).toEqual([]);
 });
 
 test("a page whose user signs out while it is away is signed out when it is restored", async () => {

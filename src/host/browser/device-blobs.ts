@@ -18,6 +18,11 @@ export async function readBlob(cache: string, name: string): Promise<Blob | unde
   return (await (await existing(cache))?.match(urlOf(name)))?.blob();
 }
 
+export async function blobNames(cache: string): Promise<string[]> {
+  const requests = (await (await existing(cache))?.keys()) ?? [];
+  return requests.map(({ url }) => decodeURIComponent(url.slice(urlOf("").length)));
+}
+
 export async function writeBlob(cache: string, name: string, blob: Blob | undefined): Promise<void> {
   if (blob === undefined) await (await existing(cache))?.delete(urlOf(name));
   else await (await caches.open(cache)).put(urlOf(name), new Response(blob));

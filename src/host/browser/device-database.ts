@@ -18,7 +18,7 @@ import {
   UNREAD,
 } from "../driver/device-disk.ts";
 import { TRANSACTION_MS, deleteDatabase, inTime, isBlocked, openInTime, retried } from "./database-calls.ts";
-import { forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
+import { blobNames, forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
 import { pageClock } from "./page-clock.ts";
 
 const STORE = "values";
@@ -64,7 +64,7 @@ export class DeviceDatabase implements DeviceDisk {
 
   read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
     if (prefix.endsWith(BLOB)) return readBlob(this.#name, prefix).then((blob) => (blob ? [[prefix, blob]] : []));
-    return this.#use(async (database) => {
+    const listing = this.#use(async (database) => {
       const { store } = database.transaction(STORE);
       const end = `${prefix}\uffff\uffff`;
       const range = IDBKeyRange.bound(prefix, end);
@@ -83,6 +83,13 @@ export class DeviceDatabase implements DeviceDisk {
       this.#hasRead = true;
       return names.map((name, at): DeviceEntry => [name, values[at]]);
     });
+    if (lazyPrefix !== prefix) return listing;
+    return Promise.all([listing, blobNames(this.#name)]).then(([entries, blobs]) => [
+      ...entries,
+      ...blobs.flatMap((name): DeviceEntry[] =>
+        name >= prefix && name <= `${prefix}\uffff\uffff` ? [[name, UNREAD]] : [],
+      ),
+    ]);
   }
 
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void> {

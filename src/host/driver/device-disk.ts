@@ -49,7 +49,8 @@ export interface DeviceDisk {
   open(listener: DeviceListener): void;
   /**
    * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. If more than
-   * READ_ANYWAY_MAX of them begin with `lazyPrefix`, their values may be UNREAD.
+   * READ_ANYWAY_MAX of them begin with `lazyPrefix`, their values may be UNREAD. If the two prefixes are equal, the
+   * names of Blobs are listed too.
    */
   read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]>;
   /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */

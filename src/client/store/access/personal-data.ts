@@ -204,9 +204,7 @@ export class PersonalData {
     if (!this.#leaving.isCaller) return [...this.#written].filter((name) => name !== MET);
     // These two ranges are the whole disk. Each is also the lazy prefix, because the values are not needed.
     const entries = [...(await this.#read(disk, "", "")), ...(await this.#read(disk, UNLISTED, UNLISTED))];
-    // A disk does not list Blobs, so they are found through their files.
-    const ofFiles = await namesOfFiles((prefix) => this.#read(disk, prefix));
-    return [...new Set([...entries.map(([name]) => name), ...ofFiles])];
+    return entries.map(([name]) => name);
   }
 
   #ownDisk(): DeviceDisk | undefined {
