@@ -47,7 +47,7 @@ export interface ExportOptions {
   }) => void;
 }
 
-/** An archive to read. If it is a function, it is called once per pass, and a restore makes two passes. */
+/** An archive to read. If it is a function, it is called once per pass, and a restore makes two or three. */
 export type ArchiveSource = Blob | Uint8Array | (() => AsyncIterable<Uint8Array>);
 
 /** The manifest of an archive. Times come from the wall clock of the exporting node. */
@@ -129,6 +129,12 @@ export interface RestoreOptions {
    */
   readonly deleted?: "restore" | "keep";
   /**
+   * What to do with the data of users who have been erased since the export.
+   * - "skip" (default): leave out what `eraseUser` deletes without `owns` and `keep`.
+   * - "restore": treat it like any other data. The users stay locked out.
+   */
+  readonly erased?: "skip" | "restore";
+  /**
    * Whose persons the users are afterwards, if the archive has persons of another cluster. By default the cluster takes
    * over the archive's, so that users with a login keep their data. If it already has data of its own persons, the
    * restore rejects with an `InvalidArgumentError` before it writes, unless you choose:
@@ -208,9 +214,9 @@ export interface TableRestoreReport extends ArchivedTableInfo {
   readonly unchanged: number;
   /** The number of items that differ from the archive but were skipped. */
   readonly kept: number;
-  /** The number of skipped items for each reason. */
-  readonly keptBecause: Readonly<Record<SkipReason, number>>;
-  /** The skipped items with their reasons, limited to the first 10,000 of all tables. */
+  /** The number of skipped items for each reason. `erased` is absent if no item belongs to an erased user. */
+  readonly keptBecause: Readonly<Record<SkipReason, number> & { erased?: number }>;
+  /** The skipped items with their reasons, limited to the first 10,000 of all tables. Erased users' are not named. */
   readonly skipped: readonly SkippedItem[];
 }
 
@@ -226,15 +232,18 @@ export interface RestoreCounts {
   readonly unchanged: number;
   /** The number of keys that differ from the archive but were skipped. */
   readonly kept: number;
-  /** The number of skipped keys for each reason. An {@link UnfitReason} is absent if no key has it. */
-  readonly keptBecause: Readonly<Record<SkipReason, number> & Partial<Record<UnfitReason, number>>>;
+  /**
+   * The number of skipped keys for each reason. `erased` counts the keys of users who have been erased since the export.
+   * It is absent if no key has that reason, and so is an {@link UnfitReason}.
+   */
+  readonly keptBecause: Readonly<Record<SkipReason, number> & Partial<Record<UnfitReason | "erased", number>>>;
   /** The number of versions written. */
   readonly versions: number;
 }
 
 /** The result of {@link Store.restore}. */
 export interface RestoreReport extends RestoreCounts {
-  /** The skipped keys with their reasons, limited to the first 10,000. */
+  /** The skipped keys with their reasons, limited to the first 10,000. Erased users' keys are not named. */
   readonly skipped: readonly SkippedKey[];
   /** The first 10,000 keys that could not be written. They count as `kept`. Absent if there are none. */
   readonly unfit?: readonly UnfitKey[];
@@ -269,6 +278,11 @@ export interface RewindPreview {
    */
   readonly expired?: number;
   /**
+   * The number of keys that would be left as they are, because their user has been erased since. These keys are also
+   * counted in `unchanged`. Absent if there are none.
+   */
+  readonly erased?: number;
+  /**
    * The earliest time that the bucket can be rewound to, in milliseconds since 1970. 0 means that the history covers
    * the bucket's whole lifetime.
    */
@@ -288,6 +302,8 @@ export interface RewindReport extends RewindPreview {
 
 /** Options for {@link Store.rewind} and {@link Store.previewRewind}. */
 export interface RewindOptions {
+  /** What to do with the data of users who have been erased since that time. See {@link RestoreOptions.erased}. */
+  readonly erased?: "skip" | "restore";
   /** The rewind considers every write that at least `w` nodes acknowledged. Defaults to the cluster's w. */
   readonly w?: number;
   /** How long each partition waits without progress, in milliseconds. Defaults to 30,000. */

@@ -114,7 +114,7 @@ export const EXPORT: Kinds<ExportOptions> = {
   roles: FLAG,
   incomplete: oneOf("refuse", "tell"),
 };
-export const REWIND: Kinds<RewindOptions> = GATHERING;
+export const REWIND: Kinds<RewindOptions> = { ...GATHERING, erased: oneOf("skip", "restore") };
 export const RESTORE: Kinds<RestoreOptions> = {
   bucket: TEXT,
   tables: FLAG,
@@ -123,6 +123,7 @@ export const RESTORE: Kinds<RestoreOptions> = {
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),
   deleted: oneOf("restore", "keep"),
+  erased: oneOf("skip", "restore"),
   persons: oneOf("archive", "cluster"),
   onNotice: FUNCTION,
   w: ANY,

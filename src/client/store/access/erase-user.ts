@@ -71,7 +71,7 @@ export async function eraseUser(at: EraseHost, given: unknown): Promise<EraseRep
 }
 
 /** Says what belongs to the user, apart from who has written it. */
-class Owner {
+export class Owner {
   /** Several, if the cluster has restored archives of other clusters. */
   readonly persons: readonly Person[];
   readonly options: EraseOptions;
