@@ -55,13 +55,15 @@ export async function report({ isJson, terminal, flags }: Call, result: RestoreR
         table.skipped.map(({ key, reason }) => `Skipped (${reason}): ${shownTable(table)} ${jsonLine(key)}`),
       ),
     ].slice(0, NAMED_KEYS_MAX);
-    const unnamed = tables.reduce((sum, table) => sum + table.kept, kept) - named.length;
+    const erased = [result, ...tables].reduce((sum, { keptBecause }) => sum + (keptBecause.erased ?? 0), 0);
+    const unnamed = tables.reduce((sum, table) => sum + table.kept, kept) - named.length - erased;
     const ofBuckets =
       `Restored ${counted(written, "key")}${broughtBack > 0 ? `, of which ${broughtBack} had been deleted` : ""}; ` +
       `${unchanged} unchanged, ${kept} skipped.`;
     await terminal.lines([
       ...named,
       ...(unnamed > 0 ? [`Skipped ${unnamed} more; --json names up to 10,000.`] : []),
+      ...(erased > 0 ? [`Skipped ${counted(erased, "record")} of users who have been erased since the export.`] : []),
       ...("table" in flags ? [] : [ofBuckets]),
       ...tables.map(lineOf),
       ...roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),

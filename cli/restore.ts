@@ -37,22 +37,23 @@ ${NOT_ARCHIVED}
     "no-roles": ["", "leave out the roles and revocations"],
     existing: ["keep|beside|replace", "for a key with another value: keep it, add a sibling, or overwrite it"],
     deleted: ["restore|keep", "for a deleted key: bring it back (default), or leave it deleted"],
+    erased: ["skip|restore", "for the data of users erased since: skip it (default), or bring it back"],
     persons: ["archive|cluster", "if both have users with data: whose data under {self} stays within reach"],
     verify: ["", "only check the archive; this needs no link"],
   },
   timeoutMs: ARCHIVE_TIMEOUT_MS,
   async run(call) {
     const { flags, signal } = call;
-    for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted", "persons"])
+    for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted", "erased", "persons"])
       assertOneOf(flags, "verify", flag);
     for (const flag of ["bucket", "no-tables"]) assertOneOf(flags, "table", flag);
-    const { table, existing, deleted, persons } = flags;
+    const { table, existing, deleted, erased, persons } = flags;
     const [bucket, into] = [bucketNamed("bucket", flags["bucket"]), bucketNamed("into", flags["into"])];
     if (into !== undefined && (bucket ?? table) === undefined)
       throw usageFailure("--into requires --bucket or --table", "Pass both");
     const tables = "no-tables" in flags ? false : undefined;
     const roles = "no-roles" in flags ? false : undefined;
-    const options = { bucket, table, tables, roles, into, existing, deleted, persons } as RestoreOptions;
+    const options = { bucket, table, tables, roles, into, existing, deleted, erased, persons } as RestoreOptions;
     await withArchive(call, async (source) => {
       if ("verify" in flags) return describe(call, await verifyArchive(source, signal));
       const store = await call.connect();

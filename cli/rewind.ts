@@ -22,6 +22,7 @@ with the same --to.
   flags: {
     to: ["TIME", "the moment, with its time zone, such as 2027-03-01T14:30+01:00"],
     ago: ["DURATION", "the moment, counted back from now, such as 90s or 2h"],
+    erased: ["skip|restore", "for the data of users erased since: skip it (default), or bring it back"],
     preview: ["", "only count the keys that would change"],
   },
   timeoutMs: ARCHIVE_TIMEOUT_MS,
@@ -41,10 +42,11 @@ with the same --to.
     // A repetition with --ago would go back to another moment.
     if (!isPreview && ago !== undefined) terminal.note(`To repeat this rewind, use --to ${moment}`);
     const report = await store[isPreview ? "previewRewind" : "rewind"](bucket, at, {
+      ...(flags["erased"] === "restore" && { erased: "restore" }),
       signal,
       partTimeoutMs: timeoutMs,
     });
-    const { keys, changed, deleted, broughtBack, expired = 0, unread } = report;
+    const { keys, changed, deleted, broughtBack, expired = 0, erased = 0, unread } = report;
     if (call.isJson) await terminal.json({ bucket, at, preview: isPreview, ...report });
     else if (!terminal.isQuiet || isPreview)
       await terminal.lines([
@@ -52,6 +54,7 @@ with the same --to.
           `${changed} changed, ${deleted} deleted and ${broughtBack} brought back.`,
       ]);
     if (expired > 0) terminal.note(`Left out ${counted(expired, "earlier value")} that expired since.`);
+    if (erased > 0) terminal.note(`Left out ${counted(erased, "key")} of users who have been erased since.`);
     if (unread)
       terminal.note(`Could not read ${counted(unread.length, "member")}. Writes stored only there were left out.`);
   },

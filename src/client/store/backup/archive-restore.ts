@@ -3,7 +3,8 @@
  * any other write. Each put's operation id is derived from the archive, key and version, so running a restore twice
  * duplicates nothing. `restored-key.ts` decides what happens to each key.
  *
- * Before it writes, it settles which persons the users of another cluster's archive are (`restored-persons.ts`).
+ * Before it writes, it settles which persons the users of another cluster's archive are (`restored-persons.ts`),
+ * and what belongs to users who have been erased since (`erased-users.ts`).
  *
  * Tables (`table-restore.ts`) are created first and filled last, so that a conflicting table stops the restore at once,
  * and full tables do not hold back the buckets.
@@ -25,6 +26,7 @@ import type { StoreHost } from "../parts.ts";
 import { piecesOf, tableCode, verify } from "./archive-source.ts";
 import { restoreRoles } from "./archived-roles.ts";
 import { mergedByKey } from "./bulk-work.ts";
+import { type ErasedData, Mentions, erasedIn } from "./erased-users.ts";
 import { KeyRestore, isClientKey } from "./key-restore.ts";
 import { addToDocument } from "./restored-document.ts";
 import { hasPerson, mentionsPerson, planPersons } from "./restored-persons.ts";
@@ -43,12 +45,14 @@ export async function restoreArchive(
     );
   const rename = renamer(options);
   let hasPersons = false;
+  const mentions = new Mentions();
   const {
     info: archive,
     access,
     hasReceipts,
     tables: all,
   } = await verify(source, options.signal, (record) => {
+    mentions.add(record);
     hasPersons ||= table === undefined && rename(record.key) !== undefined && hasPerson(record);
   });
   const isWanted = ({ name }: { readonly name: string }): boolean =>
@@ -70,6 +74,17 @@ export async function restoreArchive(
     callAside(() => options.onProgress?.({ ...counts, keptBecause: { ...counts.keptBecause }, items, ...totals }));
   const keys = new KeyRestore(host, store, archive, { ...options, ...(translateTo && { translateTo }) }, showProgress);
   const { counts, skipped, unfit } = keys;
+  const records = () => partitionsOf(source, archive, () => counts.written, options.signal);
+  for (const { items } of wanted) for (const item of items) mentions.addText(item);
+  // Another cluster has the archive's own erasures only from an earlier run of this restore.
+  if (archive.cluster !== host.parts().cluster) for (const person of mentions.erased) mentions.persons.delete(person);
+  const earlier = {
+    persons: mentions.persons,
+    at: archive.beganAt,
+    roles: list.roles.map(({ role }) => role),
+    records,
+  };
+  const erased = options.erased === "restore" ? undefined : await erasedIn(host, earlier, options.signal);
   await tables?.createTables();
   let roles: RestoreReport["roles"] = [];
   try {
@@ -77,13 +92,13 @@ export async function restoreArchive(
     // Receipts go first, or a server's reactions would take each restored key for a new one.
     for (const isReceipt of table !== undefined ? [] : hasReceipts ? [true, false] : [false]) {
       const targetOf = (key: Key) => (key.startsWith(RECEIPTS) === isReceipt ? rename(key) : undefined);
-      await restoreBuckets(source, archive, keys, targetOf, options.signal);
+      await restoreBuckets(records(), keys, targetOf, erased);
     }
     if (access !== undefined && wantsRoles) {
       keys.hasBegun = true;
       roles = await restoreRoles(host, access, options);
     }
-    const restored = (await tables?.restoreItems(showProgress)) ?? [];
+    const restored = (await tables?.restoreItems(showProgress, erased)) ?? [];
     return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, ...persons, archive };
   } catch (error) {
     // The errors of tables and of a changed archive already say how far the restore got.
@@ -99,39 +114,50 @@ export async function restoreArchive(
  * that has since been reaped, and its writers may belong to a cluster that no longer exists.
  */
 async function restoreBuckets(
-  source: ArchiveSource,
-  verified: ArchiveManifestInfo,
+  partitions: AsyncIterable<readonly ArchiveRecord[]>,
   keys: KeyRestore,
   rename: ReturnType<typeof renamer>,
-  stop: AbortSignal | undefined,
+  erased: ErasedData | undefined,
 ): Promise<void> {
-  // All entries for a key are in the same partition. Merge them before writing, because a later page may supersede a
-  // version from an earlier page.
-  let partition: Partition | undefined;
-  let entries: ArchiveRecord[] = [];
   const documents = new Map<string, ArchiveRecord[]>();
-  const flush = async (): Promise<void> => {
-    const records = mergedByKey(entries).flatMap((record) => {
-      const target = rename(record.key);
-      const isOfDocument = target === record.key && addToDocument(documents, record);
-      return target === undefined || isOfDocument ? [] : [{ ...record, target }];
-    });
-    entries = [];
+  for await (const partition of partitions) {
+    const records: (ArchiveRecord & { readonly target: string })[] = [];
+    for (const archived of partition) {
+      const target = rename(archived.key);
+      if (target === undefined) continue;
+      const record = erased === undefined ? archived : erased.remainderOf(archived);
+      if (record === undefined) keys.skipErased(target);
+      else if (target !== record.key || !addToDocument(documents, record)) records.push({ ...record, target });
+    }
     await keys.restoreKeys(records);
-  };
+  }
+  for (const [document, records] of documents) await keys.restoreDocument(document, records);
+}
+
+/**
+ * Reads a verified archive again. All entries for a key are in the same partition. They are merged, because a later
+ * page may supersede a version from an earlier page. `written` tells an error how many keys have been written.
+ */
+async function* partitionsOf(
+  source: ArchiveSource,
+  verified: ArchiveManifestInfo,
+  written: () => number,
+  stop: AbortSignal | undefined,
+): AsyncGenerator<ArchiveRecord[]> {
+  let partition: Partition | undefined;
+  const entries: ArchiveRecord[] = [];
   try {
     for await (const piece of piecesOf(source, stop)) {
       if (piece.kind === "head" && piece.head.id !== verified.id) throw new ChangedArchiveError(0);
       if (piece.kind !== "records") continue;
-      if (piece.partition !== partition) await flush();
+      if (piece.partition !== partition) yield mergedByKey(entries.splice(0));
       partition = piece.partition;
       entries.push(...piece.records);
     }
   } catch (error) {
-    throw error instanceof ArchiveError ? new ChangedArchiveError(keys.counts.written) : error;
+    throw error instanceof ArchiveError ? new ChangedArchiveError(written()) : error;
   }
-  await flush();
-  for (const [document, records] of documents) await keys.restoreDocument(document, records);
+  yield mergedByKey(entries);
 }
 
 /** Returns a function that maps an archived key to its target key, or to undefined if the key is to be skipped. */

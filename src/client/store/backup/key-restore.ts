@@ -24,7 +24,7 @@ import { actorFor, overwrite, withWritersOf } from "./rewritten-versions.ts";
 const SKIPPED_MAX = 10_000;
 const KEYS_ONLY = { codec: { encode: () => new Uint8Array(), decode: () => true }, reconcile: () => true };
 
-type Outcome = "written" | "brought-back" | "unchanged" | (SkippedKey | UnfitKey)["reason"];
+type Outcome = "written" | "brought-back" | "unchanged" | "erased" | (SkippedKey | UnfitKey)["reason"];
 type KeyOptions = RestoreOptions & Pick<PersonsPlan, "translateTo">;
 type Target = ArchiveRecord & { readonly target: string };
 type Writable<Fields> = { -readonly [Name in keyof Fields]: Writable<Fields[Name]> };
@@ -82,6 +82,11 @@ export class KeyRestore {
       if (isPart) this.#count(record.target, "too-large");
       else this.#count(record.target, isOfChanged && outcome !== "written" ? "changed" : outcome);
     });
+  }
+
+  /** The report counts an erased user's key, but does not name it. */
+  skipErased(key: string): void {
+    this.#count(key, "erased");
   }
 
   /** `archived` has all the records whose keys start with `document`. */
@@ -187,7 +192,7 @@ export class KeyRestore {
       counts.keptBecause[outcome] = (counts.keptBecause[outcome] ?? 0) + 1;
       if (outcome === "too-long" || outcome === "too-large") {
         if (unfit.length < SKIPPED_MAX) unfit.push({ key, reason: outcome });
-      } else if (skipped.length < SKIPPED_MAX) skipped.push({ key, reason: outcome });
+      } else if (outcome !== "erased" && skipped.length < SKIPPED_MAX) skipped.push({ key, reason: outcome });
     }
     counts.keys++;
     this.#onProgress();

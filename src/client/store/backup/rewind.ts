@@ -26,6 +26,7 @@ import type { Key, Millis, Partition } from "../../../core/dynamo/protocol/ident
 import { stateAt } from "../../../core/extensions/backup/point-in-time.ts";
 import { callAside } from "../../../host/driver/request-errors.ts";
 import { hasExpired, readableAt } from "../../values/expiry.ts";
+import { type ErasedData, Mentions, erasedIn } from "./erased-users.ts";
 import { addToDocument, planDocument } from "./restored-document.ts";
 import { overwrite, partway } from "./rewritten-versions.ts";
 import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
@@ -42,6 +43,8 @@ interface KeyStates {
   readonly key: Key;
   readonly then: DvvSet;
   readonly now: DvvSet;
+  /** Set if the key belongs to a user who has been erased since. `then` is the present state in that case. */
+  readonly isErased?: true;
 }
 
 /** The past and the present state of each key of the bucket in one partition. */
@@ -57,19 +60,49 @@ export async function previewRewind(
   at: Millis,
   options: RewindOptions,
 ): Promise<RewindPreview> {
+  return (await planRewind(host, bucket, at, options)).preview;
+}
+
+/** Reads the bucket once, or three times if a user has been erased since. */
+async function planRewind(host: StoreHost, bucket: string, at: Millis, options: RewindOptions) {
+  const mentions = new Mentions();
+  const preview = await countChanges(host, at, statesOf(host, bucket, at, options), mentions);
+  async function* records() {
+    for await (const { states } of partitionsOf(host, bucket, at, options))
+      yield states.map(({ key, then }) => ({ key, set: then }));
+  }
+  const earlier = { persons: mentions.persons, at, records };
+  const erased = options.erased === "restore" ? undefined : await erasedIn(host, earlier, options.signal);
+  if (erased === undefined) return { preview };
+  return { preview: await countChanges(host, at, statesOf(host, bucket, at, options, erased)), erased };
+}
+
+async function countChanges(
+  host: StoreHost,
+  at: Millis,
+  partitions: AsyncIterable<PartitionStates>,
+  mentions?: Mentions,
+): Promise<RewindPreview> {
   const counts = { keys: 0, changed: 0, deleted: 0, broughtBack: 0, unchanged: 0, coveredFrom: 0 };
-  let expired = 0;
+  let [expired, erased] = [0, 0];
   const missed = new Set<string>();
-  for await (const { states, coveredFrom, unread = [] } of statesOf(host, bucket, at, options)) {
+  for await (const { states, coveredFrom, unread = [] } of partitions) {
     for (const node of unread) missed.add(node);
     counts.coveredFrom = Math.max(counts.coveredFrom, coveredFrom);
     for (const state of states) {
+      mentions?.add({ key: state.key, set: state.then });
+      if (state.isErased) erased++;
       counts.keys++;
       counts[changeOf(host.expiry().reading(), state)]++;
       if (hasExpiredSince(at, host.expiry().reading(), state.then)) expired++;
     }
   }
-  return { ...counts, ...(expired > 0 && { expired }), ...(missed.size > 0 && { unread: [...missed].sort() }) };
+  return {
+    ...counts,
+    ...(expired > 0 && { expired }),
+    ...(erased > 0 && { erased }),
+    ...(missed.size > 0 && { unread: [...missed].sort() }),
+  };
 }
 
 export async function rewind(
@@ -78,19 +111,19 @@ export async function rewind(
   at: Millis,
   options: RewindOptions,
 ): Promise<RewindReport> {
-  const preview = await previewRewind(host, bucket, at, options);
+  const { preview, erased } = await planRewind(host, bucket, at, options);
   let keys = 0;
   let written = 0;
   let hasBegun = false;
   // `overwrite` rereads the key, which may have changed since the partition was read.
-  const rewindOne = async ({ key, then }: KeyStates, signal: AbortSignal): Promise<void> => {
+  const rewindOne = async ({ key, then, isErased }: KeyStates, signal: AbortSignal): Promise<void> => {
     hasBegun = true;
-    if ((await overwrite(host, key, then, { signal })) > 0) written++;
+    if (!isErased && (await overwrite(host, key, then, { signal })) > 0) written++;
     keys++;
     callAside(() => options.onProgress?.({ keys, written }));
   };
   try {
-    for await (const { states } of statesOf(host, bucket, at, options))
+    for await (const { states } of statesOf(host, bucket, at, options, erased))
       await forEachConcurrently(WRITE_CONCURRENCY, states, rewindOne, options.signal);
   } catch (error) {
     const state = `The rewind is incomplete: at least ${written} keys were written. It is safe to run again.`;
@@ -116,7 +149,28 @@ function hasExpiredSince(moment: Millis, wall: Millis, { siblings }: DvvSet): bo
   );
 }
 
+/** The states to write, with those of documents last. */
 async function* statesOf(
+  host: StoreHost,
+  bucket: string,
+  at: Millis,
+  options: RewindOptions,
+  erased?: ErasedData,
+): AsyncGenerator<PartitionStates> {
+  const withoutErased = (state: KeyStates): KeyStates => {
+    const rest = erased!.remainderOf({ key: state.key, set: state.then });
+    return rest ? { ...state, then: rest.set } : { ...state, then: state.now, isErased: true };
+  };
+  const documents = new Map<string, KeyStates[]>();
+  for await (const read of partitionsOf(host, bucket, at, options)) {
+    const states = erased === undefined ? read.states : read.states.map(withoutErased);
+    yield { ...read, states: states.filter((state) => state.isErased || !addToDocument(documents, state)) };
+  }
+  for (const [document, states] of documents)
+    for (const step of documentSteps(host.expiry().reading(), document, states)) yield { states: step, coveredFrom: 0 };
+}
+
+async function* partitionsOf(
   host: StoreHost,
   bucket: string,
   at: Millis,
@@ -134,14 +188,9 @@ async function* statesOf(
     if (hasOlder) throw new MomentNotCoveredError(bucket, at, undefined, OLDER_MEMBER);
   }
   if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
-  const documents = new Map<string, KeyStates[]>();
   for (let partition = 0; partition < view.claims.length; partition++)
-    for (const spelling of spellings) {
-      const read = await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
-      yield { ...read, states: read.states.filter((state) => !addToDocument(documents, state)) };
-    }
-  for (const [document, states] of documents)
-    for (const step of documentSteps(host.expiry().reading(), document, states)) yield { states: step, coveredFrom: 0 };
+    for (const spelling of spellings)
+      yield await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
 }
 
 /** The states that reset a document as a whole. Its other keys stay as they are. */

@@ -22,10 +22,17 @@ import { type ItemOutcome, type TableOutcome, restore, restoredTable } from "../
 import { viewOf } from "../../../core/tables/rows/row-view.ts";
 import { Rows } from "../../../core/tables/rows/rows.ts";
 import { sizeLimitOf } from "../../../core/tables/raft/public-terms.ts";
-import type { ArchivedTable, KeyType, TableRequest, TableFailure } from "../../../core/tables/table-request.ts";
+import type {
+  ArchivedTable,
+  KeyType,
+  TableRequest,
+  TableFailure,
+  TableSettings,
+} from "../../../core/tables/table-request.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
 import type { TableContents } from "../../../host/wire/archive.ts";
+import type { ErasedData } from "./erased-users.ts";
 import type { StoreHost } from "../parts.ts";
 import { diskFault, tableError, voteMessage } from "../tables/table-errors.ts";
 import { type Outcome, TableSender } from "../tables/table-sender.ts";
@@ -118,7 +125,10 @@ export class TableRestore {
   }
 
   /** `onProgress` gets the number of items that have been processed. */
-  async restoreItems(onProgress: (items: number) => void): Promise<TableRestoreReport[]> {
+  async restoreItems(
+    onProgress: (items: number) => void,
+    erased: ErasedData | undefined,
+  ): Promise<TableRestoreReport[]> {
     const reports: TableRestoreReport[] = [];
     let [done, named] = [0, 0];
     for (const [at, { archived: target, items: all, engine }] of this.#tables.entries()) {
@@ -131,7 +141,16 @@ export class TableRestore {
       };
       const counts = { written: 0, unchanged: 0, changed: 0, deleted: 0, expired: 0 };
       const skipped: SkippedItem[] = [];
-      for (const items of batchesOf(all, (text) => rowWeight(["", text, 0, 0]), REQUEST_WEIGHT)) {
+      // Guests cannot use the tables of the DynamoDB API.
+      const isErased = (item: string): boolean =>
+        erased !== undefined &&
+        !target.typed &&
+        erased.hasItem(this.#options.table ?? target.name, table.itemOf(item).key[partition]);
+      const { partition } = JSON.parse(target.typed ? "{}" : target.settings) as TableSettings;
+      const wanted = all.filter((item) => !isErased(item));
+      const left = all.length - wanted.length;
+      if (left > 0) onProgress((done += left));
+      for (const items of batchesOf(wanted, (text) => rowWeight(["", text, 0, 0]), REQUEST_WEIGHT)) {
         const sofar = `It stopped at the table "${target.name}", after ${done} of ${this.itemCount} items.`;
         const requestOf = (id: OperationId): TableRequest => ({
           kind: "restore-items",
@@ -147,7 +166,7 @@ export class TableRestore {
         }
         onProgress((done += items.length));
       }
-      const { written, unchanged, ...keptBecause } = counts;
+      const { written, unchanged, ...keptBecause } = { ...counts, ...(left > 0 && { erased: left }) };
       const settings = ({ absent: "created", same: "unchanged", other: "kept" } as const)[state];
       const [{ name, typed }, kept] = [target, all.length - written - unchanged];
       reports.push({ name, typed, settings, items: all.length, written, unchanged, kept, keptBecause, skipped });
