@@ -8,26 +8,23 @@
  * whose versions had all been written by then. If a writer's clock is off by minutes, its writes are misplaced by that
  * much.
  *
- * **Coverage.** This node's history has no gaps from `coveredFrom` onwards. That time is stored in its own row, which
- * sorts before all others. Once the history reaches `historyBytesMax`, no more records are kept and `coveredFrom`
- * advances.
+ * **Coverage.** Each bucket's history on this node has no gaps from a certain time onwards (`coverage-row.ts`). Once the
+ * history reaches `historyBytesMax`, no more records are kept and that time advances.
  */
 
-import { toHex, utf8Encode } from "../../../base/bytes.ts";
-import { md5Of } from "../../../base/md5.ts";
-import { composed, spellingsOf } from "../../../base/spellings.ts";
+import { composed } from "../../../base/spellings.ts";
 import { historyAddress } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
+import { COVERED_ADDRESS, bucketsIn, coverageRow, hashOfNames, runOf } from "./coverage-row.ts";
 import type { DvvSet } from "./dvvset.ts";
 import type { StoredRecord, Write } from "../protocol/effect.ts";
-import type { Actor, Key, Millis, OperationId, Position } from "../protocol/identifiers.ts";
+import type { Key, Millis, Position } from "../protocol/identifiers.ts";
 import { recordDigest } from "../repair/merkle-forest.ts";
 
-/** Sorts before every address, because addresses begin with eight digits. */
-export const COVERED_ADDRESS = "0";
+export { COVERED_ADDRESS };
+
 /** Extra time that a released record counts as current, to allow for clock skew. Its owners have it by then. */
 const CLOCKS_APART_MS = 60_000;
-const NOBODY = "0".repeat(48) as Actor;
 
 /** What a node stores about a replaced record. */
 export interface Past {
@@ -42,23 +39,25 @@ export class HistoryLedger {
   readonly #config: Config;
   /** Known size of the history. Records from before a restart are counted once the pruner has scanned them. */
   #bytes = 0;
-  #coveredFrom: Millis = 0;
-  #coveredRow: Millis | undefined;
+  /** By the composed name of each bucket. */
+  readonly #coveredFrom: Map<string, Millis>;
+  #isRowDue = true;
   /** Wall clock minus event time. */
   #wallOffset: Millis = 0;
   #incarnation = 1;
 
   constructor(config: Config) {
     this.#config = config;
+    this.#coveredFrom = new Map(Object.keys(config.history).map((bucket) => [composed(bucket), 0]));
   }
 
   get memory(): unknown {
-    return { bytes: this.#bytes, coveredFrom: this.#coveredFrom, row: this.#coveredRow };
+    return { bytes: this.#bytes, coveredFrom: this.#coveredFrom, isRowDue: this.#isRowDue };
   }
 
   /** Whether any bucket keeps history. */
   get isOn(): boolean {
-    return Object.keys(this.#config.history).length > 0;
+    return this.#coveredFrom.size > 0;
   }
 
   get bytes(): number {
@@ -68,9 +67,13 @@ export class HistoryLedger {
     this.#bytes = bytes;
   }
 
-  /** The time from which this node's history has no gaps. MAX_SAFE_INTEGER if no bucket keeps history. */
-  get coveredFrom(): Millis {
-    return this.isOn ? this.#coveredFrom : Number.MAX_SAFE_INTEGER;
+  /**
+   * The time from which the history of the keys with this prefix has no gaps. MAX_SAFE_INTEGER if their bucket keeps
+   * none. The empty prefix stands for all buckets that keep one.
+   */
+  coveredFrom(prefix = ""): Millis {
+    if (prefix === "" && this.isOn) return Math.max(...this.#coveredFrom.values());
+    return this.#coveredFrom.get(composed(bucketOf(prefix as Key))) ?? Number.MAX_SAFE_INTEGER;
   }
 
   /** Wall-clock time, extrapolated from its value at node startup so that it never jumps. */
@@ -87,11 +90,22 @@ export class HistoryLedger {
   start(now: Millis, wall: Millis, incarnation: number, newborn: boolean, row: StoredRecord | undefined): void {
     this.#wallOffset = wall - now;
     this.#incarnation = incarnation;
-    const left = row?.set.siblings[0];
-    // Coverage is unbroken if the immediately preceding run wrote this row and kept history for the same buckets.
-    const unbroken = left?.operation === this.#policy && left.dots[0]?.counter === incarnation - 1;
-    this.#coveredFrom = newborn ? 0 : unbroken ? left.at : this.wall(now);
-    this.#coveredRow = undefined;
+    // A run in between has kept no history.
+    const last = row !== undefined && runOf(row) === incarnation - 1 ? this.#coverageIn(row) : [];
+    for (const name of this.#coveredFrom.keys()) {
+      const from = last.find(({ bucket }) => composed(bucket) === name)?.from;
+      this.#coveredFrom.set(name, newborn ? 0 : (from ?? this.wall(now)));
+    }
+    this.#isRowDue = true;
+  }
+
+  /** A row that does not name its buckets counts only if it was written for the same ones. */
+  #coverageIn(row: StoredRecord): readonly { readonly bucket: string; readonly from: Millis }[] {
+    const [names, left] = [Object.keys(this.#config.history), row.set.siblings[0]];
+    return (
+      bucketsIn(row) ??
+      (left?.operation === hashOfNames(names) ? names.map((bucket) => ({ bucket, from: left.at })) : [])
+    );
   }
 
   /**
@@ -109,7 +123,7 @@ export class HistoryLedger {
     if (madeAt(before) >= until) return NO_PAST;
     const bytes = bytesOf(key, before);
     if (until < this.wall(now) - keepMs || this.#bytes + bytes > this.#config.historyBytesMax) {
-      this.missing(until);
+      this.missing(until, key);
       return { writes: this.rowIfDue(), until };
     }
     this.#bytes += bytes;
@@ -117,19 +131,23 @@ export class HistoryLedger {
     return { writes: [{ store: "history", address, record: { set: before, minted: undefined } }], until };
   }
 
-  /** Records a gap: a record that was current until `until` is missing from the history. */
-  missing(until: Millis): void {
-    this.#coveredFrom = Math.max(this.#coveredFrom, until);
+  /** Records a gap: a record that was current until `until` is missing. Without a key, it may be of any bucket. */
+  missing(until: Millis, key?: Key): void {
+    for (const bucket of key === undefined ? this.#coveredFrom.keys() : [composed(bucketOf(key))]) {
+      if (until <= (this.#coveredFrom.get(bucket) ?? Infinity)) continue;
+      this.#coveredFrom.set(bucket, until);
+      this.#isRowDue = true;
+    }
   }
 
   /** Returns a write of the coverage row if the stored row is out of date. */
   rowIfDue(): Write[] {
-    if (!this.isOn || this.#coveredRow === this.#coveredFrom) return [];
-    this.#coveredRow = this.#coveredFrom;
-    const dot = { actor: NOBODY, counter: this.#incarnation };
-    const sibling = { dots: [dot], operation: this.#policy, at: this.#coveredFrom, value: null, checksum: 0 };
-    const record: StoredRecord = { set: { clock: [dot], siblings: [sibling] }, minted: undefined };
-    return [{ store: "history", address: COVERED_ADDRESS, record }];
+    if (!this.#isRowDue || !this.isOn) return [];
+    this.#isRowDue = false;
+    const buckets = Object.entries(this.#config.history).map(([bucket, { keepMs }]) => {
+      return { bucket, keepMs, from: this.#coveredFrom.get(composed(bucket))! };
+    });
+    return [{ store: "history", address: COVERED_ADDRESS, record: coverageRow(this.#incarnation, buckets) }];
   }
 
   /** Handles a failed write that may have included the coverage row and a record that was current until `until`. */
@@ -140,13 +158,7 @@ export class HistoryLedger {
 
   /** Marks the coverage row for rewriting, because it may not have reached the disk. */
   rowFailed(): void {
-    this.#coveredRow = undefined;
-  }
-
-  /** A hash of the set of buckets that keep history. If it changes between runs, the history may have gaps. */
-  get #policy(): OperationId {
-    const buckets = Object.keys(this.#config.history).flatMap(spellingsOf).sort();
-    return toHex(md5Of(utf8Encode(JSON.stringify(buckets)))) as OperationId;
+    this.#isRowDue = true;
   }
 }
 

@@ -117,7 +117,7 @@ test("expired records are removed, others are kept, and a corrupt record counts 
           else if (ago < KEEP_MS - 35_000) expect(fixture.disk.has(address)).toBe(true);
         }
         const gone = added.filter(({ damaged, ago }) => damaged || ago > KEEP_MS).map(({ ago }) => WALL - ago);
-        expect(fixture.ledger.coveredFrom).toBeGreaterThanOrEqual(Math.max(0, ...gone));
+        expect(fixture.ledger.coveredFrom()).toBeGreaterThanOrEqual(Math.max(0, ...gone));
       },
     ),
     { numRuns: 30 },

@@ -128,7 +128,7 @@ export class HistoryPruner implements DiskOwner {
       const keepMs = this.#ledger.keepMs(key) ?? 0;
       const bytes = record === "damaged" ? 0 : bytesOf(key, record.set);
       if (record === "damaged" || until < now - keepMs || until <= this.#horizon) {
-        this.#ledger.missing(until);
+        this.#ledger.missing(until, key);
         this.#ledger.bytes = Math.max(0, this.#ledger.bytes - bytes);
         removals.push({ store: "history", address, record: null });
         continue;

@@ -50,7 +50,7 @@ beforeEach(() => {
     isLight: () => false,
     reply: (to: NodeId, page: ArchivePage, epoch: Epoch) => given.push({ to, page, epoch }),
   };
-  source = new PartitionReadServer(env, { coveredFrom: 77 }, actions);
+  source = new PartitionReadServer(env, { coveredFrom: () => 77 }, actions);
 });
 
 function ask(what: Partial<ArchiveRequest> = {}, from = OTHER): void {

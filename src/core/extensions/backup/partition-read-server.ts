@@ -27,7 +27,7 @@ import type { ArchivePage, ArchiveRequest, ArchiveStore } from "../../dynamo/pro
 import { type Environment, scan } from "../../dynamo/protocol/environment.ts";
 import { PROTOCOL_VERSION } from "../../dynamo/protocol/protocol-versions.ts";
 import { fitted } from "../../dynamo/replica/oversized.ts";
-import { type HistoryLedger, keepMsOf } from "../../dynamo/replica/history-ledger.ts";
+import type { HistoryLedger } from "../../dynamo/replica/history-ledger.ts";
 
 const PAGES_MAX = 64;
 const RECORDS_PER_PAGE_MAX = 256;
@@ -137,9 +137,8 @@ export class PartitionReadServer implements DiskOwner {
     const sameRing = ring === undefined || digest === asked.ring || asked.partition >= ring.view.claims.length;
     const counted = sameRing ? [] : ring.preferenceList(asked.partition).counted;
     // The requester may not know which buckets keep history, and would take a lack of history for a lack of values.
-    const isKept = asked.prefix === "" || keepMsOf(this.#env.config, asked.prefix as Key) !== undefined;
-    const history = isKept ? this.#history : undefined;
-    const coveredFrom = asked.store === "history" ? (history?.coveredFrom ?? Number.MAX_SAFE_INTEGER) : 0;
+    const covered = this.#history?.coveredFrom(asked.prefix) ?? Number.MAX_SAFE_INTEGER;
+    const coveredFrom = asked.store === "history" ? covered : 0;
     const { request } = asked;
     const page = { kind: "archive-page", request, ring: digest, ...found, counted, coveredFrom } as const;
     // A chunk of an archive holds no more than a message, so this node's own export is limited too.

@@ -1,11 +1,13 @@
 /** Point-in-time reads from the history of several replicas, against a model that remembers every state. */
 
+import { createHash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { positionOf } from "../../dynamo/ring/address.ts";
 import { defaultConfig } from "../../dynamo/protocol/config.ts";
 import { type DvvSet, EMPTY, equal, sync, update } from "../../dynamo/replica/dvvset.ts";
 import { HistoryLedger } from "../../dynamo/replica/history-ledger.ts";
+import type { StoredRecord } from "../../dynamo/protocol/effect.ts";
 import type { Actor, Key, Millis, OperationId } from "../../dynamo/protocol/identifiers.ts";
 import { stateAt } from "./point-in-time.ts";
 
@@ -109,8 +111,8 @@ test("records that cannot be kept count as missing, and other buckets keep none"
     set = next;
     return writes.filter((write) => write.store === "history" && write.address.length > 1).length;
   };
-  expect([past(2), past(3, "books/1" as Key), ledger.coveredFrom]).toEqual([1, 0, 0]);
-  expect([past(4), ledger.coveredFrom]).toEqual([0, 4]);
+  expect([past(2), past(3, "books/1" as Key), ledger.coveredFrom()]).toEqual([1, 0, 0]);
+  expect([past(4), ledger.coveredFrom()]).toEqual([0, 4]);
 });
 
 test("a restart detects whether history may be missing", () => {
@@ -122,11 +124,36 @@ test("a restart detects whether history may be missing", () => {
     const left = write !== undefined && "record" in write ? (write.record ?? undefined) : undefined;
     const ledger = new HistoryLedger(buckets);
     ledger.start(0, 9_000, 5, false, row ? left : undefined);
-    return ledger.coveredFrom;
+    return ledger.coveredFrom();
   };
   expect(begun(4)).toBe(700);
-  // History may have gaps if a run in between kept none, if the set of buckets changed, or if the row is missing.
+  // History may have gaps if a run in between kept none, if a bucket is new, or if the row is missing.
   expect(begun(3)).toBe(9_000);
   expect(begun(4, true, { ...config, history: { carts: { keepMs: 1 }, books: { keepMs: 1 } } as never })).toBe(9_000);
   expect(begun(4, false)).toBe(9_000);
+});
+
+test("a gap in one bucket, a new bucket and an ended one leave the other buckets' coverage as it is", () => {
+  const ledgerOf = (...names: string[]) =>
+    new HistoryLedger({ ...config, history: Object.fromEntries(names.map((name) => [name, { keepMs: HOUR_MS }])) });
+  const [earlier, later] = [ledgerOf("carts", "books", "notes"), ledgerOf("carts", "books", "films")];
+  earlier.start(0, 1_000, 1, true, undefined);
+  earlier.missing(700, "books/1" as Key);
+  const [write] = earlier.rowIfDue();
+  later.start(0, 9_000, 2, false, (write as { record: StoredRecord }).record);
+  later.missing(8_000, "notes/1" as Key);
+  const covered = ["carts/", "books/", "films/", "notes/"].map((prefix) => later.coveredFrom(prefix));
+  expect(covered).toEqual([0, 700, 9_000, Number.MAX_SAFE_INTEGER]);
+});
+
+test("a coverage row without the names of its buckets counts only for the same buckets", () => {
+  const dot = { actor: "0".repeat(48) as Actor, counter: 1 };
+  const coveredWith = (names: string) => {
+    const operation = createHash("md5").update(names).digest("hex") as OperationId;
+    const set = { clock: [dot], siblings: [{ dots: [dot], operation, at: 700, value: null, checksum: 0 }] };
+    const ledger = new HistoryLedger(config);
+    ledger.start(0, 9_000, 2, false, { set, minted: undefined });
+    return ledger.coveredFrom("carts/");
+  };
+  expect([coveredWith('["carts"]'), coveredWith('["books"]')]).toEqual([700, 9_000]);
 });

@@ -1,0 +1,47 @@
+/**
+ * The row that says which buckets keep history on this node, and from when each has no gaps. It has the form of a
+ * record with one version, whose dot counts the run that wrote it.
+ *
+ * In a row of release 0.6.0 or earlier, that version has no value. Its time applies to all buckets, and its operation id
+ * is a hash of their names. Both are still written, with the latest time of any bucket, so that a rollback is safe.
+ */
+
+import { toHex, utf8Decode, utf8Encode } from "../../../base/bytes.ts";
+import { crc32 } from "../../../base/crc32.ts";
+import { md5Of } from "../../../base/md5.ts";
+import { spellingsOf } from "../../../base/spellings.ts";
+import type { StoredRecord } from "../protocol/effect.ts";
+import type { Actor, Millis, OperationId } from "../protocol/identifiers.ts";
+
+/** Sorts before every address, because addresses begin with eight digits. */
+export const COVERED_ADDRESS = "0";
+const NOBODY = "0".repeat(48) as Actor;
+
+export interface BucketCoverage {
+  readonly bucket: string;
+  readonly keepMs: Millis;
+  readonly from: Millis;
+}
+
+export function coverageRow(incarnation: number, buckets: readonly BucketCoverage[]): StoredRecord {
+  const dot = { actor: NOBODY, counter: incarnation };
+  // JSON has no Infinity.
+  const value = utf8Encode(JSON.stringify(buckets.map((each) => ({ ...each, keepMs: String(each.keepMs) }))));
+  const operation = hashOfNames(buckets.map(({ bucket }) => bucket));
+  const at = Math.max(0, ...buckets.map(({ from }) => from));
+  const sibling = { dots: [dot], operation, at, value, checksum: crc32(value) };
+  return { set: { clock: [dot], siblings: [sibling] }, minted: undefined };
+}
+
+/** Undefined for a row that does not name its buckets. */
+export function bucketsIn(row: StoredRecord): BucketCoverage[] | undefined {
+  const value = row.set.siblings[0]?.value;
+  if (!value) return undefined;
+  const buckets = JSON.parse(utf8Decode(value)!) as (Omit<BucketCoverage, "keepMs"> & { keepMs: string })[];
+  return buckets.map((each) => ({ ...each, keepMs: Number(each.keepMs) }));
+}
+
+export const runOf = (row: StoredRecord): number | undefined => row.set.clock[0]?.counter;
+
+export const hashOfNames = (buckets: readonly string[]): OperationId =>
+  toHex(md5Of(utf8Encode(JSON.stringify(buckets.flatMap(spellingsOf).sort())))) as OperationId;
