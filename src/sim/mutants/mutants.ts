@@ -1881,7 +1881,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "An incomplete point-in-time read claims to be complete.",
       bug: "History is dropped early without recording the gap.",
       caughtBy: ["look-back"],
-      find: "        this.#ledger.missing(until);\n",
+      find: "        this.#ledger.missing(until, key);\n",
     },
   },
   "core/extensions/backup/point-in-time.ts": {
