@@ -5,6 +5,7 @@ import { world } from "../support/server-world.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { project } from "../../src/server/testing/vite-project.ts";
 import type { TabringServer } from "../../src/server/store-server.ts";
+import { decodeRecord, encodeRecord } from "../../src/host/wire/record.ts";
 import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 
 const DAY = { keepMs: 86_400_000 };
@@ -83,7 +84,17 @@ test.each([
 test("a folder that does not record its `history` option, as in 0.6.0, keeps its history without it", async () => {
   const { at, start, moment, notices } = await withHistory();
   const { storage } = await openDataFolder({ dataFolder: at("data") });
-  await storage.commit([{ store: "meta", key: "server-options", value: null }], "strict");
+  const coverage = { store: "history", key: "0" } as const;
+  const { set } = decodeRecord((await storage.read([coverage]))[0]!);
+  const siblings = set.siblings.map((sibling) => ({ ...sibling, value: null, checksum: 0 }));
+  const unnamed = encodeRecord({ set: { ...set, siblings }, minted: undefined });
+  await storage.commit(
+    [
+      { store: "meta", key: "server-options", value: null },
+      { ...coverage, value: unnamed },
+    ],
+    "strict",
+  );
   await storage.close();
   const { store } = await start("data");
   await store.rewind("prices", moment);
@@ -99,4 +110,13 @@ test("a `keepMs` of 0 deletes a bucket's history for good", async () => {
   await storage.close();
   expect(entries.map(([address]) => /notes|prices/.exec(address)?.[0])).toEqual(["notes"]);
   await expect((await start("data")).store.rewind("prices", moment)).rejects.toThrow(/history/);
+});
+
+test("adding a bucket to `history`, or ending one, leaves the other buckets' coverage as it is", async () => {
+  const { start, moment } = await withHistory();
+  await (await start("data", { history: { notes: { keepMs: 0 } } })).close();
+  const { store } = await start("data", { history: { carts: { keepMs: 3_600_000 } } });
+  await store.rewind("prices", moment);
+  expect((await store.bucket("prices").get("a")).value).toBe(1);
+  await expect(store.rewind("carts", moment)).rejects.toThrow("the earliest moment");
 });
