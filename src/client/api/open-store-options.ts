@@ -207,7 +207,8 @@ export interface OpenStoreOptions {
   readonly removeAfterMs?: number;
   /**
    * The buckets whose overwritten versions are retained for `rewind`, and for how many milliseconds. All nodes of a
-   * cluster must use the same setting. By default no history is kept.
+   * cluster must use the same setting. By default no history is kept. A member remembers each bucket's `keepMs`, and
+   * only a `keepMs` of 0 deletes a bucket's history.
    */
   readonly history?: Readonly<Record<string, { readonly keepMs: number }>>;
   /**

@@ -19,6 +19,7 @@ import { cutKeeperOf } from "../../host/driver/cut-keeper.ts";
 import { ABSENCE_MS_MAX, GuardedClock } from "../../host/driver/guarded-clock.ts";
 import { Journal } from "../../host/driver/journal.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
+import { storedHistory } from "../../host/driver/stored-history.ts";
 import type { StoreParts } from "../store/parts.ts";
 import { inviteOf, transportOf } from "./page-parts.ts";
 import { persistence } from "./persistence.ts";
@@ -63,6 +64,7 @@ export async function memberOpening(
     );
   if (spare === undefined)
     reopeners.set(namespace, () => claimSlotOf(namespace, "any").then((slot) => slot && openSpare(slot)));
+  let storage: Journal | undefined;
   try {
     // The frozen tab that ran this node also has its place in the browser's room.
     if (identity.hasFormerHolder)
@@ -78,12 +80,18 @@ export async function memberOpening(
       onWiped: () =>
         closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
     });
+    storage = new Journal(database, pageClock);
+    await storage.open();
+    const { history, deleteEnded } = await storedHistory(storage, options.history, Date.now());
+    // A tab must also open on a full disk. The next start with this option tries again.
+    await deleteEnded().catch(() => undefined);
     const parts: StoreParts = {
       ...options,
       node: identity.node,
       invite: inviteOf(options),
       ...cacheLimits(),
-      storage: new Journal(database, pageClock),
+      history,
+      storage,
       persistent: persistence(options.persist !== false),
       device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
       transport: transportOf(identity.node, options, secret, identity.nodeKey),
@@ -102,12 +110,17 @@ export async function memberOpening(
         database.abandon();
         void identity.release();
       },
-      onClosed: () => identity.release(),
+      onClosed: () => {
+        // A store that could not be created has not closed the storage.
+        void storage?.close();
+        return identity.release();
+      },
     };
     // If another tab took this page's node while the page was away, the new node joins the existing cluster.
     const mayCreate = options.found === true && (before === undefined || before === identity.node);
     return { parts, found: mayCreate ? parameters : undefined, displaced: spare ? undefined : identity.stolen };
   } catch (error) {
+    await storage?.close();
     await identity.release();
     throw error;
   }

@@ -349,6 +349,7 @@ export class IndexedDbStorage implements RowStorage {
   hasRows = false;
   readonly #options: IndexedDbStorageOptions;
   #storeId: string | undefined;
+  #slicesPerSecond = (): number => Infinity;
   #state: "new" | "open" | "refusing" | "closed" = "new";
   /** The error that calls are rejected with while the storage is not open. */
   #refusal: StorageError = new StorageError("The storage is not open yet. Nothing was written. Wait for open().");
@@ -382,6 +383,8 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   async open(slicesPerSecond = (): number => Infinity): Promise<void> {
+    // A tab reads from its storage before it has a node, which then opens the storage again.
+    this.#slicesPerSecond = slicesPerSecond;
     if (this.#state === "open") return;
     if (this.#state === "new") await retried(() => this.#connect());
     // The storage may have been closed while it opened.
@@ -391,7 +394,7 @@ export class IndexedDbStorage implements RowStorage {
     if (!this.hasRows) return;
     this.#index = this.#keyIndex();
     try {
-      await this.#index.open(slicesPerSecond);
+      await this.#index.open(() => this.#slicesPerSecond());
     } catch (error) {
       await this.close();
       throw error;
