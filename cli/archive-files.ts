@@ -4,12 +4,13 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, mkdtemp, open, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import type { ArchiveManifestInfo } from "../src/api.ts";
 import { NotAnArchiveError } from "../src/base/errors.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";
 import { PRIVATE_MODE, causeOf, hasCode, syncFolder, unlessMissing } from "../src/server/storage/private-files.ts";
+import { assertArchiveNotServed } from "../src/server/storage/vite-projects.ts";
 import { usageFailure } from "./arguments.ts";
 import type { Call } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
@@ -39,6 +40,7 @@ export class ArchiveDraft {
         throw usageFailure(`${name} exists and is not an archive`, "Choose another name, or remove the file");
       // A symbolic link keeps pointing to the archive.
       const target = found === undefined ? name : await realpath(name);
+      assertArchiveNotServed(join(await realpath(dirname(target)), basename(target)));
       const path = `${target}.${randomBytes(4).toString("hex")}.partial`;
       return new ArchiveDraft(target, path, await open(path, "wx", PRIVATE_MODE));
     } catch (error) {

@@ -24,8 +24,8 @@ export const exportArchive: Command = {
 earlier archive, only when it is complete and verified. It is not encrypted, and only its owner can read it.
 All tables are from one moment. ${NOT_ARCHIVED}
 
-  tabring export backup.tabring
-  tabring export - | gzip > backup.tabring.gz`,
+  tabring export ~/backup.tabring
+  tabring export - | gzip > ~/backup.tabring.gz`,
   flags: {
     bucket: ["NAME", "export only this bucket, and no tables or roles"],
     "no-tables": ["", "export only the buckets"],

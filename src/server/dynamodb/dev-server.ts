@@ -13,6 +13,7 @@ import { DEFAULT_HOST, listen } from "../http/listening.ts";
 import { NAME, NOTHING_STARTED, upTo } from "../option-kinds.ts";
 import { DEV_KEY, DevDatabases } from "./dev-databases.ts";
 import { placeDataFolder } from "../storage/default-folder.ts";
+import { assertNotServed } from "../storage/vite-projects.ts";
 import { Endpoint, REGION } from "./endpoint.ts";
 import { isHostName, refusingPages } from "./web-pages.ts";
 
@@ -114,6 +115,7 @@ export async function startDynamoDbDev(options?: DynamoDbDevOptions): Promise<Dy
   const own = parseOptions<DynamoDbDevOptions>("startDynamoDbDev", options, OPTIONS, NOTHING_STARTED, "refused");
   const { port = PORT, host = DEFAULT_HOST, allowedHosts = [], onNotice = console.warn } = own;
   const dataFolder = own.dataFolder && (await placeDataFolder(own.dataFolder, onNotice));
+  if (dataFolder) assertNotServed(dataFolder, NOTHING_STARTED);
   const endpoint = new Endpoint(undefined, own.enforceCapacity);
   const http = createServer({ keepAliveTimeout: IDLE_MS }, endpoint.serve);
   await listen(http, port, host);

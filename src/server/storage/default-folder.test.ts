@@ -1,11 +1,12 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, promises } from "node:fs";
+import fs, { existsSync, promises } from "node:fs";
 import { cp, mkdir, readFile, readdir, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { dirname } from "node:path";
 import { createServer } from "vite";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CommandRun } from "../../../cli/testing/command-run.ts";
+import { startDynamoDbDev } from "../dynamodb/dev-server.ts";
 import { type ServerOptions, startServer } from "../store-server.ts";
 import { project } from "../testing/vite-project.ts";
 
@@ -224,4 +225,44 @@ test("a named folder or a snapshot that Vite would serve is refused, unless the 
   await writeFile(at("app/vite.config.js"), 'import tabring from "tabring/vite";');
   expect(await visit("app", { dataFolder: "kept" })).toBe(NOTE);
   expect(await readFile(at("app/kept/.gitignore"), "utf8")).toContain("tabring.*");
+});
+
+test("an archive or a DynamoDB folder that Vite would serve is refused, and one elsewhere is not", async () => {
+  const { at, startIn } = await computer();
+  await mkdir(at("app/node_modules/vite"), { recursive: true });
+  await writeFile(at("app/index.html"), "");
+  await symlink(at("app"), at("link"));
+  await startIn();
+  for (const file of ["all.tabring", "../link/all.tabring"])
+    expect((await new CommandRun(["export", file]).ended).errors).toMatch(/would serve.*No archive was saved/);
+  await expect(startDynamoDbDev({ port: 0, dataFolder: "tables" })).rejects.toThrow("would serve");
+  expect((await readdir(at("app"))).sort()).toEqual([".tabring", "index.html", "node_modules"]);
+  await (await startDynamoDbDev({ port: 0, dataFolder: ".tabring/tables" })).close();
+  // The plugin protects data folders, but not archives.
+  await writeFile(at("app/vite.config.js"), 'import tabring from "tabring/vite";');
+  expect((await new CommandRun(["export", "all.tabring"]).ended).errors).toContain("would serve");
+  expect((await new CommandRun(["export", "../all.tabring"]).ended).output).toContain("Exported");
+});
+
+test("if the home folder is only in memory and the project is not, the data stays in the project", async () => {
+  const { at, visit, notices } = await computer();
+  const { statSync, statfsSync } = fs;
+  const use = (replacements: object) => (Object.assign(fs, replacements), syncBuiltinESMExports());
+  const inHome = (path: string, fields: object) => (String(path).startsWith(at("home")) ? fields : {});
+  onTestFinished(() => use({ statSync, statfsSync }));
+  use({
+    statSync: (path: string, options?: fs.StatSyncOptions) => {
+      const status = statSync(path, options);
+      return status && Object.assign(status, inHome(path, { dev: -1 }));
+    },
+    statfsSync: (path: string) => Object.assign(statfsSync(path), inHome(path, { type: 0x01021994 })),
+  });
+  await visit();
+  expect(notices).toEqual([expect.stringContaining("because the home folder would not outlast this container")]);
+  expect(await readdir(at("home"))).toEqual([]);
+  expect(await readdir(at("app/.tabring"))).toContain("tabring.db");
+  expect(await visit()).toBe(NOTE);
+  await mkdir(at("app/node_modules/vite"), { recursive: true });
+  await writeFile(at("app/index.html"), "");
+  await expect(visit()).rejects.toThrow("would serve");
 });

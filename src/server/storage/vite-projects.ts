@@ -1,4 +1,4 @@
-/** Refuses a folder that the operator has named, if Vite's development server would serve it. */
+/** Refuses a folder or an archive that the operator has named, if Vite's development server would serve it. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -29,15 +29,32 @@ const isServed = (project: string): boolean =>
   [...CONFIGURATIONS, "index.html", "pnpm-workspace.yaml"].some((name) => existsSync(join(project, name))) ||
   mentions(join(project, "package.json"), '"workspaces"');
 
+/** The project whose development server would serve this absolute path, unless a plugin prevents it. */
+function servingProject(path: string): string | undefined {
+  const folders = around(path);
+  const project = folders.includes(dataHome() ?? "") ? undefined : folders.find(isServed);
+  return project && around(project).some((each) => existsSync(join(each, "node_modules/vite"))) ? project : undefined;
+}
+
 /** `nothing` is the error's sentence about what was not done. @throws InvalidArgumentError */
 export function assertNotServed(folder: string, nothing: string): void {
-  const folders = around(resolve(folder));
-  if (folders.some((each) => guardedFolders.has(each) || each === dataHome() || hasPlugin(each))) return;
-  const project = folders.find(isServed);
-  if (project === undefined || !around(project).some((each) => existsSync(join(each, "node_modules/vite")))) return;
+  const path = resolve(folder);
+  if (around(path).some((each) => guardedFolders.has(each) || hasPlugin(each))) return;
+  const project = servingProject(path);
+  if (project === undefined) return;
   throw new InvalidArgumentError(
-    `${folders[0]} is inside ${project}, so Vite's development server would serve the data and the cluster's secret. ` +
+    `${path} is inside ${project}, so Vite's development server would serve the data and the cluster's secret. ` +
       `${nothing} Choose a folder outside the project, and move any existing data there. Or add the plugin from ` +
       "tabring/vite to Vite's configuration.",
+  );
+}
+
+/** The plugin is no excuse, because an archive can have any name. @throws InvalidArgumentError */
+export function assertArchiveNotServed(realPath: string): void {
+  const project = servingProject(realPath);
+  if (project === undefined) return;
+  throw new InvalidArgumentError(
+    `${realPath} is inside ${project}, so Vite's development server would serve the data. No archive was saved. ` +
+      "Name a file outside the project.",
   );
 }
