@@ -113,6 +113,19 @@ test("a purged delete reaches its reaction after restarts, and its key is not re
   expect(mailServer.got).toEqual([`${KEY}: tea`, `${KEY}: deleted`]);
 });
 
+test("a server leaves only when its reaction has handled a purged delete that its successor never saw", async () => {
+  const { servers, start, mailServer, notices } = await erasedDuringOutage(1);
+  await servers[0]!.store.purge();
+  await servers[0]!.close();
+  const old = await start("a", {}, { leave: true });
+  await start("b", {}, { invite: old.invite });
+  await until(() => notices.some((text) => /purged deletes|handing over/.test(text)));
+  expect(notices.join()).toContain('waits for the reaction "mail" to handle purged deletes');
+  mailServer.isDown = false;
+  await until(() => old.store.status.state === "closed");
+  expect(mailServer.got).toEqual([`${KEY}: tea`, `${KEY}: deleted`]);
+});
+
 /** The reaction has handled the key, which is then deleted and purged in a run with these reactions. */
 async function purgedWith(reactions: ServerOptions["reactions"]) {
   const world = await shop();

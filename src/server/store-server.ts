@@ -363,7 +363,7 @@ async function start(
     const credentials = credentialsOf(cluster, secretBytes);
     endpoint?.open(new Gateway(store, savedWrites), requiringSignature(credentials, own.address));
     if (own.leave === true) {
-      const retired = retire(store, notice);
+      const retired = retire(store, reactions.owed, notice);
       const closeStore = closeNode;
       // The command exits as soon as the server has closed, so the outcome must have been reported by then.
       closeNode = () => closeStore().finally(() => retired);

@@ -1,8 +1,8 @@
 /**
  * Takes a server out of its cluster permanently (`--leave`). The node's own departure
  * (`core/dynamo/membership/departure.ts`) loses nothing, but would hand the data to whichever tabs are open. So it
- * starts only once another server keeps all data, or its share of it. Until then this server works as usual, and
- * neither wait has a time limit.
+ * starts only once another server keeps all data, or its share of it, and the reactions have handled the deletes
+ * that have left no tombstone to hand over. Until then this server works as usual, and no wait has a time limit.
  */
 
 import type { Store } from "../../api.ts";
@@ -15,9 +15,12 @@ import { isSharded } from "./keeping-notices.ts";
 const CHECK_MS = 100;
 const PROGRESS_MS = 10_000;
 
+/** Names what only this server can still do, if there is anything. */
+type Owed = () => Promise<string | undefined>;
+
 /** Resolves when the node has left, or when the server was stopped before that. Never rejects. */
-export function retire(store: Store, notice: (text: string) => void): Promise<void> {
-  return leaveToSuccessor(store, notice).catch((error: unknown) => {
+export function retire(store: Store, owed: Owed, notice: (text: string) => void): Promise<void> {
+  return leaveToSuccessor(store, owed, notice).catch((error: unknown) => {
     // Another member has removed this server in the meantime.
     if (error instanceof TabringError && error.code === "departed") return;
     const why = store.status.state === "closed" ? "it was stopped" : String(error);
@@ -25,9 +28,9 @@ export function retire(store: Store, notice: (text: string) => void): Promise<vo
   });
 }
 
-async function leaveToSuccessor(store: Store, notice: (text: string) => void): Promise<void> {
-  const until = async (isOver: () => boolean, progress: () => string): Promise<void> => {
-    for (let dueAt = 0; !isOver() && store.status.state !== "closed";) {
+async function leaveToSuccessor(store: Store, owed: Owed, notice: (text: string) => void): Promise<void> {
+  const until = async (isOver: () => boolean | Promise<boolean>, progress: () => string): Promise<void> => {
+    for (let dueAt = 0; store.status.state !== "closed" && !(await isOver());) {
       if (performance.now() >= dueAt) {
         notice(progress());
         dueAt = performance.now() + PROGRESS_MS;
@@ -35,10 +38,19 @@ async function leaveToSuccessor(store: Store, notice: (text: string) => void): P
       await new Promise((resolve) => setTimeout(resolve, CHECK_MS));
     }
   };
-  await until(
-    () => store.status.state === "leaving" || hasSuccessor(store),
-    () => "Before it leaves, this server waits for a link to another server that has --keep and all data.",
-  );
+  const hasBegun = () => store.status.state === "leaving";
+  // The successor may go away while this server waits for a reaction.
+  do {
+    await until(
+      () => hasBegun() || hasSuccessor(store),
+      () => "Before it leaves, this server waits for a link to another server that has --keep and all data.",
+    );
+    let awaited: string | undefined;
+    await until(
+      async () => hasBegun() || (awaited = await owed()) === undefined,
+      () => `Before it leaves, this server waits for ${awaited}.`,
+    );
+  } while (store.status.state !== "closed" && !hasBegun() && !hasSuccessor(store));
   let isOver = false;
   const leaving = store.leave().finally(() => (isOver = true));
   await Promise.all([

@@ -67,6 +67,8 @@ interface Running {
 export interface ConsumerParts {
   readonly store: TabringStore;
   readonly pending: PendingKeys;
+  /** Whether this server waits to leave its cluster. */
+  readonly isLeaving: boolean;
   holdersOf(key: Key): readonly NodeId[];
   /** Whether another server is linked and healthy, and has this reaction. */
   runs(node: NodeId, name: string): boolean;
@@ -243,7 +245,9 @@ export class Consumer {
       if (!isSkipped && state.receipt !== "restored" && attempts.handled?.id !== state.id) {
         const responsible = holders.find((node) => node === self || parts.runs(node, name)) ?? self;
         const idleMs = performance.now() - Math.max(attempts.firstAt, this.#otherWorkedAt);
-        if (responsible !== self && idleMs < TAKE_OVER_MS) return "waiting";
+        // A successor has no mark for a key that was forgotten before it joined.
+        const isUrgent = parts.isLeaving && state.versions.length === 0;
+        if (responsible !== self && idleMs < TAKE_OVER_MS && !isUrgent) return "waiting";
         attempts.handled = this.#isClosed ? undefined : await this.#run(key, state, abort);
         if (attempts.handled === undefined) return "failed";
       }

@@ -159,6 +159,16 @@ export class PendingKeys {
         for (const [, sealed] of page) yield this.#sealer.open(sealed)!;
   }
 
+  /** A reaction, running or not, with a mark for a key that this disk has forgotten. No handover carries such a key. */
+  async withForgotten(): Promise<string | undefined> {
+    for (const name of this.#buckets.keys())
+      for await (const key of this.keysOf(name)) {
+        const [record] = await this.#disk.read([{ store: "records", key: recordAddress(key, positionOf(key)) }]);
+        if (record === undefined) return name;
+      }
+    return undefined;
+  }
+
   /** Whether the key has not been written since the reaction was added. */
   async isOld(name: string, key: Key): Promise<boolean> {
     const [mark] = await this.#disk.read([{ store: "meta", key: marksOf(name) + key }]);

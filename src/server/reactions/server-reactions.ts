@@ -25,6 +25,8 @@ interface ServerReactions {
   report(): Pick<PeerReport, "reactions" | "calls">;
   /** The names of the reactions that are stuck. */
   readonly stuck: () => string[];
+  /** What this server must wait for before it leaves, because no other server may know of it. */
+  readonly owed: () => Promise<string | undefined>;
   metrics(): Metric[];
   close(): Promise<unknown>;
 }
@@ -32,7 +34,7 @@ interface ServerReactions {
 export async function openReactions(
   disk: FileStorage,
   privateKey: string,
-  { reactions: given = {}, salvage = false }: Pick<ServerOptions, "reactions" | "salvage">,
+  { reactions: given = {}, salvage = false, leave = false }: Pick<ServerOptions, "reactions" | "salvage" | "leave">,
   notice: (text: string) => void,
 ): Promise<ServerReactions> {
   const reactions = new Map<string, Definition>();
@@ -65,7 +67,10 @@ export async function openReactions(
         return report?.reactions?.includes(name) === true && report.fault === undefined;
       };
       for (const [name, reaction] of reactions)
-        consumers.set(name, new Consumer(name, reaction, { store, pending, holdersOf, runs, notice }));
+        consumers.set(
+          name,
+          new Consumer(name, reaction, { store, pending, isLeaving: leave, holdersOf, runs, notice }),
+        );
       const reports = () =>
         new Map(
           [...transport.serverNews].flatMap(([node, news]) => {
@@ -78,6 +83,14 @@ export async function openReactions(
     },
     report: () => (reactions.size === 0 ? {} : { reactions: [...reactions.keys()], calls: calls?.report ?? {} }),
     stuck: () => [...consumers.values()].flatMap(({ name, isStuck }) => (isStuck ? name : [])),
+    async owed() {
+      const name = await pending.withForgotten();
+      if (name === undefined) return undefined;
+      const advice = reactions.has(name)
+        ? ""
+        : `. Start it with that reaction, or give them up with \`reactions: { "${name}": "removed" }\``;
+      return `the reaction "${name}" to handle purged deletes${advice}`;
+    },
     metrics: () =>
       reactions.size === 0
         ? []
