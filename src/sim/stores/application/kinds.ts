@@ -220,7 +220,7 @@ export function blobOf(bytes: Uint8Array, type: string): Blob {
   return { size: bytes.length, type, slice, arrayBuffer: async () => bytes.slice().buffer } as Blob;
 }
 
-/** A file has its token as its media type. Few files need two chunks when a page with the secret writes them. */
+/** A file has its token in its media type. Few files need two chunks when a page with the secret writes them. */
 function fileData(store: Store, history: History): Data {
   const bucket = buildOf(store).files(store, "file", { autoCollect: false });
   const sizeOf = (token: Token) =>
@@ -231,7 +231,7 @@ function fileData(store: Store, history: History): Data {
     write: ({ verb, subject: { key }, token }) =>
       verb === "delete"
         ? bucket.delete(nameOf(key))
-        : bucket.put(nameOf(key), blobOf(new Uint8Array(sizeOf(token)).fill(token), textOf(token))),
+        : bucket.put(nameOf(key), blobOf(new Uint8Array(sizeOf(token)).fill(token), `x/y;z=${textOf(token)}`)),
     async read(key) {
       const file = await bucket.get(nameOf(key));
       const value = file && tokensIn(file.type);
