@@ -7,19 +7,22 @@ import { useAction } from "./action.tsx";
 
 /** An item in localStorage for each user with data in this browser. Its value is the cluster. */
 const PREFIX = "data-of/";
+// oxlint-disable-next-line no-restricted-globals -- An item that outlives its data only makes the page offer a removal.
+const storage = (): Storage => localStorage;
 const listeners = new Set<() => void>();
-const items = () => Object.keys(localStorage).filter((item) => item.startsWith(PREFIX));
+/** A browser that blocks cookies throws at any use of localStorage. */
+const items = () => Object.keys(navigator.cookieEnabled ? storage() : {}).filter((item) => item.startsWith(PREFIX));
 
 export function noteData(user: string, cluster: string | undefined): void {
-  if (cluster === undefined) localStorage.removeItem(PREFIX + user);
-  else localStorage.setItem(PREFIX + user, cluster);
+  if (cluster === undefined) storage().removeItem(PREFIX + user);
+  else storage().setItem(PREFIX + user, cluster);
   for (const listener of listeners) listener();
 }
 
 /** Deletes the data of all users. Rejects, unless the options say otherwise, while there are unsent changes. */
 export async function removeData(options?: ForgetOptions): Promise<void> {
   for (const item of items()) {
-    const cluster = localStorage.getItem(item);
+    const cluster = storage().getItem(item);
     if (cluster !== null && (await forgetCluster(cluster, options)).declined) return;
     noteData(item.slice(PREFIX.length), undefined);
   }

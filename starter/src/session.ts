@@ -44,7 +44,7 @@ export async function fetchGrant(user: string): Promise<Grant | null> {
   if (account?.user !== user) return null;
   try {
     const grant = await post<Grant>("grant", {}, GRANT_TIMEOUT_MS);
-    noteData(user, grant.cluster);
+    if (readAccount()?.user === user) noteData(user, grant.cluster);
     return grant;
   } catch (error) {
     const status = (error as Error).cause;

@@ -10,7 +10,9 @@ const expectNothingLeft = (device: Device) => expect.poll(() => storedOf(device,
 async function devicesWithData(tabring: Tabring, ...others: string[]) {
   const first = await signedIn(tabring, "adelheid");
   await createGroup(first, "Honeymoon");
-  await add(first, "Kayak", "100", Buffer.from("my receipt"));
+  const photo = await first.page.screenshot({ clip: { x: 0, y: 0, width: 40, height: 30 } });
+  // Decoders ignore what follows an image.
+  await add(first, "Kayak", "100", Buffer.concat([photo, Buffer.from("my receipt")]));
   await toggle(first, "Kayak");
   await save(first, "What for", "Paddles");
   await expectSaved(first);

@@ -16,6 +16,7 @@ export async function storedOf({ page }: Device, texts: readonly string[]): Prom
       if (typeof value !== "object" || value === null) return String(value);
       return (await Promise.all(Object.entries(value).flat().map(textOf))).join(" ");
     };
+    // oxlint-disable-next-line no-restricted-globals -- The test only reads it.
     const found: unknown[] = [Object.entries(localStorage), Object.entries(sessionStorage), document.cookie];
     for (const { name } of await indexedDB.databases()) {
       const database = await result(indexedDB.open(name!));
