@@ -21,7 +21,7 @@ import { WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
 
 /** An erasure is dated when it begins, and may still have been deleting this much later. */
 const ERASING_MS = 3_600_000;
-const PERSONS = /(?<![0-9a-f])[0-9a-f]{20}(?![0-9a-f])/g;
+const PERSON_DIGITS = 20;
 
 /** The persons that some earlier data mentions. */
 export class Mentions {
@@ -30,7 +30,7 @@ export class Mentions {
   readonly erased = new Set<Person>();
 
   addText(text: string): void {
-    for (const person of text.match(PERSONS) ?? []) this.persons.add(person);
+    for (const run of text.match(/[0-9a-f]{20,}/g) ?? []) if (run.length === PERSON_DIGITS) this.persons.add(run);
   }
 
   add({ key, set }: ArchiveRecord): void {
