@@ -16,15 +16,17 @@
   let labelHeight = $state(0);
 
   const { letter, name, state: health, rank, tags = [] } = $derived(node);
+  // What is visible comes first and in its order, so that people who use voice control can say what they see.
   const description = $derived(
     [
       `${node.shape === "server" ? "Server" : "Node"} ${letter}`,
+      rank?.number,
       name,
+      ...tags.map(({ words }) => words),
       health === "down" ? "crashed" : health,
       (node.group ?? 0) > 0 && "cut off",
       rank && `${rank.role}, number ${rank.number} of the walk`,
     ]
-      .concat(tags.map(({ words }) => words))
       .filter(Boolean)
       .join(", "),
   );
@@ -32,7 +34,9 @@
 
 <div
   class={[
-    `node ${node.shape} ${health}`,
+    "node",
+    node.shape,
+    health,
     { isList, isNamed: letter.length > 2, isButton: node.attributes?.role === "button", chosen: node.isChosen },
   ]}
   role="img"
@@ -46,7 +50,7 @@
   {#if health === "down"}
     <svg class="cross" viewBox="0 0 10 10"><path d="M1 1L9 9M9 1L1 9" /></svg>
   {/if}
-  {#if rank}<span class={[`badge ${rank.role}`, { onLeft: node.labelSide === "left" }]}>{rank.number}</span>{/if}
+  {#if rank}<span class={["badge", rank.role, { onLeft: node.labelSide === "left" }]}>{rank.number}</span>{/if}
   <span
     class="labels {node.labelSide ?? ''}"
     style:width="{labelWidth}em"

@@ -47,16 +47,17 @@
         {const verb = $derived(isHeld ? "Remove" : "Add")}
         <li>
           <button
-            class={[`book ${book}`, { held: isHeld, heed: isBack }]}
+            class={["book", book, { held: isHeld, heed: isBack }]}
             data-held={isHeld ? book : undefined}
-            aria-label="{verb} {TITLES[book]} at {node}"
+            aria-label="{verb} {TITLES[book]}{isBack ? ' (came back)' : ''} at {node}"
             onclick={() => act({ kind: isHeld ? "remove" : "add", node, book })}
           >
             <span class="cover"></span>
-            <span class="title">
-              {TITLES[book]}{#if isBack}<span class="conflict small">came back</span>{/if}
-            </span>
             <span class="verb">{verb}</span>
+            <span class="title">
+              {TITLES[book]}
+              {#if isBack}<span class="conflict small">came back</span>{/if}
+            </span>
           </button>
         </li>
       {/each}

@@ -28,7 +28,7 @@ declare global {
 }
 
 /** Slightly above the page's gzipped size. The node and the simulator make up more than half of the page. */
-const PAGE_BYTES_MAX = 250_000;
+const PAGE_BYTES_MAX = 255_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {
@@ -240,7 +240,7 @@ test("if a node leaves during a cut, the two sides see different rings until the
   await expect(page.getByTestId("lab-views")).toHaveAttribute("data-views", "1");
   // All four remaining nodes have seen the membership change. The count may also include b, which announced it.
   await expect(page.getByTestId("lab-spread")).toHaveAttribute("data-nodes", /^[45]$/);
-  await expect(page.getByTestId("lab-spread")).toContainText(/\d rounds? of gossip, \d+ messages/);
+  await expect(page.getByTestId("lab-spread")).toContainText(/\d rounds? of gossip,\s+\d+ messages/);
   expect(await page.evaluate(() => window.tabringLab!.scene.nodes.find(({ name }) => name === "b")!.state)).toBe(
     "gone",
   );

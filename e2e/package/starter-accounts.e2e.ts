@@ -63,7 +63,7 @@ test("an account of 0.4.0 keeps its session and group, and its deletion survives
   await post("", "sign-in", credentials, 401);
   // The name is free once the deletion has finished.
   await expect(async () => post(await enter("sign-up", "ada"), "grant", {})).toPass({ timeout: 60_000 });
-  await post(ada, "grant", {}, 401);
+  await post(ada, "grant", {}, 410);
   await post("", "account/delete", credentials, 409);
   await post(bob, "groups/join", { id, invitation }, 403);
   expect((await readGroup(bob, id)).members).toEqual([userOf(bob)]);

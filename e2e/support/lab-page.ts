@@ -206,7 +206,7 @@ export async function assertNoViolations(
           selectors: false,
           preload: false,
         });
-        return violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`);
+        return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`));
       },
       { within, rules },
     );
