@@ -14,9 +14,10 @@ const [file = "", title = "", tree = "", ...patched] = process.argv.slice(2);
 const texts = new Map(patched.map((path) => [resolve("src", path), readFileSync(resolve(tree, path), "utf8")]));
 // The projects of `vitest.config.ts` do not inherit a plugin from here, so this repeats what tests in Node need.
 const vitest = await createVitest(
-  "test",
   {
     config: false,
+    // The cache goes by the files on disk, and would return a module without its patch.
+    fsModuleCache: false,
     watch: false,
     reporters: [{}],
     // Unlike a forked worker, a thread ends when this process is killed at its time limit.
