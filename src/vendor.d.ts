@@ -40,3 +40,10 @@ declare module "simple-peer/simplepeer.min.js" {
     resume(): this;
   }
 }
+
+/** For Oxlint, which cannot read components. `svelte-check` uses their real types. */
+declare module "*.svelte" {
+  import type { Component } from "svelte";
+  const component: Component<Record<string, unknown>>;
+  export default component;
+}

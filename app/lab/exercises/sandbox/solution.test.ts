@@ -24,7 +24,7 @@ test.each([
   "class E extends Error { #n = 1; constructor() { super(); this.name = `E${this.#n}`; } } return new E().name",
   "return [[3, 1].toSorted().at(-1), Object.hasOwn({ a: 1 }, 'a'), crypto.getRandomValues(new Uint8Array(2)).length]",
 ])("ordinary JavaScript gives the same result as in a browser: %s", async (body) => {
-  // The engine that runs the tests is the reference.
+  // oxlint-disable-next-line no-implied-eval -- The engine that runs the tests is the reference.
   expect(await resultOf(body)).toEqual((new Function(body) as () => unknown)());
 });
 
