@@ -56,7 +56,7 @@ test("in a new cluster, users find their data, removals are repeated, and a dele
   await restart();
   await post("", "sign-in", { name: "eve", password: PASSWORD }, 401);
   await post(bob, "groups/join", { id, invitation }, 403);
-  await post(ada, "grant", {}, 401);
+  await post(ada, "grant", {}, 410);
   const again = await enter("sign-in", "ada");
   expect((await readGroup(again, id)).members).toEqual([userOf(ada)]);
   await asUser(again, async (store) => {
