@@ -132,7 +132,7 @@ export async function playwright(args, { minutes = 45, ...options } = {}) {
  * seed starts after that time.
  */
 export async function simulator(first, seeds, flags, { seconds, ...options }) {
-  // Chromium runs the simulator twice as fast as Node 20, but whole stores run only in Node.
+  // Most nodes are tabs, so seeds run in Chromium. Whole stores run only in Node.
   const engine = flags.some((flag) => /restores|application|edits/.test(flag)) ? [] : ["--browser"];
   const argsFor = (length) => ["--first", String(first), "--seeds", String(length), ...flags, ...engine];
   const budget = seconds === undefined ? [] : ["--budget", String(seconds)];

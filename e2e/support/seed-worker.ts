@@ -1,7 +1,6 @@
 /**
  * The worker behind `npm run sim -- --browser`. It runs seeds in Chromium, which produces the same transcripts as Node
- * in about half the CPU time of Node 20. Its argument is the path of `seed-order.ts`, which may be in a mutant's copy
- * of the source.
+ * does. Its argument is the path of `seed-order.ts`, which may be in a mutant's copy of the source.
  */
 
 import { type Page, chromium } from "@playwright/test";

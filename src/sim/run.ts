@@ -10,7 +10,7 @@
  * - `--shrink` saves the failure as a scenario file. `--mutant` runs with a deliberate bug (`mutants.ts`).
  * - `--hashes` adds the hash of each transcript, which must not change when code is only moved or renamed.
  * - `--small` skips large clusters, which are a quarter of the seeds and take most of the time.
- * - `--browser` runs the seeds in Chromium, which is faster than Node 20.
+ * - `--browser` runs the seeds in Chromium, with the same results.
  * - `--workload` chooses the workloads that run together (`workloads.ts`). `--guests` and `--splits` add the workload
  *   of that name, and `--tables` adds "buckets" and "tables".
  * - With `--fast-clocks`, the clocks around a partitioned leader run at twice the speed that its lease tolerates, so
