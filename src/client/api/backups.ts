@@ -233,8 +233,8 @@ export interface RestoreCounts {
   /** The number of keys that differ from the archive but were skipped. */
   readonly kept: number;
   /**
-   * The number of skipped keys for each reason. `erased` counts the keys of users who have been erased since the export.
-   * It is absent if no key has that reason, and so is an {@link UnfitReason}.
+   * The number of skipped keys for each reason. `erased` counts the keys of users who have been erased since the
+   * export. It is absent if no key has that reason, and so is an {@link UnfitReason}.
    */
   readonly keptBecause: Readonly<Record<SkipReason, number> & Partial<Record<UnfitReason | "erased", number>>>;
   /** The number of versions written. */

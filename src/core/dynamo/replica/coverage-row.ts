@@ -2,8 +2,8 @@
  * The row that says which buckets keep history on this node, and from when each has no gaps. It has the form of a
  * record with one version, whose dot counts the run that wrote it.
  *
- * In a row of release 0.6.0 or earlier, that version has no value. Its time applies to all buckets, and its operation id
- * is a hash of their names. Both are still written, with the latest time of any bucket, so that a rollback is safe.
+ * In a row of release 0.6.0 or earlier, that version has no value. Its time applies to all buckets, and its operation
+ * id is a hash of their names. Both are still written, with the latest time of any bucket, so that a rollback is safe.
  */
 
 import { toHex, utf8Decode, utf8Encode } from "../../../base/bytes.ts";

@@ -8,8 +8,8 @@
  * whose versions had all been written by then. If a writer's clock is off by minutes, its writes are misplaced by that
  * much.
  *
- * **Coverage.** Each bucket's history on this node has no gaps from a certain time onwards (`coverage-row.ts`). Once the
- * history reaches `historyBytesMax`, no more records are kept and that time advances.
+ * **Coverage.** Each bucket's history on this node has no gaps from a certain time onwards (`coverage-row.ts`). Once
+ * the history reaches `historyBytesMax`, no more records are kept and that time advances.
  */
 
 import { composed } from "../../../base/spellings.ts";
