@@ -107,7 +107,8 @@ test("in Vite, SvelteKit's routes issue grants and end the session", async ({ pa
 test("SvelteKit's build runs in production, and passes its own Playwright test", async ({ page }) => {
   const project = projectFrom(RECIPE);
   project.run(VITE, "build");
-  assertFoldersSupported(join(project.cwd, "build/client"));
+  // SvelteKit's serializer tests for this method.
+  assertFoldersSupported([join(project.cwd, "build/client")], [".toBase64()"]);
   project.run("@playwright/test/cli.js", "test", "--timeout=120000");
   const behindProxy = { HOST: "127.0.0.1", PORT: "0", DATA_FOLDER: "", PROTOCOL_HEADER: "x-forwarded-proto" };
   await using server = await project.serve(["--import", "tsx", "server.ts"], behindProxy);

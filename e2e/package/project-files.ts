@@ -152,12 +152,11 @@ export const BUNDLED_PROJECTS = {
     assert(!stats.hasErrors() && !stats.hasWarnings(), stats.toString());`,
 
   "sveltekit/package.json": '{ "type": "module" }',
-  "sveltekit/svelte.config.js": `
-    import adapter from "@sveltejs/adapter-static";
-    export default { kit: { adapter: adapter({ pages: "../site/sveltekit" }), paths: { base: "/sveltekit" } } };`,
   "sveltekit/vite.config.js": `
+    import adapter from "@sveltejs/adapter-static";
     import { sveltekit } from "@sveltejs/kit/vite";
-    export default { plugins: [sveltekit()] };`,
+    const options = { adapter: adapter({ pages: "../site/sveltekit" }), paths: { base: "/sveltekit" } };
+    export default { plugins: [sveltekit(options)] };`,
   "sveltekit/src/app.html": page("%sveltekit.head%<div>%sveltekit.body%</div>"),
   // Prerendering runs the page on the server too, including its import of the package.
   "sveltekit/src/routes/+page.js": "export const prerender = true;",

@@ -248,7 +248,7 @@ await step("the examples pass the type check", () =>
 );
 await step("Vite, React, esbuild, webpack and the examples build", () => build(fromTarball, "build.js"));
 await step("the builds of the starter and the examples run in the oldest supported browsers", () =>
-  assertFoldersSupported(outside("starter", "dist"), join(fromTarball, "site/examples")),
+  assertFoldersSupported([outside("starter", "dist"), join(fromTarball, "site/examples")]),
 );
 await step("SvelteKit builds and renders on the server", () => {
   build(join(fromTarball, "sveltekit"), tool("vite/bin/vite.js"), "build");

@@ -61,8 +61,9 @@ export function unsupportedIn(files: ReadonlyMap<string, string>): string[] {
   return [...new Set(lines)];
 }
 
-export function assertSupported(files: ReadonlyMap<string, string>): void {
-  const lines = unsupportedIn(files);
+/** `guarded` names further features for which only this build has a fallback. */
+export function assertSupported(files: ReadonlyMap<string, string>, guarded: readonly string[] = []): void {
+  const lines = unsupportedIn(files).filter((line) => !guarded.some((name) => line.includes(` uses ${name},`)));
   if (lines.length === 0) return;
   throw new Error(
     `The build does not run in the oldest supported browsers:\n${lines.join("\n")}\n` +
@@ -71,13 +72,13 @@ export function assertSupported(files: ReadonlyMap<string, string>): void {
 }
 
 /** Checks the output of finished builds. A chunk's name has its hash, so one that they share is checked once. */
-export function assertFoldersSupported(...folders: readonly string[]): void {
+export function assertFoldersSupported(folders: readonly string[], guarded?: readonly string[]): void {
   const paths = folders.flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
   );
   const files = new Map(paths.filter((path) => /\.(js|css)$/.test(path)).map((path) => [basename(path), path]));
   if (files.size === 0) throw new Error(`There are no scripts or styles in ${folders.join(", ")}.`);
-  assertSupported(new Map([...files.values()].map((path) => [path, readFileSync(path, "utf8")])));
+  assertSupported(new Map([...files.values()].map((path) => [path, readFileSync(path, "utf8")])), guarded);
 }
 
 /** A Vite plugin that checks the build's output, which includes the bundled dependencies. */

@@ -103,7 +103,8 @@ describe.each([
     expect(await cache.hasMany(["call", "bulk", "default"])).toEqual([true, true, true]);
     await cluster.pass(MINUTE + 1_000);
     expect(await cache.getMany(["call", "bulk", "default"])).toEqual([undefined, undefined, undefined]);
-    expect(await entriesOf(cache)).toEqual({ renewed: 1, zero: 1, year: 1, never: 1 });
+    // A ttl of 0 is unlimited in Keyv 5, and has already ended in Keyv 6.
+    expect(await entriesOf(cache)).toEqual({ renewed: 1, year: 1, never: 1, ...(open === with5 && { zero: 1 }) });
     expect(await cache.delete("call")).toBe(false);
   });
 

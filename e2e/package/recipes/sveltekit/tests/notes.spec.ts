@@ -17,5 +17,5 @@ test("an offline note arrives, and the routes use the server that has restarted"
   await page.reload();
   await tabring.converged();
   expect((await tabring.server.store.bucket("notes").get("Tea")).value).toBe("Tea");
-  expect(await (await page.request.post("/grant")).json()).toHaveProperty("grant");
+  expect(await (await page.request.post("/grant", { data: {} })).json()).toHaveProperty("grant");
 });

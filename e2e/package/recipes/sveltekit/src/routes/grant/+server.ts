@@ -1,6 +1,6 @@
 // src/routes/grant/+server.ts
-import { json, type RequestHandler } from "@sveltejs/kit";
+import type { RequestHandler } from "@sveltejs/kit";
 import { runningServer } from "tabring/server";
 
 export const POST: RequestHandler = async ({ locals: { user } }) =>
-  json(user ? await runningServer().store.grant({ role: "user", user, expiresMs: 900_000 }) : null);
+  Response.json(user ? await runningServer().store.grant({ role: "user", user, expiresMs: 900_000 }) : null);
