@@ -382,7 +382,7 @@ export class IndexedDbStorage implements RowStorage {
     this.#storeId = options.storeId;
   }
 
-  async open(slicesPerSecond = (): number => Infinity): Promise<void> {
+  async open(slicesPerSecond = this.#slicesPerSecond): Promise<void> {
     // A tab reads from its storage before it has a node, which then opens the storage again.
     this.#slicesPerSecond = slicesPerSecond;
     if (this.#state === "open") return;

@@ -114,8 +114,8 @@ export class Journal implements Storage {
     this.#index = new JournalIndex(storage);
   }
 
-  async open(slicesPerSecond = this.#slicesPerSecond): Promise<void> {
-    this.#slicesPerSecond = slicesPerSecond;
+  async open(slicesPerSecond?: () => number): Promise<void> {
+    this.#slicesPerSecond = slicesPerSecond ?? this.#slicesPerSecond;
     await this.#storage.open(slicesPerSecond);
     if (this.#isActive || !this.#storage.hasRows) return;
     this.#isActive = true;
