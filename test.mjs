@@ -107,6 +107,8 @@ async function browserTests(command, parts) {
 const FOREGROUND_STEPS = [
   ["both", "unit", "unit, property and contract tests", unitTests],
   ["both", "server", "tests of the server and the command line", serverTests],
+  // At low priority on a busy machine, TypeScript gives up on its content mapper.
+  ["rest", "check", "types of the Svelte components", checkComponentTypes],
   ["rest", "site", "build of the documentation site", () => program(["tool/site/build.ts"], QUIET)],
   // The next step and the tests in real tabs use the projects that this step builds outside the repository.
   ["rest", "package", "the package installs and builds", () => program(["e2e/package/run.ts"], QUIET)],
@@ -136,7 +138,6 @@ const BACKGROUND_STEPS = [
   ["rest", "sim", "slow lines", () => seeds(1, 8, "--workload=lines")],
   ["rest", "sim", "an application on slow lines", () => seeds(1, 1, "--workload=application,lines")],
   ["rest", "sim", "buckets", () => seeds(96, 2)],
-  ["rest", "check", "types of the Svelte components", checkComponentTypes],
   ["rest", "check", "unused files and dependencies", () => check("knip/bin/knip.js", [])],
   ["quick", "check", "types of the core", () => check("@typescript/native/bin/tsc", ["-p", "src/core/tsconfig.json"])],
   ["quick", "check", "format", () => check("oxfmt/bin/oxfmt", ["--check"])],
