@@ -293,7 +293,7 @@ async function diaryApp(props: (user: string | null, login: () => Promise<string
     for (const { store } of app.rendered) await store.close();
     // Without couriers, no time is spent on delivering the outboxes.
     couriers.delete(cluster);
-    await forgetCluster(cluster);
+    await forgetCluster(cluster, { discardUnsent: true });
   });
   await eventually(() => app.element.textContent).toBe("rendered");
   const signIn = (user: string | null) => {

@@ -240,7 +240,9 @@ test.each(["removed from the role", "erased", "rolled back"])("a waiting write s
   await revise(at(0), "a");
   await offline();
   await pass(6 * MINUTE_MS);
-  expect([await keysIn(at(0), "comments"), refusedOf(at(BOB))]).toEqual([[], [["comments/1", "a", "invalid"]]]);
+  // The device of an erased user keeps nothing, not even a refused write.
+  const refused = how === "erased" ? [] : [["comments/1", "a", "invalid"]];
+  expect([await keysIn(at(0), "comments"), refusedOf(at(BOB))]).toEqual([[], refused]);
 });
 
 test("a waiting write that another device's returning delete has replaced does not come back", async () => {

@@ -147,13 +147,15 @@ describe("a member keeps its node and its data", () => {
 test.each([
   [
     "no candidate resolves, as where mDNS is blocked",
-    class extends RTCPeerConnection {
-      override addIceCandidate = () => Promise.resolve();
-    },
+    // While this file loads, the last test of another file may still have its stub in place.
+    () =>
+      class extends RTCPeerConnection {
+        override addIceCandidate = () => Promise.resolve();
+      },
   ],
-  ["there is no WebRTC", undefined],
+  ["there is no WebRTC", () => undefined],
 ])("two tabs of one browser link without waiting for any timeout if %s", async (_, connection) => {
-  vi.stubGlobal("RTCPeerConnection", connection);
+  vi.stubGlobal("RTCPeerConnection", connection());
   const first = await open({ found: true });
   await first.bucket("notes").put("today", "milk");
   const real = setTimeout;
