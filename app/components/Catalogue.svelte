@@ -53,7 +53,7 @@
   <ul class="books">
     {#each books.slice(first, first + PAGE) as book, i (book.id)}
       <li data-testid="book" data-book={book.id}>
-        <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title}">
+        <button class="look" onclick={() => look(book.id)} aria-label="Look at {book.title} ({book.author})">
           <Cover title={book.title} author={book.author} cloth={catalogue.shelfOf(book.id)} />
         </button>
         <div class="about">

@@ -25,7 +25,7 @@
           {const href = $derived(fragmentOfPlace({ page: "tabs", cluster }))}
           <li class="card row">
             <span class="name">{cluster}</span>
-            <a class="button" {href} data-cluster={cluster} aria-label="Look at {cluster}">Look at it</a>
+            <a class="button" {href} data-cluster={cluster} aria-label="Look at it: {cluster}">Look at it</a>
           </li>
         {/each}
       </ul>
