@@ -27,8 +27,7 @@ export interface KeyvOptions {
   readonly bucket?: string;
   /**
    * What a call does if too few nodes reply to find all keys, or to confirm that a key which the device lacks does not
-   * exist: "reject" with an `IncompleteListError`, or "accept" what was found. By default `clear` rejects, and `get`,
-   * `has` and `iterator` accept it with a warning. In a namespace of Keyv 6, `iterator` rejects too.
+   * exist: "reject" with an `IncompleteListError`, which is the default, or "accept" what was found.
    */
   readonly incomplete?: "reject" | "accept";
 }
@@ -95,9 +94,7 @@ export function keyvTabring(store: Store | Promise<Store>, options?: KeyvOptions
       const prefix = prefixOf(adapter.namespace);
       // Keyv 6 puts its namespace at the start of each key. Its bridge filters out other keys with the same prefix.
       const start = namespace === adapter.namespace ? "" : (namespace ?? "");
-      // That bridge also clears a namespace through this iterator, and must not report a partial result as success.
-      const incomplete = taken.incomplete ?? (start === "" ? "warn" : "reject");
-      for (const { key, value } of await allEntries(await bucket, prefix + start, incomplete))
+      for (const { key, value } of await allEntries(await bucket, prefix + start, taken.incomplete))
         yield [key.slice(prefix.length), value as Awaited<Value>];
     },
   };

@@ -35,8 +35,7 @@ export interface UnstorageOptions {
   readonly bucket?: string;
   /**
    * What a call does if too few nodes reply to find all keys, or to confirm that a key which the device lacks does not
-   * exist: "reject" with an `IncompleteListError`, or "accept" what was found. By default `clear` rejects, and
-   * `getKeys`, `hasItem`, `getItem` and `getMeta` accept it with a warning.
+   * exist: "reject" with an `IncompleteListError`, which is the default, or "accept" what was found.
    */
   readonly incomplete?: "reject" | "accept";
 }
@@ -87,9 +86,7 @@ export default function tabring(options: UnstorageOptions): Driver {
     },
     removeItem: async (key, asked) => void (await (await bucketFor("removeItem", asked)).delete(key)),
     getKeys: async (base: string | undefined, asked) =>
-      (await allEntries(await bucketFor("getKeys", asked), base ?? "", taken.incomplete ?? "warn")).map(
-        ({ key }) => key,
-      ),
+      (await allEntries(await bucketFor("getKeys", asked), base ?? "", taken.incomplete)).map(({ key }) => key),
     clear: async (base: string | undefined, asked) =>
       deleteAll(await bucketFor("clear", asked), base ?? "", taken.incomplete),
     async watch(changed) {

@@ -16,9 +16,6 @@ export const INCOMPLETE = oneOf("reject", "accept");
 /** What an adapter does if too few nodes reply to list all keys, or to tell whether a key exists. */
 type Incomplete = "reject" | "accept";
 
-/** One warning of each kind per adapter is enough, because an application may read often while it is offline. */
-const [warnedOfLists, warnedOfKeys] = [new WeakSet<object>(), new WeakSet<object>()];
-
 export type AdaptedBucket<Value> = Bucket<Value> & { readonly store: Store; readonly name: string };
 
 const STORE = kind("a store or the promise from `openStore`", (given) => {
@@ -43,43 +40,28 @@ export function adaptedBucket<Value>(store: Store | Promise<Store>, name: string
 export async function readKey<Value>(
   bucket: Bucket<Value>,
   key: string,
-  incomplete: Incomplete | "warn" = "warn",
+  incomplete: Incomplete = "reject",
 ): Promise<BucketGetResult<Value>> {
   const got = await bucket.get(key);
   if (got.reached || got.siblings.length > 0 || incomplete === "accept") return got;
-  const error = incompleteError(
-    {},
-    `tell whether the key ${JSON.stringify(key)} exists. This device does not have it.`,
-  );
-  if (incomplete === "reject") throw error;
-  warnOnce(warnedOfKeys, bucket, error);
-  return got;
+  throw incompleteError({}, `tell whether the key ${JSON.stringify(key)} exists. This device does not have it.`);
 }
 
-/** With an incomplete list, "warn" logs a warning and "reject" throws an `IncompleteListError`. */
+/** Lists the entries below `prefix`. Unless told to accept an incomplete list, it throws an `IncompleteListError`. */
 export async function allEntries<Value>(
   bucket: Bucket<Value>,
   prefix: string,
-  incomplete: Incomplete | "warn",
+  incomplete: Incomplete = "reject",
   limit = PAGE,
 ): Promise<Entry<Value>[]> {
   const entries: Entry<Value>[] = [];
-  let error: Error | undefined;
   for (let isFull = true; isFull;) {
     const page = await bucket.list({ prefix, limit, ...afterLast(entries) });
-    if (!page.complete) error ??= incompleteError(page, "list all keys. Other keys may exist.");
-    if (error !== undefined && incomplete === "reject") throw error;
+    if (!page.complete && incomplete === "reject") throw incompleteError(page, "list all keys. Other keys may exist.");
     entries.push(...page);
     isFull = page.length === limit;
   }
-  if (error !== undefined && incomplete === "warn") warnOnce(warnedOfLists, bucket, error);
   return entries;
-}
-
-function warnOnce(warned: WeakSet<object>, bucket: object, { message }: Error): void {
-  // oxlint-disable-next-line no-console -- Neither library has a place for this fact in its result.
-  if (!warned.has(bucket)) console.warn(`Tabring: ${message}`);
-  warned.add(bucket);
 }
 
 /** Deletes the keys that it finds even if it then rejects, so that signing out offline removes this device's data. */

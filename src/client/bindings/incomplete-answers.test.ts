@@ -84,13 +84,13 @@ test.each(["photos", "f\u00f3tos"])("offline, %s says that a file is missing onl
   expect([await photos.get("none"), (await photos.versions("none")).complete]).toEqual([undefined, true]);
 });
 
-test("offline, the adapters warn of a miss that nobody has confirmed, or reject it if told to", async () => {
+test("offline, the adapters reject a miss that nobody has confirmed, unless told to accept it", async () => {
   const { ada: store, warn, disconnect } = await guestRoom(ROLE);
   const open = (options = {}) => ({
     storage: createStorage({ driver: tabring({ store, ...options }) }),
     keyv: new Keyv({ store: keyvTabring(store, options), throwOnErrors: true }),
   });
-  const [usual, strict, lenient] = [open(), open({ incomplete: "reject" }), open({ incomplete: "accept" })];
+  const [strict, lenient] = [open(), open({ incomplete: "accept" })];
   expect([await strict.storage.hasItem("none"), await strict.keyv.has("none")]).toEqual([false, false]);
   await strict.storage.setItem("removed", 1);
   await disconnect();
@@ -107,8 +107,6 @@ test("offline, the adapters warn of a miss that nobody has confirmed, or reject 
     false,
     [],
   ]);
-  for (const key of "ab") expect([await usual.storage.hasItem(key), await usual.keyv.has(key)]).toEqual([false, false]);
-  expect(warn.mock.calls).toEqual(Array(2).fill([expect.stringContaining("to tell whether the key")]));
 });
 
 test("a watch reports an offline removal, but no removals when the user signs out", async () => {

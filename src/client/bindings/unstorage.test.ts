@@ -122,7 +122,7 @@ test("invalid options throw InvalidArgumentError", async () => {
   await expect(devices("wrong")[0].setItem("key", 1, { ttl: "soon" })).rejects.toThrow(InvalidArgumentError);
 });
 
-test("offline, clear deletes what it finds and rejects, and getKeys warns, unless told otherwise", async () => {
+test("offline, clear deletes what it finds and rejects, and getKeys rejects, unless told otherwise", async () => {
   const warn = vi.spyOn(console, "warn").mockReturnValue();
   warn.mockClear();
   const [bucket, store] = ["partial", cluster.stores[0]!];
@@ -131,7 +131,7 @@ test("offline, clear deletes what it finds and rejects, and getKeys warns, unles
   cluster.cut([0]);
   await cluster.pass(20_000);
   expect([await open({ incomplete: "accept" }).getKeys(), warn.mock.calls]).toEqual([["known"], []]);
-  expect([await open().getKeys(), warn.mock.calls]).toEqual([["known"], [[expect.stringContaining("Other keys")]]]);
+  await expect(open().getKeys()).rejects.toMatchObject({ code: "incomplete-list" });
   await expect(open({ incomplete: "reject" }).getKeys()).rejects.toMatchObject({ code: "incomplete-list" });
   await expect(open().clear()).rejects.toMatchObject({ code: "incomplete-list" });
   expect(await open().getItem("known")).toBeNull();
