@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -125,6 +125,22 @@ test("by default the server reports that it is local only, and how to allow othe
   expect(reach).toContain("--host 0.0.0.0");
   const { headers } = await fetch(await addressOf(child));
   expect(headers.get("content-security-policy")).toContain("script-src 'self'; connect-src 'self' ws: wss:");
+});
+
+test("a server whose output is systemd's journal writes its links to a file, and prints no secret", async () => {
+  const journal = `import { fstatSync } from "node:fs";
+    const { dev, ino } = fstatSync(1, { bigint: true });
+    process.env.JOURNAL_STREAM = dev + ":" + ino;`;
+  const child = await start(["--dynamodb"], journal);
+  await child.printed(/(The DynamoDB endpoint is on)/);
+  await child.ended("SIGTERM");
+  expect(child.output).not.toMatch(/secret=|AWS_SECRET/);
+  expect(await readFile(await child.printed(/links are in (.+)\n/), "utf8")).toContain("secret=");
+});
+
+test("a server that has only inherited the journal's variable prints its link", async () => {
+  const child = await start([], `process.env.JOURNAL_STREAM = "8:1";`);
+  expect(await child.invite()).toContain("secret=");
 });
 
 test("the server keeps running after its output pipe is closed", async () => {

@@ -10,7 +10,7 @@ import { serveAccessCalls } from "../src/client/bindings/access-relay.ts";
 import { serveKeyReports } from "../src/client/bindings/key-reports.ts";
 import { inviteLink } from "../src/client/open/invite.ts";
 import { dynamoDbLines } from "../src/server/dynamodb-lines.ts";
-import { withoutSecret } from "./invite-file.ts";
+import { printsToJournal, withoutSecret } from "./invite-file.ts";
 import { inviteLines, linkAt } from "../src/server/invite-lines.ts";
 import { fail, say } from "./process-output.ts";
 import { signalAddressOf } from "../src/server/http/listening.ts";
@@ -105,9 +105,9 @@ export async function serve(args: readonly string[]): Promise<void> {
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
   const lines = welcomeLines(server, pages, settings);
-  const shown = settings.hideSecret ? await withoutSecret(lines, server.invite.secret, dataFolder) : lines;
-  if (server.dynamodb !== undefined)
-    shown.push(...(await dynamoDbLines(server.dynamodb, dataFolder, settings.hideSecret)));
+  const hidesSecret = settings.hideSecret ?? printsToJournal();
+  const shown = hidesSecret ? await withoutSecret(lines, server.invite.secret, dataFolder) : lines;
+  if (server.dynamodb !== undefined) shown.push(...(await dynamoDbLines(server.dynamodb, dataFolder, hidesSecret)));
   for (const line of shown) say(line);
   if (pages !== undefined && isDemo(pages)) {
     serveKeyReports(store, "carts/");
