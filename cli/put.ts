@@ -5,10 +5,12 @@
 
 import { randomBytes } from "node:crypto";
 import type { PutOptions, Store } from "../src/api.ts";
+import { AccessError } from "../src/base/errors.ts";
 import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
 import { decodeText } from "../src/server/user-files.ts";
 import { messageOf } from "../src/server/storage/private-files.ts";
 import { assertOneOf, durationOf, usageFailure } from "./arguments.ts";
+import { splitPath, viewsOf } from "./bucket-entries.ts";
 import { assertDataOnline, retrying } from "./cluster-waits.ts";
 import type { Call, Command, Flags } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
@@ -70,6 +72,7 @@ it is read from standard input. Exits with 4 if the key has siblings, before or 
       // Throws if the value has another key, whose users could not read the new value.
       cipher.open(key, bytes);
     }
+    if (cipher === undefined && versions.every(({ bytes }) => bytes === null)) await refuseSealedBucket(store, key);
     await write(store, call, key, cipher?.seal(key, plain) ?? plain, { context, ...expiry });
   },
 };
@@ -90,6 +93,28 @@ before or after the delete.
     await write(store, call, key, null, { context });
   },
 };
+
+/**
+ * A new key has no value that shows whether its bucket is sealed, so its first neighbour decides. Only a link with a
+ * sealing key pays for this list. A guest may be unable to list the bucket, so it asks for the key's own folder.
+ */
+async function refuseSealedBucket(store: Store, key: string): Promise<void> {
+  if (store.invite.seal === undefined) return;
+  const { bucket, rest } = splitPath(key);
+  const prefix = store.status.guest === undefined ? "" : rest.slice(0, rest.lastIndexOf("/") + 1);
+  const [neighbour] = await viewsOf(store, bucket)
+    .all.list({ prefix, limit: 1 })
+    .catch((error: unknown) => {
+      if (error instanceof AccessError) return [];
+      throw error;
+    });
+  if (neighbour?.value.some(isSealed))
+    throw new CommandFailure(
+      "refused",
+      `The bucket ${shownName(bucket)} has sealed values, but this value would be stored as plaintext. Nothing was ` +
+        "changed. Use --sealed, or another bucket.",
+    );
+}
 
 /** Reads the key, and returns the context of the versions to replace. */
 async function prepare(store: Store, call: Call) {

@@ -200,6 +200,9 @@ describe.concurrent("against a server", () => {
     expect((await run("list diary")).output).toContain("(sealed");
     const refusals = [run("get diary/1"), run("put diary/1 1", owner), run("put diary/1 1 --sealed", other)];
     expect((await Promise.all(refusals)).map(({ code }) => code)).toEqual([6, 6, 6]);
+    expect((await run("put diary/new --text private", owner)).code).toBe(6);
+    expect((await store.get("diary/new")).values).toEqual([]);
+    expect((await run("put notes/new --text public", owner)).code).toBe(0);
   });
 
   test("the process ends by itself, on SIGINT, and when its output is closed", async (context) => {
