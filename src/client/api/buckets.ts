@@ -120,8 +120,8 @@ export interface BucketOptions<Value> {
    * list finds sealed values but can read none, `list` rejects and a live list sets `error`. Offline, a wrong key is
    * detected only for cached keys; otherwise the write becomes an unreadable sibling.
    *
-   * A sealed value is 48 bytes longer, which counts toward the size limits. Writes that do not go through this bucket
-   * object are not sealed, and nothing stops them from replacing a sealed value.
+   * A sealed value is 48 bytes longer, which counts toward the size limits. Only this bucket object seals. The
+   * store's other objects for the bucket then refuse to write plaintext, but other stores are not stopped.
    */
   readonly seal?: string | undefined;
   /**
