@@ -15,14 +15,12 @@ export const ARCHIVE_TIMEOUT_MS = 60_000;
 /** With `--allow-incomplete`, every partition would otherwise wait out the whole timeout for the same members. */
 const HURRIED_MS = 1_000;
 
-export const NOT_ARCHIVED = "An archive has no bucket settings.";
-
 export const exportArchive: Command = {
   summary: "write all buckets and tables to an archive",
   operands: ["FILE"],
   details: `Writes all buckets, tables and roles to FILE, or with "-" to standard output. FILE appears, or replaces an
 earlier archive, only when it is complete and verified. It is not encrypted, and only its owner can read it.
-All tables are from one moment. ${NOT_ARCHIVED}
+All tables are from one moment. The archive includes the settings of buckets.
 
   tabring export ~/backup.tabring
   tabring export - | gzip > ~/backup.tabring.gz`,
@@ -155,6 +153,5 @@ async function report(call: Call, archive: ArchiveManifestInfo, complete: boolea
   else if (file === "-") terminal.note(`${summary}.`);
   else if (!terminal.isQuiet) await terminal.lines([`${summary} to ${shownName(file)}.`]);
   if ("bucket" in call.flags || "no-tables" in call.flags) terminal.note("Tables were left out.");
-  terminal.note(`${NOT_ARCHIVED} To back those up, run "tabring snapshot" on the server.`);
   if (dormant > 0) terminal.note(`Writes that exist only in ${counted(dormant, "closed tab")} are not included.`);
 }

@@ -2,11 +2,11 @@
 
 import type { ArchiveManifestInfo, RestoreReport, TableRestoreReport } from "../src/api.ts";
 import type { Call } from "./command.ts";
-import { NOT_ARCHIVED, contentsOf, partialKeysNote } from "./export.ts";
+import { contentsOf, partialKeysNote } from "./export.ts";
 import { counted, jsonLine, shownName, shownTable, shownTime } from "./printable.ts";
 
 const NAMED_KEYS_MAX = 20;
-const ROLE_OUTCOMES = { written: "restored", unchanged: "unchanged", kept: "skipped, because it was changed" };
+const OUTCOMES = { written: "restored", unchanged: "unchanged", kept: "skipped, because it was changed" };
 
 function summaryOf(archive: ArchiveManifestInfo) {
   const { id, cluster, beganAt, prefix, records, bytes, parts, parameters, tables, lacksTables, roles, lacksRoles } =
@@ -46,7 +46,18 @@ export async function describe({ isJson, terminal }: Call, archive: ArchiveManif
 }
 
 export async function report({ isJson, terminal, flags }: Call, result: RestoreReport): Promise<void> {
-  const { written, broughtBack, unchanged, kept, skipped, unfit = [], roles = [], tables, archive } = result;
+  const {
+    written,
+    broughtBack,
+    unchanged,
+    kept,
+    skipped,
+    unfit = [],
+    roles = [],
+    settings = [],
+    tables,
+    archive,
+  } = result;
   if (isJson) await terminal.json({ ...result, archive: summaryOf(archive) });
   else if (!terminal.isQuiet) {
     const named = [
@@ -66,7 +77,8 @@ export async function report({ isJson, terminal, flags }: Call, result: RestoreR
       ...(erased > 0 ? [`Skipped ${counted(erased, "record")} of users who have been erased since the export.`] : []),
       ...("table" in flags ? [] : [ofBuckets]),
       ...tables.map(lineOf),
-      ...roles.map(({ name, outcome }) => `Role ${name}: ${ROLE_OUTCOMES[outcome]}`),
+      ...roles.map(({ name, outcome }) => `Role ${name}: ${OUTCOMES[outcome]}`),
+      ...settings.map(({ name, outcome }) => `Settings of the bucket ${shownName(name)}: ${OUTCOMES[outcome]}`),
       ...personsLine(result),
     ]);
   }
@@ -96,5 +108,4 @@ function noteLimits(terminal: Call["terminal"], archive: ArchiveManifestInfo): v
   if (archive.lacksRoles) terminal.note("The export could not read the cluster's roles, so the archive lacks them.");
   const ofKeys = partialKeysNote(archive);
   if (ofKeys !== undefined) terminal.note(ofKeys);
-  terminal.note(NOT_ARCHIVED);
 }

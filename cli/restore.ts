@@ -5,6 +5,7 @@ import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src
 import { InvalidTableRequestError, NoMajorityError, NoTableError, TablesFullError } from "../src/base/errors.ts";
 import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";
+import { undoesAccess } from "../src/client/store/backup/held-guests.ts";
 import { holdGuests } from "../src/server/storage/guest-hold.ts";
 import { messageOf } from "../src/server/storage/private-files.ts";
 import { withArchive } from "./archive-files.ts";
@@ -12,10 +13,13 @@ import { assertOneOf, bucketNamed, usageFailure } from "./arguments.ts";
 import { RETRY_MS, assertDataOnline, isPassing, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure, exitOf } from "./exit-codes.ts";
-import { ARCHIVE_TIMEOUT_MS, NOT_ARCHIVED } from "./export.ts";
+import { ARCHIVE_TIMEOUT_MS } from "./export.ts";
 import { ownFolderOf } from "./link-source.ts";
 import { counted, shownName } from "./printable.ts";
 import { describe, report } from "./restore-report.ts";
+
+const REPEAT_CHANGES =
+  "The archive is from another cluster, and lacks later revocations, erasures and role changes. Repeat those";
 
 export const restore: Command = {
   summary: "write the keys and tables of an archive into the cluster",
@@ -24,7 +28,7 @@ export const restore: Command = {
 Deleted keys, items and tables come back. A key or item that now has another value keeps it, and the exit code is 4
 unless --existing is given. If a table exists with other keys, nothing is restored. It is safe to run again.
 In another cluster, users with a login get their own data back, unless that cluster has users with data already.
-${NOT_ARCHIVED}
+Its server then refuses guests until "tabring admit-guests", which requires --data.
 
   tabring restore backup.tabring
   tabring restore backup.tabring --bucket notes --into notes-of-monday
@@ -35,6 +39,8 @@ ${NOT_ARCHIVED}
     into: ["NAME", "restore --bucket or --table under this name"],
     "no-tables": ["", "leave out the tables"],
     "no-roles": ["", "leave out the roles and revocations"],
+    "no-settings": ["", "do not check that the cluster has the archived settings of buckets"],
+    "no-hold-guests": ["", "restore another cluster's archive without making the server refuse guests"],
     existing: ["keep|beside|replace", "for a key with another value: keep it, add a sibling, or overwrite it"],
     deleted: ["restore|keep", "for a deleted key: bring it back (default), or leave it deleted"],
     erased: ["skip|restore", "for the data of users erased since: skip it (default), or bring it back"],
@@ -46,6 +52,7 @@ ${NOT_ARCHIVED}
     const { flags, signal } = call;
     for (const flag of ["bucket", "table", "into", "no-tables", "no-roles", "existing", "deleted", "erased", "persons"])
       assertOneOf(flags, "verify", flag);
+    for (const flag of ["no-settings", "no-hold-guests"]) assertOneOf(flags, "verify", flag);
     for (const flag of ["bucket", "no-tables"]) assertOneOf(flags, "table", flag);
     const { table, existing, deleted, erased, persons } = flags;
     const [bucket, into] = [bucketNamed("bucket", flags["bucket"]), bucketNamed("into", flags["into"])];
@@ -53,14 +60,33 @@ ${NOT_ARCHIVED}
       throw usageFailure("--into requires --bucket or --table", "Pass both");
     const tables = "no-tables" in flags ? false : undefined;
     const roles = "no-roles" in flags ? false : undefined;
-    const options = { bucket, table, tables, roles, into, existing, deleted, erased, persons } as RestoreOptions;
+    const settings = "no-settings" in flags ? false : undefined;
+    const options = {
+      bucket,
+      table,
+      tables,
+      roles,
+      settings,
+      into,
+      existing,
+      deleted,
+      erased,
+      persons,
+    } as RestoreOptions;
     await withArchive(call, async (source) => {
       if ("verify" in flags) return describe(call, await verifyArchive(source, signal));
       const store = await call.connect();
       await linksSettled(store, call);
       if (table === undefined) assertDataOnline(store);
-      await holdBackGuests(store, call, source, options);
-      const result = await restoreAll(store, call, source, options);
+      const { cluster } = store.invite;
+      const folder = await ownFolderOf(cluster, flags);
+      const hold = "no-hold-guests" in flags ? false : holderOf(folder, call);
+      const result = await restoreAll(store, call, source, {
+        ...options,
+        ...(hold !== undefined && { holdGuests: hold }),
+      });
+      if (!hold && undoesAccess(result.archive, cluster, options))
+        call.terminal.note(`${REPEAT_CHANGES} before users can reach this cluster.`);
       if (bucket !== undefined && result.keys === 0)
         throw new CommandFailure("notFound", `The archive has no bucket ${shownName(bucket)}. Nothing was changed.`);
       await report(call, result);
@@ -83,22 +109,13 @@ ${NOT_ARCHIVED}
   },
 };
 
-/**
- * The cluster of an archive knows who has been revoked or erased since the export. Any other cluster gets these users'
- * data and groups back, and its login would let them in.
- */
-async function holdBackGuests(store: Store, call: Call, source: ArchiveSource, options: RestoreOptions): Promise<void> {
-  if (options.roles === false || (options.bucket ?? options.table) !== undefined) return;
-  const { cluster, roles = [] } = await verifyArchive(source, call.signal);
-  if (cluster === store.invite.cluster || roles.length === 0) return;
-  const folder = await ownFolderOf(store.invite.cluster, call.flags);
-  if (folder !== undefined) await holdGuests(folder);
-  call.terminal.note(
-    "The archive is from another cluster, and lacks later revocations, erasures and role changes. Repeat those" +
-      (folder === undefined
-        ? " before users can reach this cluster. With --data, its server would refuse guests until then."
-        : `, and then run "tabring admit-guests --data ${folder}". The server refuses new guests until then.`),
-  );
+/** Only the server's own folder can tell it to refuse guests. */
+function holderOf(folder: string | undefined, { terminal }: Call): (() => Promise<void>) | undefined {
+  if (folder === undefined) return undefined;
+  const advice = `and then run "tabring admit-guests --data ${folder}". The server refuses new guests until then.`;
+  // The restore may start several times.
+  let held: Promise<void> | undefined;
+  return () => (held ??= holdGuests(folder).then(() => terminal.note(`${REPEAT_CHANGES}, ${advice}`)));
 }
 
 /** A restore is idempotent, so it starts again if a member leaves midway, for as long as it keeps making progress. */
@@ -144,7 +161,7 @@ async function restoreAll(
       if (signal.aborted && items > 0)
         terminal.complain("The restore was interrupted among the tables. Run the command again to continue.");
       else if (signal.aborted && earlier.written > 0) terminal.complain(`The restore was interrupted. ${sofar}`);
-      // The cluster cannot take the archive without a choice of --persons.
+      // The cluster cannot take the archive without a further flag, such as --persons.
       if (error instanceof InvalidArgumentError) throw new CommandFailure("usage", error.message);
       // The store has already waited for the tables, and its errors about them say how far it got.
       if (error instanceof NoMajorityError) throw new CommandFailure("unreachable", error.message);

@@ -101,7 +101,6 @@ describe.concurrent("export and restore", () => {
     await Promise.all(tabs.map(({ vanish }) => vanish()));
     const exported = await old.run("export", old.file);
     expect(exported).toMatchObject({ code: 0, output: expect.stringContaining("Exported 505 records") as string });
-    expect(exported.errors).toContain("no bucket settings");
     if (process.platform !== "win32") expect((await stat(old.file)).mode & 0o777).toBe(0o600);
     expect(await readdir(old.folder)).toEqual(["backup", "data"]);
 

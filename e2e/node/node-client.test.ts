@@ -59,7 +59,8 @@ describe.concurrent("a store in Node", () => {
     const { server } = await world(context.onTestFinished);
     const [one, two] = [await server("one"), await server("two")];
     await one.store.setRole("reader", { read: ["notes/"] });
-    await (await opened(context, two.invite)).restore(await archiveOf(await opened(context, one.invite)));
+    const archive = await archiveOf(await opened(context, one.invite));
+    await (await opened(context, two.invite)).restore(archive, { holdGuests: false });
     context.expect(await two.store.roles()).toEqual(await one.store.roles());
   });
 

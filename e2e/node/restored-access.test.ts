@@ -1,10 +1,12 @@
 /** A backup lacks the revocations that came after it, so a restored server lets guests in only when it is told to. */
 
-import { cp, rm } from "node:fs/promises";
+import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
 import { openStore } from "../../src/client/node/index.ts";
+import { inviteLink } from "../../src/client/open/invite.ts";
+import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import type { ServerOptions, TabringServer } from "../../src/server/store-server.ts";
 import { notes, until, world } from "../support/server-world.ts";
 
@@ -107,4 +109,33 @@ test("an archive holds guests back in a new cluster, and undoes no erasure in it
   await expect(read(next, (await grantFor(next, "eve")).grant)).rejects.toThrow("restored from a backup");
   await next.admitGuests();
   expect(await read(next, (await grantFor(next, "ada")).grant)).toBe("private");
+});
+
+test("another cluster's archive is refused through a link or a tab, unless the caller waives the hold", async () => {
+  const { at, start, server } = await club();
+  await run("export", at("archive"), "--data", at("data"));
+  const next = await start("next");
+  const tab = await openStore(next.invite);
+  onTestFinished(() => tab.close());
+  await expect(tab.restore(await archiveOf(server.store))).rejects.toThrow(/Nothing was restored.*`server.store`/);
+  await writeFile(at("link"), inviteLink(next.invite, next.address).href);
+  const restore = ["restore", at("archive"), "--link-file", at("link")];
+  const refused = await new CommandRun(restore).ended;
+  expect(refused).toMatchObject({ code: 2, errors: expect.stringContaining("--data") as string });
+  expect(await next.store.roles()).toEqual([]);
+  expect(await run(...restore, "--no-hold-guests")).toContain("before users can reach");
+  expect(await read(next, (await grantFor(next, "ada")).grant)).toBe("private");
+});
+
+test("a server that restores another cluster's archive itself gets its settings, and holds guests back", async () => {
+  const { at, start, server } = await club();
+  await server.store.setBucket("sessions", { policy: "last-write-wins" });
+  await run("export", at("archive"), "--data", at("data"));
+  const next = await start("next");
+  const refused = await new CommandRun(["restore", at("archive"), "--data", at("next")]).ended;
+  expect(refused).toMatchObject({ code: 2, errors: expect.stringContaining('setBucket("sessions"') as string });
+  await next.store.restore(await readFile(at("archive")), { onNotice: () => {} });
+  await expect(read(next, (await grantFor(next, "eve")).grant)).rejects.toThrow("restored from a backup");
+  expect(next.store.buckets()).toMatchObject([{ name: "sessions", properties: { policy: "last-write-wins" } }]);
+  expect(await run("restore", at("archive"), "--data", at("next"))).toContain("tabring admit-guests");
 });

@@ -23,7 +23,7 @@ import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "../../signaling/seed/cluster-rooms.ts";
 import { leaveGitSubfolder } from "./storage/git-subfolder.ts";
 import { placeDataFolder } from "./storage/default-folder.ts";
-import { GuestHold, HELD_FOR_GUESTS, admitGuests } from "./storage/guest-hold.ts";
+import { GuestHold, HELD_FOR_GUESTS, admitGuests, holdGuests } from "./storage/guest-hold.ts";
 import { assertNotServed } from "./storage/vite-projects.ts";
 import { NOTHING_STARTED } from "./option-kinds.ts";
 import { ACCESS_KEY } from "../host/driver/node-disk.ts";
@@ -306,6 +306,11 @@ async function start(
       tableVotes: own.tableVotes,
       tableLogOnly: own.tableLogOnly,
       awaitReactions: reactions.awaitCalls,
+      holdGuests: async () => {
+        await holdGuests(dataFolder);
+        // This tells the operator now, rather than when the first guest arrives.
+        refuses();
+      },
       discard: async () => {
         const advice = await renewIdentity(dataFolder, notice).then(
           () => "Start it again to join as a new member.",

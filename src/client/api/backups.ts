@@ -108,6 +108,18 @@ export interface RestoreOptions {
   readonly tables?: boolean;
   /** Whether to restore the roles and revocations. Defaults to true, or to false if `bucket` or `table` is given. */
   readonly roles?: boolean;
+  /**
+   * Whether to restore the settings of `setBucket`. Defaults to true; with `table` or `into`, none are restored. Only
+   * a member can change settings, so a light client rejects with an `InvalidArgumentError` if the cluster lacks any.
+   */
+  readonly settings?: boolean;
+  /**
+   * How guests are kept out if the whole archive of another cluster is restored, and has roles. By default,
+   * `server.store` refuses guests until `admitGuests`, and any other store of a cluster with a server rejects with an
+   * `InvalidArgumentError`. Pass a function that keeps them out, which runs before the first write, or false if users
+   * cannot reach the cluster yet.
+   */
+  readonly holdGuests?: (() => Promise<void>) | false;
   /** Restores `bucket` or `table` under this name instead. */
   readonly into?: string;
   /**
@@ -116,9 +128,9 @@ export interface RestoreOptions {
    * - "beside": add the archived versions that the key has not seen, as siblings.
    * - "replace": replace the current versions with the archived versions.
    *
-   * Values written by an earlier restore of the same archive do not count as existing values. Items of tables and roles
-   * have no siblings, so for them "beside" means "keep". "replace" resets a changed Yjs document as a whole, and its
-   * open providers emit `deleted`.
+   * Values written by an earlier restore of the same archive do not count as existing values. Items of tables, roles
+   * and settings have no siblings, so for them "beside" means "keep". "replace" resets a changed Yjs document as a
+   * whole, and its open providers emit `deleted`.
    */
   readonly existing?: "keep" | "beside" | "replace";
   /**
@@ -176,6 +188,13 @@ export type UnfitReason = "too-long" | "too-large";
 export interface RoleRestoreReport {
   readonly name: string;
   /** "kept" means that the cluster has another definition. Use `existing: "replace"` to overwrite it. */
+  readonly outcome: "written" | "unchanged" | "kept";
+}
+
+/** What a restore did with the settings of one bucket. */
+export interface SettingsRestoreReport {
+  readonly name: string;
+  /** "kept" means that the cluster has other settings. In a member, `existing: "replace"` overwrites them. */
   readonly outcome: "written" | "unchanged" | "kept";
 }
 
@@ -251,6 +270,8 @@ export interface RestoreReport extends RestoreCounts {
   readonly tables: readonly TableRestoreReport[];
   /** The restored roles. Revocations are added to those of the cluster. */
   readonly roles?: readonly RoleRestoreReport[];
+  /** The restored settings of buckets. Absent if there are none. */
+  readonly settings?: readonly SettingsRestoreReport[];
   /**
    * The id of the cluster whose persons the users have, if this restore or an earlier one has taken them over.
    * `issueGrant` needs it. Absent if the restored data has no persons.

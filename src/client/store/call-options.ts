@@ -119,6 +119,11 @@ export const RESTORE: Kinds<RestoreOptions> = {
   bucket: TEXT,
   tables: FLAG,
   roles: FLAG,
+  settings: FLAG,
+  holdGuests: {
+    wanted: "a function or false",
+    own: (given, of) => (given === false ? given : FUNCTION.own(given, of)),
+  },
   table: TEXT,
   into: TEXT,
   existing: oneOf("keep", "beside", "replace"),

@@ -167,6 +167,8 @@ export interface StoreParts extends Configured {
   readonly onQuotaReached?: (store: Store, host: StoreHost, person: string) => void;
   /** On a server: resolves once no reaction is still handling an earlier state of these keys. */
   readonly awaitReactions?: (keys: readonly Key[], signal: AbortSignal | undefined) => Promise<unknown>;
+  /** On a server: refuses guests until the operator admits them. */
+  readonly holdGuests?: () => Promise<void>;
   /** Called when the node first learns that tables exist. By default there are no spare nodes. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */

@@ -6,7 +6,7 @@
  * Limits: PARTS_AHEAD partitions in memory, with one page each.
  */
 
-import type { ExportOptions } from "../../../api.ts";
+import type { ExportOptions, Store } from "../../../api.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { IncompleteGatheringError, NotReadyError, OverloadedError } from "../../../base/errors.ts";
 import { isInBucket, spellingsOf } from "../../../base/spellings.ts";
@@ -20,6 +20,7 @@ import { ArchiveWriter, type TableContents } from "../../../host/wire/archive.ts
 import type { StoreHost } from "../parts.ts";
 import { tableCode } from "./archive-source.ts";
 import { exportedRoles, missingRoles } from "./archived-roles.ts";
+import { exportedSettings } from "./archived-settings.ts";
 import { PART_TIMEOUT_MS } from "./bulk-work.ts";
 import { entriesOf, partialKeysIn } from "./large-keys.ts";
 import { type TablesGap, hasHeardOfTables, mayHaveTables } from "./table-signs.ts";
@@ -28,14 +29,18 @@ const PARTS_AHEAD = 4;
 const HEARD_LATE: TablesGap = { why: "This node heard of them only during the export.", unread: [], areKnown: true };
 
 /** Yields the archive as a stream of chunks. The export ends when the caller stops iterating. */
-export async function* exportArchive(host: StoreHost, options: ExportOptions): AsyncGenerator<Uint8Array> {
+export async function* exportArchive(
+  host: StoreHost,
+  store: Pick<Store, "buckets">,
+  options: ExportOptions,
+): AsyncGenerator<Uint8Array> {
   const { view } = host.driver();
   const { node, cluster, random } = host.parts();
   if (view === undefined)
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was exported. Wait for `ready()`.");
   const id = toHex(random(16));
   const writer = new ArchiveWriter(id);
-  let roleRecords = 0;
+  let extraRecords = 0;
   const partial = new Set<string>();
   const prefix = options.bucket === undefined ? "" : `${options.bucket}/`;
   // Members filter by an exact prefix, which can cover only the part of the name that all its spellings share.
@@ -109,14 +114,15 @@ export async function* exportArchive(host: StoreHost, options: ExportOptions): A
             const wantsRoles = options.roles ?? options.bucket === undefined;
             const roles = await exportedRoles(host, id, wantsRoles);
             if (roles === undefined && wantsRoles && options.incomplete !== "tell") throw incompleteRoles(partitions);
-            roleRecords = roles?.length ?? 1;
-            yield* writer.recordsOf(partition, roles ?? [missingRoles(id)]);
+            const extra = [...(roles ?? [missingRoles(id)]), ...exportedSettings(store, id, options.bucket)];
+            extraRecords = extra.length;
+            yield* writer.recordsOf(partition, extra);
           }
           writer.part({ partition, beganAt: endedAt - part.elapsedMs, endedAt, coversW, attempts, members, unread });
         }
       }
       ahead.shift();
-      const [records, bytes] = [writer.records - roleRecords, writer.bytes];
+      const [records, bytes] = [writer.records - extraRecords, writer.bytes];
       const progress = { partitions: partition + 1, of: partitions, records, bytes, partialKeys: [...partial] };
       callAside(() => options.onProgress?.({ ...progress, dormant: dormant() }));
     }

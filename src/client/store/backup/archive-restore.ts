@@ -25,8 +25,10 @@ import { CANARY_BUCKET } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
 import { piecesOf, tableCode, verify } from "./archive-source.ts";
 import { restoreRoles } from "./archived-roles.ts";
+import { planSettings } from "./archived-settings.ts";
 import { mergedByKey } from "./bulk-work.ts";
 import { type ErasedData, Mentions, erasedIn } from "./erased-users.ts";
+import { planHold } from "./held-guests.ts";
 import { KeyRestore, isClientKey } from "./key-restore.ts";
 import { addToDocument } from "./restored-document.ts";
 import { hasPerson, mentionsPerson, planPersons } from "./restored-persons.ts";
@@ -34,7 +36,7 @@ import { partway } from "./rewritten-versions.ts";
 
 export async function restoreArchive(
   host: StoreHost,
-  store: Pick<Store, "bucket" | "table" | "tables">,
+  store: Pick<Store, "bucket" | "buckets" | "setBucket" | "table" | "tables">,
   source: ArchiveSource,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
@@ -49,6 +51,7 @@ export async function restoreArchive(
   const {
     info: archive,
     access,
+    settings: archivedSettings,
     hasReceipts,
     tables: all,
   } = await verify(source, options.signal, (record) => {
@@ -61,6 +64,8 @@ export async function restoreArchive(
   if (table !== undefined && wanted.length === 0)
     throw new NoTableError(`The archive has no table ${JSON.stringify(table)}. Nothing was restored. Check the name.`);
   const tables = wanted.length === 0 ? undefined : new (await tableCode()).TableRestore(host, wanted, options);
+  const holdGuests = planHold(host, archive, options);
+  const restoreSettings = planSettings(host, store, archivedSettings, options);
   const wantsRoles = options.roles ?? (bucket ?? table) === undefined;
   const list = access ?? EMPTY_LIST;
   hasPersons ||= (wantsRoles && list.persons.length > 0) || wanted.some(({ items }) => items.some(mentionsPerson));
@@ -85,6 +90,7 @@ export async function restoreArchive(
     records,
   };
   const erased = options.erased === "restore" ? undefined : await erasedIn(host, earlier, options.signal);
+  await holdGuests?.();
   await tables?.createTables();
   let roles: RestoreReport["roles"] = [];
   try {
@@ -98,8 +104,19 @@ export async function restoreArchive(
       keys.hasBegun = true;
       roles = await restoreRoles(host, access, options);
     }
+    // Settings follow the keys, because a new cluster may still have too few members for their quorums.
+    const settings = await restoreSettings();
     const restored = (await tables?.restoreItems(showProgress, erased)) ?? [];
-    return { ...counts, skipped, ...(unfit.length > 0 && { unfit }), tables: restored, roles, ...persons, archive };
+    return {
+      ...counts,
+      skipped,
+      ...(unfit.length > 0 && { unfit }),
+      tables: restored,
+      roles,
+      ...(settings.length > 0 && { settings }),
+      ...persons,
+      archive,
+    };
   } catch (error) {
     // The errors of tables and of a changed archive already say how far the restore got.
     const isTold = error instanceof ArchiveError || /The restore is incomplete/.test(String(error));
@@ -172,7 +189,7 @@ function renamer({ bucket, table, into }: RestoreOptions): (key: Key) => string 
         "Choose another name.",
     );
   return (key) => {
-    // Each node has its own canary key, and the archive's roles are restored separately.
+    // Each node has its own canary key, and the archive's roles and settings are restored separately.
     if (key.startsWith(`${CANARY_BUCKET}/`)) return undefined;
     if (bucket === undefined) return key;
     if (!isInBucket(key, bucket)) return undefined;

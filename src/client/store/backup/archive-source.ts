@@ -14,6 +14,7 @@ import {
   type TableContents,
 } from "../../../host/wire/archive.ts";
 import { listIn, rolesPrefix } from "./archived-roles.ts";
+import { settingsIn, settingsKey } from "./archived-settings.ts";
 import { partialKeysIn } from "./large-keys.ts";
 
 export const tableCode = onDemand("the tables in archives", () => import("./archive-tables.ts"));
@@ -66,7 +67,7 @@ export async function verifyArchive(source: ArchiveSource, signal?: AbortSignal)
   return (await verify(source, signal)).info;
 }
 
-/** Also returns the tables and roles, so that a restore writes exactly what was validated. */
+/** Also returns the tables, roles and settings, so that a restore writes exactly what was validated. */
 export async function verify(
   source: ArchiveSource,
   signal: AbortSignal | undefined,
@@ -76,6 +77,7 @@ export async function verify(
   let [records, tableText] = [0, 0];
   const contents: (TableContents & { readonly items: string[] })[] = [];
   const ofRoles: ArchiveRecord[] = [];
+  let ofSettings: ArchiveRecord | undefined;
   let hasReceipts = false;
   const partial = new Set<string>();
   for await (const piece of piecesOf(source, signal)) {
@@ -83,9 +85,10 @@ export async function verify(
     else if (piece.kind === "records") {
       for (const key of partialKeysIn(piece.records)) partial.add(key);
       hasReceipts ||= piece.records.some(({ key }) => key.startsWith(RECEIPTS));
-      const prefix = rolesPrefix(read.id!);
+      const [prefix, settings] = [rolesPrefix(read.id!), settingsKey(read.id!)];
       for (const record of piece.records)
         if (record.key.startsWith(prefix)) ofRoles.push(record);
+        else if (record.key === settings) ofSettings = record;
         else {
           records++;
           visit?.(record);
@@ -114,6 +117,7 @@ export async function verify(
   return {
     info,
     access,
+    settings: ofSettings === undefined ? [] : settingsIn(ofSettings),
     hasReceipts,
     tables: contents.length === 0 ? [] : await (await tableCode()).checkTables(contents),
   };

@@ -40,15 +40,15 @@ export async function exportedRoles(
   return parts
     .map((part) => JSON.stringify(part))
     .filter((text) => text !== JSON.stringify(EMPTY_LIST))
-    .map((text, i) => recordOf(archive, i, utf8Encode(text)));
+    .map((text, i) => recordOf(archive, rolesPrefix(archive) + i, utf8Encode(text)));
 }
 
-export const missingRoles = (archive: string): ArchiveRecord => recordOf(archive, 0, null);
+export const missingRoles = (archive: string): ArchiveRecord => recordOf(archive, `${rolesPrefix(archive)}0`, null);
 
-function recordOf(archive: string, number: number, value: Uint8Array | null): ArchiveRecord {
+export function recordOf(archive: string, key: string, value: Uint8Array | null): ArchiveRecord {
   const checksum = value === null ? 0 : crc32(value);
   const sibling = { dots: [NOBODY], operation: archive as OperationId, at: 0, value, checksum };
-  return { key: `${rolesPrefix(archive)}${number}` as Key, set: { clock: [NOBODY], siblings: [sibling] } };
+  return { key: key as Key, set: { clock: [NOBODY], siblings: [sibling] } };
 }
 
 /** Undefined if the export could not read the list. */

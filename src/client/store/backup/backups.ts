@@ -13,7 +13,10 @@ type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "preview
 const archives = onDemand("archives", () => import("./archive.ts"));
 const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 
-export function backupCalls(host: StoreHost, store: Pick<Store, "bucket" | "table" | "tables">): BackupCalls {
+export function backupCalls(
+  host: StoreHost,
+  store: Pick<Store, "bucket" | "buckets" | "setBucket" | "table" | "tables">,
+): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
     assertNotGuest(host, call);
@@ -35,7 +38,7 @@ export function backupCalls(host: StoreHost, store: Pick<Store, "bucket" | "tabl
       checkQuorum("w", options.w, host.n());
       host.assertOpen();
       return (async function* () {
-        yield* (await archives()).exportArchive(host, options);
+        yield* (await archives()).exportArchive(host, store, options);
       })();
     },
     async verifyArchive(source, given) {
