@@ -6,6 +6,7 @@ import { pageClock } from "../../../host/browser/page-clock.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { openStore } from "../../open/open-store.ts";
 import { newCluster } from "../../store/access/secret.ts";
+import { throttleTimers } from "../testing/hidden-tabs.ts";
 
 const transition = (type: string) => window.dispatchEvent(new PageTransitionEvent(type, { persisted: true }));
 
@@ -24,6 +25,8 @@ test("edits that were unsaved when the page was left are sent after each return"
   onTestFinished(() => listening.abort());
   addEventListener("error", ({ error }) => errors.push(error), listening);
   addEventListener("unhandledrejection", ({ reason }) => errors.push(reason), listening);
+  // With punctual timers, the provider's next save may withdraw the draft before the store has reopened.
+  throttleTimers(store, 3_600_000);
   const text = await edited();
   for (const word of ["one ", "two "]) {
     // Each keystroke has its own task, so the last ones wait as a draft for the next save.
@@ -32,7 +35,7 @@ test("edits that were unsaved when the page was left are sent after each return"
     transition("pagehide");
     transition("pageshow");
     await store.ready();
-    await expect.poll(() => store.unspread.current, { timeout: 20_000 }).toBe(0);
+    await expect.poll(() => [store.unspread.current, errors], { timeout: 20_000 }).toEqual([0, []]);
   }
   expect([(await edited()).toJSON(), errors]).toEqual(["one two ", []]);
 });
