@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { transform } from "esbuild";
 import { describe, expect, test } from "vitest";
 import { exploredMutants } from "../exhaustive/explored-mutants.ts";
 import { exploredTableMutants } from "../exhaustive/explored-table-mutants.ts";
@@ -49,8 +50,11 @@ describe("the list of mutants", () => {
     }
   });
 
-  test.each(mutants)("$name applies to the current source", (mutant) => {
-    for (const [file, text] of patchedFiles(mutant)) expect(text).not.toBe(sourceOf(file));
+  test.each(mutants)("$name applies to the current source, and compiles", async (mutant) => {
+    for (const [file, text] of patchedFiles(mutant)) {
+      expect(text).not.toBe(sourceOf(file));
+      await transform(text, { loader: "ts" });
+    }
   });
 
   test("mutants for the exhaustive search name an existing world", () => {

@@ -375,7 +375,7 @@ export const mutants = mutantsIn<Mutant>({
       bug: "The coordinator counts its own copy when it has minted the dot, not when the copy is durable.",
       caughtBy: ["durable-before-ack"],
       find: "        this.#replicate(put);\n",
-      replace: "        this.#replicate(put);\n        this.#answered(put, this.#env.self, put.ownCopyFor);\n",
+      replace: 'this.#replicate(put);\nthis.#onAcknowledged(put, this.#env.self, put.ownCopyFor, "relaxed");\n',
     },
     "refusal-counts": {
       trap: "An acknowledged put has fewer copies than promised.",
