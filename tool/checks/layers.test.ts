@@ -214,6 +214,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/client/store/call-options.ts",
       "src/client/values/reaction-receipts.ts",
       "src/client/store/backup/archive.ts",
+      "src/client/store/backup/held-guests.ts",
       "src/client/store/buckets/value-cipher.ts",
       "src/client/values/version-order.ts",
       "src/client/bindings/access-relay.ts",
