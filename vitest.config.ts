@@ -87,8 +87,6 @@ export default defineConfig({
     setupFiles: ["./tool/checks/property-tests.setup.ts"],
     provide: { propertySeed, isFullSize: FULL },
     unstubGlobals: true,
-    // Node loads the recorded builds itself, because Vite needs seconds to transform them.
-    server: { deps: { external: [/older-builds\/version-\d+\.js$/] } },
     coverage: {
       provider: "v8",
       // Report on the library and the server. The simulator, the lab and the paper's experiments are not shipped.

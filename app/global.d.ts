@@ -1,4 +1,4 @@
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import type { LabSession } from "./lab/session.svelte.ts";
 
 declare global {

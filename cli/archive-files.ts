@@ -6,7 +6,7 @@ import { type FileHandle, mkdtemp, open, realpath, rename, rm, stat, writeFile }
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import type { ArchiveManifestInfo } from "../src/api.ts";
+import type { ArchiveManifestInfo } from "../src/client/api.ts";
 import { NotAnArchiveError } from "../src/base/errors.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";
 import { PRIVATE_MODE, causeOf, hasCode, syncFolder, unlessMissing } from "../src/server/storage/private-files.ts";

@@ -4,7 +4,7 @@
  * therefore lacks a key whose newest write is a delete. The store fetches the keys once for both.
  */
 
-import type { Bucket, Entry, Store } from "../src/api.ts";
+import type { Bucket, Entry, Store } from "../src/client/api.ts";
 import { usageFailure } from "./arguments.ts";
 import { type Version, distinct } from "./values.ts";
 

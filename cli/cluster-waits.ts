@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import type { Call } from "./command.ts";
 import { CommandFailure, exitOf } from "./exit-codes.ts";
 

@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 import { constants } from "node:os";
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { TIMEOUT_MS, commonFlags, durationOf, helpOf, parseCall, tokensOf } from "./arguments.ts";
 import type { Call, Command } from "./command.ts";

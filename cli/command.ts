@@ -1,6 +1,6 @@
 /** What a subcommand declares, and what it gets to work with. `command-line.ts` has the table of subcommands. */
 
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import type { EXIT } from "./exit-codes.ts";
 import type { Terminal } from "./terminal.ts";
 

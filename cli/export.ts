@@ -1,6 +1,6 @@
 /** `tabring export`: writes the cluster's buckets and tables to an archive, while the cluster stays in use. */
 
-import type { ArchiveManifestInfo, Store } from "../src/api.ts";
+import type { ArchiveManifestInfo, Store } from "../src/client/api.ts";
 import { IncompleteGatheringError } from "../src/base/errors.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";
 import { ArchiveDraft } from "./archive-files.ts";

@@ -1,6 +1,6 @@
 /** `tabring get`: prints a key's value, or all its siblings. */
 
-import type { GetResult, Store } from "../src/api.ts";
+import type { GetResult, Store } from "../src/client/api.ts";
 import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
 import { soleServerQuorum } from "../src/core/dynamo/membership/sole-server.ts";
 import type { Key } from "../src/core/dynamo/protocol/identifiers.ts";

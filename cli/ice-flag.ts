@@ -1,7 +1,7 @@
 /** The value of `--ice`: STUN addresses, or a JSON file with STUN and TURN servers. */
 
 import { existsSync } from "node:fs";
-import type { IceServer, IceServers } from "../src/api.ts";
+import type { IceServer, IceServers } from "../src/client/api.ts";
 import { checkIceServers } from "../src/host/wire/ice-list.ts";
 import { decodeText, readUserFile } from "../src/server/user-files.ts";
 import { parseJson } from "./json-text.ts";

@@ -2,7 +2,7 @@
 
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Invite } from "../src/api.ts";
+import type { Invite } from "../src/client/api.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
 import { decodeText, readUserFile } from "../src/server/user-files.ts";
 import { readIdentityFile } from "../src/server/node/seed-identity.ts";

@@ -1,6 +1,6 @@
 /** `tabring list`: prints the buckets, or a bucket's entries. It keeps one page of entries in memory. */
 
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import { IncompleteListError } from "../src/base/errors.ts";
 import { countOf, usageFailure } from "./arguments.ts";
 import { splitPath, versionsOfEntry, viewsOf } from "./bucket-entries.ts";

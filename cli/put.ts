@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import type { PutOptions, Store } from "../src/api.ts";
+import type { PutOptions, Store } from "../src/client/api.ts";
 import { AccessError } from "../src/base/errors.ts";
 import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
 import { decodeText } from "../src/server/user-files.ts";

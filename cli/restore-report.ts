@@ -1,6 +1,6 @@
 /** What `tabring restore` prints about an archive and about its result. */
 
-import type { ArchiveManifestInfo, RestoreReport, TableRestoreReport } from "../src/api.ts";
+import type { ArchiveManifestInfo, RestoreReport, TableRestoreReport } from "../src/client/api.ts";
 import type { Call } from "./command.ts";
 import { contentsOf, partialKeysNote } from "./export.ts";
 import { counted, jsonLine, shownName, shownTable, shownTime } from "./printable.ts";

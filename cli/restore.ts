@@ -1,7 +1,7 @@
 /** `tabring restore`: writes the keys and tables of an archive into a cluster. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src/api.ts";
+import type { ArchiveSource, RestoreOptions, RestoreReport, Store } from "../src/client/api.ts";
 import { InvalidTableRequestError, NoMajorityError, NoTableError, TablesFullError } from "../src/base/errors.ts";
 import { InvalidArgumentError } from "../src/host/driver/arguments.ts";
 import { verifyArchive } from "../src/client/store/backup/archive.ts";

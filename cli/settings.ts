@@ -4,7 +4,7 @@
  */
 
 import { parseArgs } from "node:util";
-import type { IceServers, Invite } from "../src/api.ts";
+import type { IceServers, Invite } from "../src/client/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
 import { type Certificate, tidyPem } from "../src/server/http/certificate.ts";

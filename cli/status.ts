@@ -3,10 +3,10 @@
 import { recordedClock } from "../src/server/node/server-clock.ts";
 import { redundancySummary } from "../src/server/node/redundancy.ts";
 import { parseRedundancy } from "../src/server/node/server-report.ts";
-import type { NodeInfo, Store, TableInfo } from "../src/api.ts";
+import type { NodeInfo, Store, TableInfo } from "../src/client/api.ts";
 import { NoMajorityError, TabringError } from "../src/base/errors.ts";
 import { distanceOf, serverAdvice } from "../src/host/driver/clock-messages.ts";
-import type { TabringStore } from "../src/store.ts";
+import type { TabringStore } from "../src/client/store/store.ts";
 import { INTERNALS } from "../src/client/store/internals.ts";
 import { DATA_AWAY, linksSettled } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";

@@ -1,6 +1,6 @@
 /** Lets `get` and `list` read a plain table where no bucket has the name. An item is named TABLE/PARTITION[/SORT]. */
 
-import type { KeyPart, Store, TableInfo } from "../src/api.ts";
+import type { KeyPart, Store, TableInfo } from "../src/client/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { countOf, usageFailure } from "./arguments.ts";
 import { splitPath } from "./bucket-entries.ts";

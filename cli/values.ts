@@ -1,6 +1,6 @@
 /** How the commands present a key's versions. They do not know an application's codec, so they inspect the bytes. */
 
-import type { GetResult, Store } from "../src/api.ts";
+import type { GetResult, Store } from "../src/client/api.ts";
 import { ValueCipher, isSealed } from "../src/client/store/buckets/value-cipher.ts";
 import { compareAge, isExpiry } from "../src/client/values/version-order.ts";
 import { JsonText, harmless, shownName, shownSize } from "./printable.ts";

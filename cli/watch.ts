@@ -1,6 +1,6 @@
 /** `tabring watch`: prints values as they change, until it is interrupted. It keeps the watched keys in memory. */
 
-import type { Entry, Store } from "../src/api.ts";
+import type { Entry, Store } from "../src/client/api.ts";
 import { WrongSecretError } from "../src/base/errors.ts";
 import { type Values, splitPath, versionsOfEntry, viewsOf } from "./bucket-entries.ts";
 import { DATA_AWAY, isDataAway } from "./cluster-waits.ts";

@@ -2,7 +2,7 @@
 
 import type { Server } from "node:http";
 import type { BrowserContext, BrowserContextOptions, JSHandle, Page } from "@playwright/test";
-import type { GrantOptions, Invite, Store } from "../src/api.ts";
+import type { GrantOptions, Invite, Store } from "../src/client/api.ts";
 import type { ServerOptions } from "../src/server/server-options.ts";
 
 /**

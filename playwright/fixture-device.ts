@@ -1,7 +1,7 @@
 /** One device of a test: a browser context, its tabs, and the calls into the agent that runs in each of them. */
 
 import type { BrowserContext, Frame, JSHandle, Page } from "@playwright/test";
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
 import { FLAG, FUNCTION, kind, parseArgument } from "../src/host/driver/arguments.ts";
 import type { Sample } from "./agreement.ts";

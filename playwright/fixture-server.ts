@@ -3,7 +3,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Invite, Store } from "../src/api.ts";
+import type { Invite, Store } from "../src/client/api.ts";
 import { NotReadyError } from "../src/base/errors.ts";
 import type { StoredRecord } from "../src/core/dynamo/protocol/effect.ts";
 import { keyOfRecord, partitionRange } from "../src/core/dynamo/ring/address.ts";

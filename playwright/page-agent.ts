@@ -3,7 +3,7 @@
  * through `store-observers.ts`, so that an application does not have to expose them.
  */
 
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import { type GateHost, type Reach, installGate } from "./page-gate.ts";
 import { slowDown } from "./page-line.ts";
 import { type StoreProbe, probeOf } from "./store-probe.ts";

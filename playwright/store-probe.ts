@@ -3,7 +3,7 @@
  * page, so it must not refer to anything outside its own body.
  */
 
-import type { NodeInfo, Store, StoreStatus } from "../src/api.ts";
+import type { NodeInfo, Store, StoreStatus } from "../src/client/api.ts";
 import type { Clock } from "../src/core/dynamo/replica/dvvset.ts";
 import type { AddressRange } from "../src/core/dynamo/ring/address.ts";
 import type { ScanRange, Storage } from "../src/host/driver/ports.ts";

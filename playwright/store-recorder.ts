@@ -6,7 +6,7 @@
  * An outbox is sampled with each batch, up to OUTBOX_KEYS_MAX keys, so a write that leaves it at once may not appear.
  */
 
-import type { Store } from "../src/api.ts";
+import type { Store } from "../src/client/api.ts";
 import type { StoredRecord } from "../src/core/dynamo/protocol/effect.ts";
 import type { StoreInternals } from "../src/client/store/internals.ts";
 

@@ -4,7 +4,7 @@
  * this module can be stored. Records are in `client/bindings/records`.
  */
 
-import type { BucketOptions } from "./api.ts";
+import type { BucketOptions } from "./client/api.ts";
 import { actors } from "./client/bindings/page-actors.ts";
 import { WrongKindError } from "./client/bindings/wrong-kind-error.ts";
 import { InvalidArgumentError, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";

@@ -1,6 +1,6 @@
 /** `tabring/dynamodb`: connects the AWS SDK's DynamoDB client to a store, without HTTP. See `docs/dynamodb.md`. */
 
-import type { Store } from "./api.ts";
+import type { Store } from "./client/api.ts";
 import { FLAG, MILLIS, parseOptions } from "./host/driver/arguments.ts";
 import { INJECTOR, type WithInjector } from "./client/dynamodb/faults/attached-injector.ts";
 import { type DynamoDbRequest, Gateway } from "./client/dynamodb/gateway.ts";

@@ -3,7 +3,7 @@
  * stored.
  */
 
-import type { Store } from "./api.ts";
+import type { Store } from "./client/api.ts";
 import { spellingsOf } from "./base/spellings.ts";
 import { ANY, FLAG, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
 import type { Files, FilesOptions } from "./client/files/file-api.ts";

@@ -3,7 +3,7 @@
  * have their own entry points.
  */
 
-export type * from "./api.ts";
+export type * from "./client/api.ts";
 export { newCluster, openStore, parseSecret } from "./client/open/open-store.ts";
 export { newSealKey } from "./client/store/access/secret.ts";
 export { personOf } from "./client/store/access/store-access.ts";

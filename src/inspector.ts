@@ -4,7 +4,7 @@
  * code is a lazy chunk. Where there is no page, as in server-side rendering, the import does nothing.
  */
 
-import type { Store } from "./api.ts";
+import type { Store } from "./client/api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import { InvalidArgumentError, OBJECT, parseOptions } from "./host/driver/arguments.ts";
 import { onDemand } from "./host/driver/on-demand.ts";

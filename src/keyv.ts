@@ -8,7 +8,7 @@
  */
 
 import type { KeyvStoreAdapter } from "keyv";
-import type { Bucket, Store } from "./api.ts";
+import type { Bucket, Store } from "./client/api.ts";
 import {
   INCOMPLETE,
   NO_ADAPTER,

@@ -1,10 +1,10 @@
 /** For tests: an in-memory cluster whose nodes the test opens by number, and whose clock the test advances. */
 
-import type { GuestInvite, Login } from "./api.ts";
+import type { GuestInvite, Login } from "./client/api.ts";
 import { type ClusterParameters, type Config, defaultParameters } from "./core/dynamo/protocol/config.ts";
 import { PROTOCOL } from "./core/dynamo/protocol/protocol-versions.ts";
 import { LeapingClock } from "./host/driver/leaping-clock.ts";
-import type { TabringStore } from "./store.ts";
+import type { TabringStore } from "./client/store/store.ts";
 import type { Guest } from "./client/store/access/guest.ts";
 import { MemoryNodes, nodeId, randomBytes } from "./testing/memory-nodes.ts";
 

@@ -1,6 +1,6 @@
 /** `tabring/presence`: who is online, and what they are doing. `client/bindings/presence/room.ts` has the protocol. */
 
-import type { Store } from "./api.ts";
+import type { Store } from "./client/api.ts";
 import { type Presence, Room } from "./client/bindings/presence/room.ts";
 import { kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";
 import { extensionHost } from "./client/store/extension-host.ts";

@@ -33,7 +33,7 @@ import type {
   StoreStatus,
   Table,
   TypedBucketOptions,
-} from "./api.ts";
+} from "./client/api.ts";
 import { type Edit, EditedValue } from "./client/bindings/edited-value.ts";
 import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
 import { liveStatus } from "./client/bindings/live-status.ts";

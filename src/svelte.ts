@@ -4,7 +4,7 @@
  */
 
 import { createSubscriber } from "svelte/reactivity";
-import type { KeyPart, Live, Store, StoreStatus, Table } from "./api.ts";
+import type { KeyPart, Live, Store, StoreStatus, Table } from "./client/api.ts";
 import { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
 import { liveStatus } from "./client/bindings/live-status.ts";
 import { InvalidArgumentError, isPlain, kind, parseArgument, rejectOptions } from "./host/driver/arguments.ts";

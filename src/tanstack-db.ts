@@ -7,7 +7,7 @@
  */
 
 import type { CollectionConfig, PendingMutation } from "@tanstack/db";
-import type { Bucket, BucketOptions, Entry, Live, Schema, SchemaOptions, Store } from "./api.ts";
+import type { Bucket, BucketOptions, Entry, Live, Schema, SchemaOptions, Store } from "./client/api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import { WRAP_BUCKET } from "./client/bindings/records/record.ts";
 import { CollectionSource } from "./client/bindings/tanstack/collection-source.ts";

@@ -1,6 +1,6 @@
 /** `tabring/testing`: runs a whole cluster in one process, for testing applications. */
 
-import type { GuestInvite, Login, OpenStoreOptions, Store } from "./api.ts";
+import type { GuestInvite, Login, OpenStoreOptions, Store } from "./client/api.ts";
 import { NotReadyError } from "./base/errors.ts";
 import type { Check } from "./client/bindings/checks/check.ts";
 import { CHECKS, nodeChecks } from "./client/bindings/checks/node-checks.ts";

@@ -1,7 +1,7 @@
 /** `tabring/unstorage`: a driver that stores unstorage's items in a bucket, as the strings that unstorage produces. */
 
 import type { Driver } from "unstorage";
-import type { Store } from "./api.ts";
+import type { Store } from "./client/api.ts";
 import {
   INCOMPLETE,
   NO_ADAPTER,

@@ -6,7 +6,7 @@
 
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Live, Person, Store } from "./api.ts";
+import type { Live, Person, Store } from "./client/api.ts";
 import { AccessError, NotReadyError, OutboxFullError, type TabringError } from "./base/errors.ts";
 import { FLAG, FUNCTION, kind, parseArgument, parseOptions } from "./host/driver/arguments.ts";
 import { callAside } from "./host/driver/request-errors.ts";

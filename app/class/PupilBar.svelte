@@ -1,7 +1,7 @@
 <!-- The class bar above each of a student's pages: name, current task, and delivery status of the answer. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
-  import type { Store } from "../../src/api.ts";
+  import type { Store } from "../../src/client/api.ts";
   import NewerVersion from "../components/NewerVersion.svelte";
   import NoAccess from "../components/NoAccess.svelte";
   import { accessNotice } from "../shared/access-words.ts";

@@ -1,6 +1,6 @@
 /** The teacher's control over who is in the class: the class link, the students' role, and the removal of students. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { type AccessCalls, accessCallsOf } from "../../src/client/bindings/access-relay.ts";
 import { PUPIL, pupilRole } from "../shared/roles.ts";
 import { DAY_MS, GuestLink } from "../state/guest-link.svelte.ts";

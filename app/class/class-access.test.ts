@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { serveAccessCalls } from "../../src/client/bindings/access-relay.ts";
 import { testCluster } from "../../src/testing.ts";
 import { PUPIL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";

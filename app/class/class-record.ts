@@ -18,7 +18,7 @@
  */
 
 import * as v from "valibot";
-import type { Bucket, Codec, Store } from "../../src/api.ts";
+import type { Bucket, Codec, Store } from "../../src/client/api.ts";
 import { fragmentOfPlace, labPlaceIn } from "../lab/place.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { pairwise, type Reconcile } from "../../src/reconcile/strategy.ts";

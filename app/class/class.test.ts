@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { testCluster } from "../../src/testing.ts";
 import { NOTHING_HELD, latestHold } from "./class-record.ts";
 import { desk } from "./desk.svelte.ts";

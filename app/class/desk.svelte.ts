@@ -1,6 +1,6 @@
 /** Receives answers from lessons and assignments. Outside a class there is no recipient and no class code is loaded. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import type { Hold } from "./class-record.ts";
 import type { Delivery, PupilState, PupilWork } from "./pupil-state.svelte.ts";
 import { SKIPPED, lastVote } from "./pupil.ts";

@@ -3,7 +3,7 @@
  * exercise, a student may disconnect that client in the shop. A second client then keeps the class connected.
  */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Invite } from "../shared/invite.ts";
 import { storeOptionsOf } from "../shared/server.ts";

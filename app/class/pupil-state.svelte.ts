@@ -5,7 +5,7 @@
  * States of an answer: waiting (only this device has it), stored (a node has it), arrived (the teacher's page has it).
  */
 
-import type { GuestStatus, Store } from "../../src/api.ts";
+import type { GuestStatus, Store } from "../../src/client/api.ts";
 import { pause } from "../state/waiting.ts";
 import {
   type ClassBuckets,

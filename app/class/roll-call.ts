@@ -9,7 +9,7 @@
  */
 
 import * as v from "valibot";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
 import { IGNORE_REFUSAL, TO_PUPILS, TO_TEACHER } from "../shared/roles.ts";
 import { holdSchema, nowSchema } from "./class-record.ts";

@@ -1,6 +1,6 @@
 /** The teacher's side of a class: the current task, the students and their stored answers, and who is present. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { fragmentOfPlace } from "../lab/place.ts";
 import { generateLetters } from "../shared/invite.ts";
 import {

@@ -1,7 +1,7 @@
 <!-- Creates, shows and revokes the read-only link of one cart. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
-  import type { Store } from "../../src/api.ts";
+  import type { Store } from "../../src/client/api.ts";
   import { accessCallsOf } from "../../src/client/bindings/access-relay.ts";
   import { unconfirmedWords } from "../shared/access-words.ts";
   import { type Invite, guestInvite } from "../shared/invite.ts";

@@ -1,6 +1,6 @@
 <!-- The less common faults: a network partition between two groups of tabs, and stopping this tab's node. -->
 <script lang="ts">
-  import type { NodeInfo } from "../../src/api.ts";
+  import type { NodeInfo } from "../../src/client/api.ts";
   import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import { isServer } from "../shared/words.ts";

@@ -3,7 +3,7 @@
   explains what it may lose.
 -->
 <script lang="ts">
-  import type { RecoveryPlan } from "../../src/api.ts";
+  import type { RecoveryPlan } from "../../src/client/api.ts";
   import type { NoMajorityError } from "../../src/base/errors.ts";
   import type { ClusterState } from "../state/cluster.svelte.ts";
   import type { RareBookState } from "../state/rare-book.svelte.ts";

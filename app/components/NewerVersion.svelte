@@ -1,6 +1,6 @@
 <!-- A notice shown when the server or another tab has a newer version of this page. -->
 <script lang="ts">
-  import type { Store } from "../../src/api.ts";
+  import type { Store } from "../../src/client/api.ts";
   import { watchBuilds } from "../state/newer-build.ts";
 
   let { store }: { store: Store | undefined } = $props();

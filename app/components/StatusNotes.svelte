@@ -1,6 +1,6 @@
 <!-- The finer points of this tab's status: its role, its hints, the server, and data that it is still copying. -->
 <script lang="ts">
-  import type { StoreStatus } from "../../src/api.ts";
+  import type { StoreStatus } from "../../src/client/api.ts";
   import { count } from "../shared/words.ts";
 
   let { status }: { status: StoreStatus } = $props();

@@ -1,6 +1,6 @@
 /** Status labels for this tab and its connections. */
 
-import type { FaultName, StoreStatus } from "../../src/api.ts";
+import type { FaultName, StoreStatus } from "../../src/client/api.ts";
 import { QuorumError, TabringError } from "../../src/base/errors.ts";
 import type { Progress } from "../state/cart-progress.ts";
 import { errorCode, errorWords } from "../shared/words.ts";

@@ -9,7 +9,7 @@
 import { openDB } from "idb";
 import { createSubscriber } from "svelte/reactivity";
 import * as v from "valibot";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import {
   ARRIVALS_MAX,
   type Arrivals,

@@ -10,7 +10,7 @@ import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
 import type { Clock } from "../../src/host/driver/ports.ts";
 import { type Cart, CartWriter, EMPTY_CART } from "../../src/reconcile/cart.ts";
 import { decodeCart, encodeCart, reconcileCarts, setCopies } from "../../src/reconcile/cart.ts";
-import { TabringStore } from "../../src/store.ts";
+import { TabringStore } from "../../src/client/store/store.ts";
 import {
   type Book,
   CART_KEY,

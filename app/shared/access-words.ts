@@ -1,6 +1,6 @@
 /** Explains to a guest why its link gives no access, and to a host where a change of access has not arrived yet. */
 
-import type { GuestStatus } from "../../src/api.ts";
+import type { GuestStatus } from "../../src/client/api.ts";
 import { CART_VIEWER, PUPIL } from "./roles.ts";
 import { count } from "./words.ts";
 

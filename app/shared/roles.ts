@@ -1,6 +1,6 @@
 /** The demo's guest roles. Members enforce them, so a modified page can do no more than this file allows. */
 
-import type { Role } from "../../src/api.ts";
+import type { Role } from "../../src/client/api.ts";
 import { ROOM_ACCESS } from "../class/room/room-access.ts";
 
 export const PUPIL = "pupil";

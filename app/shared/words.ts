@@ -1,7 +1,7 @@
 /** User-facing messages and formatting, written for readers who do not know Dynamo's terminology. */
 
 import { AccessError, QuorumError, TabringError } from "../../src/base/errors.ts";
-import type { NodeInfo } from "../../src/api.ts";
+import type { NodeInfo } from "../../src/client/api.ts";
 
 const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
 const CLOCK_TIME = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });

@@ -7,7 +7,7 @@
  */
 
 import * as v from "valibot";
-import type { NodeInfo, Store } from "../../src/api.ts";
+import type { NodeInfo, Store } from "../../src/client/api.ts";
 import { AccessError } from "../../src/base/errors.ts";
 import { isServer } from "../shared/words.ts";
 import { jsonOf } from "./records.ts";

@@ -1,6 +1,6 @@
 /** Tracks the replication progress of a cart change, from the result of its write and from later reads. */
 
-import type { BucketGetResult, BucketPutResult, Store } from "../../src/api.ts";
+import type { BucketGetResult, BucketPutResult, Store } from "../../src/client/api.ts";
 
 /**
  * saving: the write is in flight. page: the change could not be saved anywhere. device: only this device has it. one:

@@ -1,6 +1,6 @@
 /** Describes the results of the cart's requests for the shop's ring. */
 
-import type { BucketPutResult } from "../../src/api.ts";
+import type { BucketPutResult } from "../../src/client/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
 import type { Replies } from "../shop/ring/happenings.ts";
 

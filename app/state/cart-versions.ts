@@ -4,7 +4,7 @@
  * stale replica therefore cannot undo a change, and a change that was sent twice does not cause a conflict.
  */
 
-import type { GetResult } from "../../src/api.ts";
+import type { GetResult } from "../../src/client/api.ts";
 import type { Dot } from "../../src/core/dynamo/replica/dvvset.ts";
 import { decodeCart, MalformedCartError, type Cart } from "../../src/reconcile/cart.ts";
 import { observedRemoveCart, type ObservedCart } from "../../src/reconcile/observed-remove-cart.ts";

@@ -12,7 +12,7 @@
  * This module is loaded apart from the shop, because it needs Yjs.
  */
 
-import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/api.ts";
+import type { Bucket, BucketGetResult, Context, Live, Store } from "../../src/client/api.ts";
 import { NotReadyError, QuorumError } from "../../src/base/errors.ts";
 import { SINGLE_USE } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { compareStrategies, type Comparison } from "../../src/reconcile/cart-comparison.ts";

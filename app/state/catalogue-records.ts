@@ -9,7 +9,7 @@
  * Reads are cached, because the catalogue never changes. Limit: the cache can grow to the size of the catalogue.
  */
 
-import type { Bucket, Codec, Store } from "../../src/api.ts";
+import type { Bucket, Codec, Store } from "../../src/client/api.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";
 import type { Book, Shelf } from "../shop/books.ts";
 import { md5Hex } from "./hash.ts";

@@ -9,7 +9,7 @@
  * Limits: {@link AT_ONCE} concurrent requests.
  */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { NotReadyError, OverloadedError, QuorumError } from "../../src/base/errors.ts";
 import { books, shelves, type Book, type Shelf } from "../shop/books.ts";
 import { CatalogueRecords, indexed } from "./catalogue-records.ts";

@@ -5,7 +5,7 @@
  * changes without an event. An unchanged snapshot causes no re-render.
  */
 
-import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/api.ts";
+import type { NodeInfo, OpenStoreOptions, PreferenceEntry, Store, StoreStatus } from "../../src/client/api.ts";
 import { LatestMap } from "../../src/base/bounded-map.ts";
 import { NobodyThereError } from "../../src/base/errors.ts";
 import type { Note } from "../../src/core/dynamo/protocol/note.ts";

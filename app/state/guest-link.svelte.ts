@@ -9,7 +9,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import * as v from "valibot";
-import type { Bucket, GrantOptions, Store } from "../../src/api.ts";
+import type { Bucket, GrantOptions, Store } from "../../src/client/api.ts";
 import { type AccessCalls, accessCallsOf } from "../../src/client/bindings/access-relay.ts";
 import { jsonOf } from "./records.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { PutOptions, PutResult, StoreStatus } from "../../src/api.ts";
+import type { PutOptions, PutResult, StoreStatus } from "../../src/client/api.ts";
 import { QuorumError, StorageError } from "../../src/base/errors.ts";
 import { enoughAnswer, keptPut } from "./kept-put.ts";
 

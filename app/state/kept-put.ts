@@ -4,7 +4,7 @@
  * replica treats them as one write.
  */
 
-import type { Context, GetOptions, GetResult, PutResult, Store, StoreStatus } from "../../src/api.ts";
+import type { Context, GetOptions, GetResult, PutResult, Store, StoreStatus } from "../../src/client/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
 
 export interface Kept {

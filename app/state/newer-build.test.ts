@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { watchBuilds } from "./newer-build.ts";
 
 /** Opens tabs with these builds one after another, without a server. Returns those that find a newer one. */

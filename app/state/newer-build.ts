@@ -4,7 +4,7 @@
  * protocol versions.
  */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { IGNORE_REFUSAL } from "../shared/roles.ts";
 import { onReachChange } from "./rereader.ts";
 

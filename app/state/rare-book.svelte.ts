@@ -7,7 +7,7 @@
  */
 
 import * as v from "valibot";
-import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/api.ts";
+import type { Channel, RecoveryPlan, RequestOptions, Store, Table } from "../../src/client/api.ts";
 import { NoMajorityError, NoTableError } from "../../src/base/errors.ts";
 import { rememberTabFact, tabFact } from "../shared/remembered.ts";
 import { IGNORE_REFUSAL } from "../shared/roles.ts";

@@ -1,7 +1,7 @@
 /** Codecs for the records in the catalogue and sessions buckets. Records are JSON and are validated on read. */
 
 import * as v from "valibot";
-import type { Codec } from "../../src/api.ts";
+import type { Codec } from "../../src/client/api.ts";
 import { MalformedMessageError } from "../../src/base/errors.ts";
 import { isItemId, isShopperName } from "../../src/reconcile/cart-names.ts";
 import type { Book } from "../shop/books.ts";

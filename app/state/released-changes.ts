@@ -4,7 +4,7 @@
  */
 
 import { hexToBytes } from "@noble/hashes/utils.js";
-import type { Context } from "../../src/api.ts";
+import type { Context } from "../../src/client/api.ts";
 import type { StoredVersion } from "./cart-versions.ts";
 import type { DeviceDisk } from "./device-disk.ts";
 

@@ -1,6 +1,6 @@
 /** Repeats a read when something may have changed, and otherwise stays almost idle. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { pause } from "./waiting.ts";
 
 const FIRST_MS = 250;

@@ -7,7 +7,7 @@
  * Limits: {@link READS_AT_ONCE} concurrent reads; about 2,800 purchases of one book.
  */
 
-import type { Bucket, Entry, Store } from "../../src/api.ts";
+import type { Bucket, Entry, Store } from "../../src/client/api.ts";
 import { NotReadyError } from "../../src/base/errors.ts";
 import {
   decodeCounter,

@@ -1,6 +1,6 @@
 /** The bestsellers as the page shows them. */
 
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { decodeCounter, encodeCounter, mergeGrowCounters } from "../../src/reconcile/grow-counter.ts";
 import { Rereader } from "./rereader.ts";
 import { NOTHING_SOLD, SalesRecords, soldIn } from "./sales-records.ts";

@@ -4,7 +4,7 @@
  * share a session. The shop still works if the session cannot be stored.
  */
 
-import type { Bucket, Store } from "../../src/api.ts";
+import type { Bucket, Store } from "../../src/client/api.ts";
 import { QuorumError } from "../../src/base/errors.ts";
 import { isShopperName } from "../../src/reconcile/cart-names.ts";
 import { lastWriteWins } from "../../src/reconcile/last-write-wins.ts";

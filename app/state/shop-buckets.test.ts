@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import type { BucketEntry, BucketSettings, StoreStatus } from "../../src/api.ts";
+import type { BucketEntry, BucketSettings, StoreStatus } from "../../src/client/api.ts";
 import { setShopBuckets, shopBuckets } from "./shop-buckets.ts";
 
 function storeOf(n: number | undefined, known: readonly string[] = [], failure?: Error) {

@@ -6,7 +6,7 @@
  * server, which knows nothing about shops. Two tabs that do this concurrently write the same settings.
  */
 
-import type { BucketSettings, Store } from "../../src/api.ts";
+import type { BucketSettings, Store } from "../../src/client/api.ts";
 
 /** The settings by bucket name, for a cluster with N = `n`. */
 export function shopBuckets(n: number): Readonly<Record<string, BucketSettings>> {

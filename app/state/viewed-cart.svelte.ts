@@ -1,6 +1,6 @@
 /** A cart that a guest follows through a read-only link. Nothing of the cart is stored on the guest's device. */
 
-import type { GuestStatus, Live, Store } from "../../src/api.ts";
+import type { GuestStatus, Live, Store } from "../../src/client/api.ts";
 import { compareStrategies } from "../../src/reconcile/cart-comparison.ts";
 import { defaultCartStrategy } from "../../src/reconcile/cart-names.ts";
 import { EMPTY_CART } from "../../src/reconcile/cart.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeInfo } from "../../src/api.ts";
+import type { NodeInfo } from "../../src/client/api.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { fragmentOf, newInvite, parseInvite } from "../shared/invite.ts";
 import { replacement, spareShortage, voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";

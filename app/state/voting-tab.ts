@@ -6,7 +6,7 @@
  * own, as if it ran on another device. The zone is a field of the tab's link, which earlier releases ignore.
  */
 
-import type { NodeInfo, TableVotes } from "../../src/api.ts";
+import type { NodeInfo, TableVotes } from "../../src/client/api.ts";
 import type { Seat } from "../../src/core/tables/table-request.ts";
 import { isServer } from "../shared/words.ts";
 

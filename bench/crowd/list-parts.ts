@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { setTimeout } from "node:timers/promises";
-import type { LiveList } from "../../src/api.ts";
+import type { LiveList } from "../../src/client/api.ts";
 import { forEach } from "../closed-loop.ts";
 import { openGuest } from "./open-guest.ts";
 import { range } from "../items.ts";

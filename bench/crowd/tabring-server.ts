@@ -1,7 +1,7 @@
 /** A keeping server like the starter's. The arguments are its port, its data folder and, as JSON, an invite. */
 
 import { check, startServer } from "../../src/server/store-server.ts";
-import type { Grant, Invite } from "../../src/api.ts";
+import type { Grant, Invite } from "../../src/client/api.ts";
 import { record } from "../../src/crdt.ts";
 import { forEach } from "../closed-loop.ts";
 import { range } from "../items.ts";

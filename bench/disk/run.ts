@@ -18,7 +18,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { VERIFY_FIRST_MS } from "../../src/server/storage/file-storage.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { Prng } from "../../src/base/prng.ts";
 import type * as FilesModule from "../../src/files.ts";
 import type * as ClientModule from "../../src/client/node/index.ts";

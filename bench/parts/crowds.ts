@@ -3,7 +3,7 @@
 import { defaultConfig } from "../../src/core/dynamo/protocol/config.ts";
 import { json } from "../../src/client/store/json.ts";
 import { ModelledTabs } from "../../src/client/testing/modelled-tabs.ts";
-import type { TabringStore } from "../../src/store.ts";
+import type { TabringStore } from "../../src/client/store/store.ts";
 import { range } from "../items.ts";
 import type { Job } from "../rounds.ts";
 import { type SimulatedRow, simulate } from "./simulated.ts";

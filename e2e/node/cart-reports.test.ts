@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CartReports } from "../../app/shop/ring/cart-reports.svelte.ts";
 import type { Happening } from "../../app/shop/ring/happenings.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { serveKeyReports, followKey } from "../../src/client/bindings/key-reports.ts";
 import { testCluster } from "../../src/testing.ts";
 

@@ -6,11 +6,11 @@ import { CartState } from "../../app/state/cart.svelte.ts";
 import { DeviceDisk } from "../../app/state/device-disk.ts";
 import { type ReleasedChange, releasedChanges } from "../../app/state/released-changes.ts";
 import { SalesRecords } from "../../app/state/sales-records.ts";
-import type { BucketGetResult } from "../../src/api.ts";
+import type { BucketGetResult } from "../../src/client/api.ts";
 import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { MemoryCluster } from "../../src/memory-cluster.ts";
 import { CartWriter, EMPTY_CART, emptied, encodeCart, setCopies } from "../../src/reconcile/cart.ts";
-import type { TabringStore } from "../../src/store.ts";
+import type { TabringStore } from "../../src/client/store/store.ts";
 
 let cluster: MemoryCluster;
 let first: TabringStore;

@@ -10,7 +10,7 @@ import { WebSocket } from "ws";
 import { newCertificate } from "../../src/server/http/certificate.ts";
 import type { ServerOptions } from "../../src/server/store-server.ts";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { inviteLink } from "../../src/client/open/invite.ts";
 import { linked, notes, until, world } from "../support/server-world.ts";
 

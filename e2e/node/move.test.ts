@@ -9,7 +9,7 @@ import { setTimeout } from "node:timers/promises";
 import { type TestContext, test } from "vitest";
 import { WebSocket } from "ws";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
-import type { Invite, Store } from "../../src/api.ts";
+import type { Invite, Store } from "../../src/client/api.ts";
 import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { parseInvite } from "../../src/client/open/invite.ts";
 import { holdsAll, notes, until, world } from "../support/server-world.ts";

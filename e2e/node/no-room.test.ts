@@ -6,7 +6,7 @@ import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
 import { fillDisk } from "../../src/server/storage/testing/full-disk.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { COUNTERS, addOne, keyOf } from "../../src/client/dynamodb/testing/requests.ts";
 import { files } from "../../src/files.ts";
 import { holdsAll, notes, world } from "../support/server-world.ts";

@@ -7,7 +7,7 @@ import { WebSocket } from "ws";
 import * as Y from "yjs";
 import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
 import type { TabringServer } from "../../src/server/store-server.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { rendezvousOrder } from "../../src/base/rendezvous.ts";
 import { lightId } from "../../src/host/browser/light-ids.ts";
 import type { LastVisit } from "../../src/host/browser/server-memory.ts";

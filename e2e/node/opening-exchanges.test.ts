@@ -12,7 +12,7 @@ import { defaultParameters } from "../../src/core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { LeapingClock } from "../../src/host/driver/leaping-clock.ts";
 import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
-import { TabringStore } from "../../src/store.ts";
+import { TabringStore } from "../../src/client/store/store.ts";
 import { Credentials } from "../../src/client/store/access/credentials.ts";
 import { Guest } from "../../src/client/store/access/guest.ts";
 import { MemoryKeyring } from "../../src/client/store/access/keyring.ts";

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import * as limits from "../../src/base/limits.ts";
 import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import { testCluster } from "../../src/testing.ts";

@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Copy, RareBookState } from "../../app/state/rare-book.svelte.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { type TestCluster, testCluster } from "../../src/testing.ts";
 
 const PATIENT = { timeout: 60_000, interval: 10 };

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { expect, onTestFinished, test } from "vitest";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
-import type { Invite } from "../../src/api.ts";
+import type { Invite } from "../../src/client/api.ts";
 import { until, world } from "../support/server-world.ts";
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));

@@ -6,7 +6,7 @@ import { test } from "vitest";
 import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 import type { TabringServer } from "../../src/server/store-server.ts";
 import { Client } from "../../signaling/testing/room-client.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { newSealKey } from "../../src/index.ts";
 import { MemoryKeyring } from "../../src/client/store/access/keyring.ts";
 import { idleSockets } from "../support/idle-sockets.ts";

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { connectionLimits } from "../../src/server/connection-limits.ts";
 import { SERVER_OPTIONS } from "../../src/server/server-options.ts";
 import { check } from "../../src/server/store-server.ts";
-import type { Role, Store } from "../../src/api.ts";
+import type { Role, Store } from "../../src/client/api.ts";
 import { files } from "../../src/files.ts";
 import { INTERNALS, type StoreInternals } from "../../src/client/store/internals.ts";
 import { configOf } from "../../src/client/store/parts.ts";

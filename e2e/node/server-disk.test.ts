@@ -4,7 +4,7 @@ import { readFile, stat, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test, vi } from "vitest";
 import type { TabringServer } from "../../src/server/store-server.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { holdsAll, linked, notes, until, world } from "../support/server-world.ts";
 
 const PATIENT = { timeoutMs: 60_000 };

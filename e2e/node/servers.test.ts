@@ -2,7 +2,7 @@
 
 import { test } from "vitest";
 import { WebSocket } from "ws";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import type { WebRtcTransportOptions } from "../../src/host/browser/webrtc-transport.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { FULL } from "../support/full.ts";

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { expect, test } from "@playwright/test";
 import type * as Server from "../../src/server/store-server.ts";
 import { record } from "../../src/crdt.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { outside } from "./folders.ts";
 import { asUser, enter, kill, PASSWORD, post, readGroup, restart, userOf } from "./starter-server.ts";
 

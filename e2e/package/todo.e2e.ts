@@ -1,7 +1,7 @@
 /** Runs the todo list in two tabs of a laptop, on a desktop and on a phone. Timings are printed, not asserted. */
 
 import { expect, type JSHandle, type Page } from "@playwright/test";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { expectOnline, ofExamples, test } from "./fixtures.ts";
 
 const TIMED_ITEMS = 15;

@@ -2,7 +2,7 @@
 
 import { type Page, expect, test } from "@playwright/test";
 import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
-import type { FaultName } from "../../src/api.ts";
+import type { FaultName } from "../../src/client/api.ts";
 import { SHOP, type SharedTabring, openDevice, openShared } from "../support/devices.ts";
 import { type Tab, type Tabs, waitUntil } from "../support/tabs.ts";
 import { chooseNode } from "../support/lab-page.ts";

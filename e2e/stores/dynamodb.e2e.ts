@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { expect, test } from "@playwright/test";
 import { startServer } from "../../src/server/store-server.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { inviteLink } from "../../src/client/open/invite.ts";
 import * as script from "../support/dynamodb-script.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type BrowserContext, type Page, expect, test } from "@playwright/test";
 import { pausePage } from "../../playwright/renderer.ts";
-import type { Invite } from "../../src/api.ts";
+import type { Invite } from "../../src/client/api.ts";
 import { inviteLink } from "../../src/client/open/invite.ts";
 import { newCluster } from "../../src/client/store/access/secret.ts";
 import { type ServerOptions, type TabringServer, startServer } from "../../src/server/store-server.ts";

@@ -1,7 +1,7 @@
 /** Tests tables in real tabs: a leader whose page was frozen, and recovery after all tabs have closed. */
 
 import { expect, test } from "../../playwright/index.ts";
-import type { Got } from "../../src/api.ts";
+import type { Got } from "../../src/client/api.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { STORE, openDevice } from "../support/devices.ts";
 import { type DiskCluster, openDiskCluster } from "../support/disk-cluster.ts";

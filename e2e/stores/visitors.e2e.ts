@@ -2,7 +2,7 @@
 
 import type { Page } from "@playwright/test";
 import { type Tabring, expect, test } from "../../playwright/index.ts";
-import type { Store } from "../../src/api.ts";
+import type { Store } from "../../src/client/api.ts";
 import { chromiumLaunch } from "../support/browser.ts";
 import { STORE } from "../support/devices.ts";
 import { FULL } from "../support/full.ts";

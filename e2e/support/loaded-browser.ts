@@ -5,7 +5,7 @@ import { onTestFinished, vi } from "vitest";
 import { pageGlobals, writeDatabases } from "./recorded-browser.ts";
 
 export const recording = (file: string): string =>
-  readFileSync(new URL(`../../src/sim/older-builds/${file}`, import.meta.url), "utf8");
+  readFileSync(new URL(`../recordings/${file}`, import.meta.url), "utf8");
 
 export async function loadBrowser(file: string): Promise<void> {
   // Node warns if its own `localStorage` is touched.

@@ -3,7 +3,7 @@
 import { appendFileSync, readFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { reaction, startServer } from "../../src/server/store-server.ts";
-import type { Invite } from "../../src/api.ts";
+import type { Invite } from "../../src/client/api.ts";
 
 const [dataFolder, port, log, invite] = process.argv.slice(2);
 const mail = reaction({

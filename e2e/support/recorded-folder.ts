@@ -25,7 +25,7 @@ interface Facts extends Record<"node" | "cluster" | "secret" | "cursor", string>
 
 /** Copies the recorded folder. `start` runs a server on the copy, and checks its identity. */
 export async function recordedFolder(version: number, kind: "server" | "pages" = "server") {
-  const recorded = fileURLToPath(new URL(`../../src/sim/older-builds/version-${version}-${kind}`, import.meta.url));
+  const recorded = fileURLToPath(new URL(`../recordings/version-${version}-${kind}`, import.meta.url));
   const facts = JSON.parse(await readFile(`${recorded}.json`, "utf8")) as Facts;
   if (facts.closedAt !== undefined) resumeWallClockAfter(facts.closedAt);
   const parent = await mkdtemp(join(tmpdir(), "tabring-recorded-"));

@@ -2,7 +2,7 @@
 
 import { onTestFinished, vi } from "vitest";
 import type { ServerOptions, TabringServer } from "../../src/server/store-server.ts";
-import type { GuestInvite, Store } from "../../src/api.ts";
+import type { GuestInvite, Store } from "../../src/client/api.ts";
 import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
 import { testCluster } from "../../src/testing.ts";
 import { holdsAll, until, world } from "./server-world.ts";

@@ -7,7 +7,7 @@ import { type BrowserContext, expect, type Page } from "@playwright/test";
 import { obstaclesToOnline } from "../../playwright/agreement.ts";
 import { crashPages } from "../../playwright/renderer.ts";
 import { Waits } from "../../playwright/waits.ts";
-import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/api.ts";
+import type { GetOptions, NodeInfo, PreferenceEntry, PutOptions, Store, StoreStatus } from "../../src/client/api.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import type { RequestReport } from "../../src/core/dynamo/protocol/message.ts";
 import type { DrivenPage } from "./driven-page.ts";

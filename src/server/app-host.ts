@@ -2,7 +2,7 @@
 
 import { type RequestListener, type Server, createServer } from "node:http";
 import type { Socket } from "node:net";
-import type { Store } from "../api.ts";
+import type { Store } from "../client/api.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument, parseOptions } from "../host/driver/arguments.ts";
 import { DEFAULT_HOST, listen } from "./http/listening.ts";
 import { answerText } from "./http/static-files.ts";

@@ -1,6 +1,6 @@
 /** Periodically refreshes the list of STUN and TURN servers that the server sends to tabs. */
 
-import type { IceServer, IceServers } from "../api.ts";
+import type { IceServer, IceServers } from "../client/api.ts";
 import { InvalidArgumentError } from "../host/driver/arguments.ts";
 import { ICE_SERVERS_WANTED, checkIceServers } from "../host/wire/ice-list.ts";
 import { NOTHING_STARTED } from "./option-kinds.ts";

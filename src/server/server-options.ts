@@ -3,7 +3,7 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import type { Server } from "node:http";
 import { resolve } from "node:path";
-import type { IceServers, Invite, OpenStoreOptions, TableVotes } from "../api.ts";
+import type { IceServers, Invite, OpenStoreOptions, TableVotes } from "../client/api.ts";
 import type { Check } from "../client/bindings/checks/check.ts";
 import { REACTIONS, type Reaction } from "./reactions/reaction.ts";
 import { CHECKS } from "../client/bindings/checks/node-checks.ts";

@@ -6,12 +6,12 @@
 
 import { randomBytes } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Invite, Store } from "../api.ts";
+import type { Invite, Store } from "../client/api.ts";
 import { nodeChecks } from "../client/bindings/checks/node-checks.ts";
 import { parametersFrom } from "../core/dynamo/protocol/config.ts";
 import { InvalidArgumentError } from "../host/driver/arguments.ts";
 import { Gateway } from "../client/dynamodb/gateway.ts";
-import { TabringStore } from "../store.ts";
+import { TabringStore } from "../client/store/store.ts";
 import { serverParts } from "../client/open/server-parts.ts";
 import { TableArchive } from "./table-history/table-archive.ts";
 import { DYNAMODB_PATH, Endpoint, REGION } from "./dynamodb/endpoint.ts";

@@ -2,7 +2,7 @@
  * `dynamodbFaults`: sends the requests of `client/dynamodb/faults/control-requests.ts` to a store or to an endpoint.
  */
 
-import type { Store } from "../api.ts";
+import type { Store } from "../client/api.ts";
 import { NotReadyError } from "../base/errors.ts";
 import { InvalidArgumentError, kind, parseArgument } from "../host/driver/arguments.ts";
 import { onDemand } from "../host/driver/on-demand.ts";

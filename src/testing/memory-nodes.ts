@@ -3,7 +3,7 @@
  * virtual clock. Nodes and browsers have numbers. A node that is created again with the same number keeps its disk.
  */
 
-import type { Login, Store } from "../api.ts";
+import type { Login, Store } from "../client/api.ts";
 import { Prng } from "../base/prng.ts";
 import * as keeperCode from "../core/keeper-parts.ts";
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
@@ -18,7 +18,7 @@ import { Credentials } from "../client/store/access/credentials.ts";
 import { Guest } from "../client/store/access/guest.ts";
 import { MemoryKeyring } from "../client/store/access/keyring.ts";
 import type { StoreParts, StoreTransport } from "../client/store/parts.ts";
-import { TabringStore } from "../store.ts";
+import { TabringStore } from "../client/store/store.ts";
 
 type Random = (count: number) => Uint8Array;
 

@@ -1,6 +1,6 @@
 /** The stores of `tabring/testing`: their places in an in-memory cluster, and their network partitions. */
 
-import type { Login, Store } from "../api.ts";
+import type { Login, Store } from "../client/api.ts";
 import { toHex } from "../base/bytes.ts";
 import type { ClusterParameters } from "../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
@@ -9,7 +9,7 @@ import { MemoryDisk, MemoryStorage } from "../host/driver/memory-storage.ts";
 import type { MemoryTransport } from "../host/driver/memory-transport.ts";
 import { FAST_FORWARD } from "../client/store/fast-forward.ts";
 import type { StoreParts, StoreTransport } from "../client/store/parts.ts";
-import type { TabringStore } from "../store.ts";
+import type { TabringStore } from "../client/store/store.ts";
 import { MemoryNodes, randomBytes } from "./memory-nodes.ts";
 import { TestClock } from "./test-clock.ts";
 import { SERVER_DISK_BYTES, testServerParts } from "./test-servers.ts";

@@ -13,9 +13,7 @@ const COLUMNS_MAX = 120;
 /** The files allowed directly in `src/`: those that users import by name, the folder's README, and ambient types. */
 const TOP_OF_SRC = new Set([
   ...Object.values(ENTRY_POINTS),
-  "src/api.ts",
   "src/memory-cluster.ts",
-  "src/store.ts",
   "src/README.md",
   "src/vendor.d.ts",
 ]);
@@ -72,7 +70,7 @@ test("the checks see source files, tools, benchmarks and configuration", () => {
   for (const path of [
     "package-lock.json",
     "src/core/dynamo/protocol/message.ts",
-    "src/api.ts",
+    "src/client/api.ts",
     ".ci/run",
     "tool/checks/files.test.ts",
     "bench/systems.ts",

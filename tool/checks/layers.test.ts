@@ -144,7 +144,14 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
   // This page assembles its own stores from in-memory parts. The first matching rule applies.
   {
     from: "app/pair/",
-    modules: ["src/store.ts", "src/host/driver/", "src/core/", "src/base/", "src/host/wire/codec.ts", "src/reconcile/"],
+    modules: [
+      "src/client/store/store.ts",
+      "src/host/driver/",
+      "src/core/",
+      "src/base/",
+      "src/host/wire/codec.ts",
+      "src/reconcile/",
+    ],
     types: ["src/client/store/parts.ts"],
   },
   {
@@ -154,8 +161,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/client/bindings/access-relay.ts",
       "src/client/bindings/key-reports.ts",
       "src/host/driver/device-disk.ts",
-      "src/store.ts",
-      "src/api.ts",
+      "src/client/store/store.ts",
+      "src/client/api.ts",
       "src/client/open/invite-text.ts",
       "src/client/open/testing/invite-variants.ts",
       "src/base/testing/sample.ts",
@@ -181,7 +188,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/core/",
       "src/host/driver/",
       "src/client/store/",
-      "src/api.ts",
+      "src/client/api.ts",
       "src/dynamodb.ts",
       "src/client/dynamodb/",
       "src/memory-cluster.ts",
@@ -200,8 +207,8 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/host/driver/",
       "src/core/",
       "src/base/",
-      "src/api.ts",
-      "src/store.ts",
+      "src/client/api.ts",
+      "src/client/store/store.ts",
       "src/client/open/invite.ts",
       "src/client/node/",
       // The rooms tell light clients from members by their ids.
@@ -378,7 +385,7 @@ test("a syntax error fails the check instead of hiding the file's imports", () =
 test("no file imports from a higher layer", () => {
   expect(upwardImports(files({ "src/base/a.ts": `import type { X } from "../core/x.ts";` }))).toHaveLength(1);
   expect(upwardImports(files({ "src/host/browser/a.ts": `import "../../store.ts";` }))).toHaveLength(1);
-  expect(upwardImports(files({ "src/store.ts": `import "./host/browser/a.ts";` }))).toEqual([]);
+  expect(upwardImports(files({ "src/client/store/store.ts": `import "./host/browser/a.ts";` }))).toEqual([]);
   expect(upwardImports(tree)).toEqual([]);
 });
 

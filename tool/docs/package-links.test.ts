@@ -33,7 +33,7 @@ function linksOutOfPackage(page: string, text: string): string[] {
 
 test("a link to a source file or a missing file is reported, and one to a shipped file is not", () => {
   const links = [
-    "../src/api.ts",
+    "../src/client/api.ts",
     "none.md",
     "api.md#top",
     "../src/core/README.md",
@@ -41,7 +41,7 @@ test("a link to a source file or a missing file is reported, and one to a shippe
     "https://example.org/",
   ];
   const text = links.map((link) => `[text](${link})`).join(" ");
-  expect(linksOutOfPackage("docs/a.md", text)).toEqual(["docs/a.md: ../src/api.ts", "docs/a.md: none.md"]);
+  expect(linksOutOfPackage("docs/a.md", text)).toEqual(["docs/a.md: ../src/client/api.ts", "docs/a.md: none.md"]);
 });
 
 test("every relative link in the package's Markdown files leads to a file in the package", () => {

@@ -38,13 +38,15 @@ describe("a link to a source file", () => {
   const GITHUB = { GITHUB_SERVER_URL: "https://github.com", GITHUB_REPOSITORY: "ada/ring", GITHUB_SHA: "abc" };
 
   test("leads to the built commit on GitHub when the workflow names a repository", () => {
-    expect(sourceUrl("docs/api.md", "../src/store.ts#L3", GITHUB)).toBe(
-      "https://github.com/ada/ring/blob/abc/src/store.ts#L3",
+    expect(sourceUrl("docs/api.md", "../src/client/store/store.ts#L3", GITHUB)).toBe(
+      "https://github.com/ada/ring/blob/abc/src/client/store/store.ts#L3",
     );
   });
 
   test("leads to a copy on the site otherwise", () => {
-    expect(sourceUrl("docs/api.md", "../src/store.ts#L3", {})).toBe("../source/src/store.ts.txt");
+    expect(sourceUrl("docs/api.md", "../src/client/store/store.ts#L3", {})).toBe(
+      "../source/src/client/store/store.ts.txt",
+    );
   });
 
   test("leads to the site's own demo if it is a route of the demo", () => {

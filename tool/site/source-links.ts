@@ -1,5 +1,5 @@
 /**
- * Makes links from a page to other files of the repository, such as `../src/store.ts`, work on the site.
+ * Makes links from a page to other files of the repository, such as `../src/client/store/store.ts`, work on the site.
  *
  * A build in GitHub Actions links to the file on GitHub, at the commit being built. Any other build has no repository
  * URL to link to, so the site includes a plain-text copy of each linked file.

@@ -1,7 +1,7 @@
 <!-- The teacher's side of the shared cluster, for a projector: the nodes, the story so far, and the controls. -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import type { Store } from "../../../src/api.ts";
+  import type { Store } from "../../../src/client/api.ts";
   import { RoomHost, type Student } from "./room-host.svelte.ts";
   import { NODES_MAX, SIDES } from "./room-messages.ts";
   import RoomRing from "./RoomRing.svelte";

@@ -1,7 +1,7 @@
 <!-- A student's controls for one node of the room: the side of the room, the cart and its siblings. -->
 <script lang="ts">
   import { onDestroy, untrack } from "svelte";
-  import type { Store } from "../../../src/api.ts";
+  import type { Store } from "../../../src/client/api.ts";
   import CartVersions from "./CartVersions.svelte";
   import { BOOKS, type Book, NODES_MAX, POLL_MS, SIDES, booksIn } from "./room-messages.ts";
   import { RoomRemote } from "./room-remote.svelte.ts";

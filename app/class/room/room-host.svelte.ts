@@ -6,7 +6,7 @@
  */
 
 import * as v from "valibot";
-import type { Channel, Store } from "../../../src/api.ts";
+import type { Channel, Store } from "../../../src/client/api.ts";
 import type { Millis } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { classBuckets } from "../class-record.ts";
 import { ROOM_TO_STUDENTS, ROOM_TO_TEACHER } from "./room-access.ts";

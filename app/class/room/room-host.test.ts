@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../src/api.ts";
+import type { Store } from "../../../src/client/api.ts";
 import { testCluster } from "../../../src/testing.ts";
 import { classBuckets } from "../class-record.ts";
 import { ROOM_ACCESS, ROOM_TO_TEACHER } from "./room-access.ts";

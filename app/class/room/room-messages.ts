@@ -7,7 +7,7 @@
  */
 
 import * as v from "valibot";
-import type { Channel } from "../../../src/api.ts";
+import type { Channel } from "../../../src/client/api.ts";
 import { TabringError } from "../../../src/base/errors.ts";
 import { SIBLINGS_MAX } from "../../../src/base/limits.ts";
 

@@ -1,7 +1,7 @@
 /** A student's end of the shared ring: a remote control for one node on the teacher's page. It stores nothing. */
 
 import * as v from "valibot";
-import type { Channel, Store } from "../../../src/api.ts";
+import type { Channel, Store } from "../../../src/client/api.ts";
 import { IGNORE_REFUSAL } from "../../shared/roles.ts";
 import { ROOM_TO_STUDENTS, ROOM_TO_TEACHER } from "./room-access.ts";
 import {

@@ -1,6 +1,6 @@
 /** What a tab does when the lab wants to write one of the shop's keys: it adds a book to a cart, or refuses. */
 
-import type { Store } from "../../../src/api.ts";
+import type { Store } from "../../../src/client/api.ts";
 import { TabringError } from "../../../src/base/errors.ts";
 import { defaultCartStrategy } from "../../../src/reconcile/cart-names.ts";
 import { CartWriter, EMPTY_CART, decodeCart, encodeCart } from "../../../src/reconcile/cart.ts";

@@ -6,7 +6,7 @@
  * announcement, it stops observing the store.
  */
 
-import type { Store } from "../../../src/api.ts";
+import type { Store } from "../../../src/client/api.ts";
 import { LatestMap } from "../../../src/base/bounded-map.ts";
 import type { NodeId } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { TabringError } from "../../../src/base/errors.ts";

@@ -1,6 +1,6 @@
 /** The cart's place on the ring, as this tab's node sees it. */
 
-import type { PreferenceEntry } from "../../../src/api.ts";
+import type { PreferenceEntry } from "../../../src/client/api.ts";
 import { ownersFromKey } from "../../lab/model/views/first-owners.ts";
 import { NODE_COLOURS } from "../../components/node-marks.ts";
 import { tabMark, tabName } from "../../components/tab-marks.ts";

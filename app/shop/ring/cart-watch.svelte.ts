@@ -1,7 +1,7 @@
 /** Connects the ring's picture to the running node: the cart's reports, its requests, and changes of the cluster. */
 
 import { untrack } from "svelte";
-import type { Store } from "../../../src/api.ts";
+import type { Store } from "../../../src/client/api.ts";
 import { followKey } from "../../../src/client/bindings/key-reports.ts";
 import { isServer } from "../../shared/words.ts";
 import type { ClusterState } from "../../state/cluster.svelte.ts";

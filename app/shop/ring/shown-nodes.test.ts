@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeInfo, PreferenceEntry } from "../../../src/api.ts";
+import type { NodeInfo, PreferenceEntry } from "../../../src/client/api.ts";
 import { shownNodes } from "./shown-nodes.ts";
 
 const nodesOf = (names: string, self: string): NodeInfo[] =>

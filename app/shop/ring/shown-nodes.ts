@@ -1,6 +1,6 @@
 /** Chooses the nodes for the shop's ring. */
 
-import type { NodeInfo, PreferenceEntry } from "../../../src/api.ts";
+import type { NodeInfo, PreferenceEntry } from "../../../src/client/api.ts";
 import { SHOWN_MAX } from "./ring-layout.ts";
 
 export interface ShownNode {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../src/api.ts";
+import type { Store } from "../../../src/client/api.ts";
 import { followKey, serveKeyReports } from "../../../src/client/bindings/key-reports.ts";
 import type { Actor } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { testCluster } from "../../../src/testing.ts";

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "@playwright/test";
 import { type Fault, FaultRunner, type Lane } from "../../../playwright/fault-runner.ts";
 import { ChildServer } from "../../../src/server/testing/child-server.ts";
-import type { GuestInvite, Invite } from "../../../src/api.ts";
+import type { GuestInvite, Invite } from "../../../src/client/api.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { inviteLink } from "../../../src/client/open/invite.ts";
 import type { EditLog, Logged } from "../../../src/sim/stores/edits/edit-log.ts";

@@ -1,7 +1,7 @@
 /** `server.ts PORT FOLDER [CAPACITY]`: a server that prints invites for members and for guests who edit. */
 
 import { startServer } from "../../../src/server/store-server.ts";
-import type { GuestInvite } from "../../../src/api.ts";
+import type { GuestInvite } from "../../../src/client/api.ts";
 import { BUCKET } from "../../../src/sim/stores/edits/editing-page.ts";
 
 const capacity = Number(process.argv[4] ?? 1);

@@ -1,7 +1,7 @@
 /** Every kind of write that works offline. Each kind has a bucket or document of its own. */
 
 import * as Y from "yjs";
-import type { Bucket, BucketOptions, Store } from "../../../src/api.ts";
+import type { Bucket, BucketOptions, Store } from "../../../src/client/api.ts";
 import { add, counter, including, record, setOf } from "../../../src/crdt.ts";
 import { files } from "../../../src/files.ts";
 import { TabringProvider } from "../../../src/yjs.ts";

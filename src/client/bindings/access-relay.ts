@@ -4,7 +4,7 @@
  * because it has proved that it knows the secret. Both ends ignore guests, whatever their roles allow.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { TabringError } from "../../base/errors.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";

@@ -1,6 +1,6 @@
 /** Shared by the unstorage and Keyv adapters: a bucket of a store that may still be opening, and bulk key access. */
 
-import type { Bucket, BucketGetResult, Entry, Listing, Live, Store } from "../../api.ts";
+import type { Bucket, BucketGetResult, Entry, Listing, Live, Store } from "../api.ts";
 import { BulkWriteError, IncompleteListError } from "../../base/errors.ts";
 import { kind, oneOf, parseArgument } from "../../host/driver/arguments.ts";
 import { callAside } from "../../host/driver/request-errors.ts";

@@ -3,7 +3,7 @@
 import { Keyv } from "keyv";
 import { createStorage } from "unstorage";
 import { expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { add, counter, record } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { keyvTabring } from "../../keyv.ts";

@@ -6,7 +6,7 @@
  * the key turns out to have no other value.
  */
 
-import type { Bucket, BucketPutResult, Live, Store } from "../../api.ts";
+import type { Bucket, BucketPutResult, Live, Store } from "../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { hash52 } from "../../base/hash52.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";

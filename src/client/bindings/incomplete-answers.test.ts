@@ -4,7 +4,7 @@ import { DbClient, collectionOptions } from "@tanstack/db";
 import { Keyv } from "keyv";
 import { createStorage } from "unstorage";
 import { expect, onTestFinished, test } from "vitest";
-import type { Live } from "../../api.ts";
+import type { Live } from "../api.ts";
 import { files } from "../../files.ts";
 import { keyvTabring } from "../../keyv.ts";
 import { guestRoom, notes, subscribed } from "../store/buckets/testing/guest-room.ts";

@@ -9,7 +9,7 @@
  * reaches in the key's preference list.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { LatestMap } from "../../base/bounded-map.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";
 import { type Clock, type Dot, type DvvSet, EMPTY } from "../../core/dynamo/replica/dvvset.ts";

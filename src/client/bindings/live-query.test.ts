@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { AccessError, ChangesGoneError, NoTableError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { testCluster } from "../../testing.ts";

@@ -1,6 +1,6 @@
 /** `liveQuery`: the result of a table query as a `Live`. `query-follower.ts` keeps the result up to date. */
 
-import type { KeyPart, Live, Store, Table } from "../../api.ts";
+import type { KeyPart, Live, Store, Table } from "../api.ts";
 import { AccessError, NoTableError, type SchemaError } from "../../base/errors.ts";
 import { FLAG, type Kinds, isPlain, kind, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";

@@ -1,6 +1,6 @@
 /** A store's status as a `Live`, which the React and Svelte bindings share. */
 
-import type { Live, Store, StoreStatus } from "../../api.ts";
+import type { Live, Store, StoreStatus } from "../api.ts";
 import { LiveSource } from "../values/live.ts";
 
 /** `current` keeps its identity until the status changes, whereas `store.status` is a new object on every read. */

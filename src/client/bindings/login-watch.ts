@@ -5,7 +5,7 @@
  * Limits: one call at a time, and after BURST calls one per second.
  */
 
-import type { Login, Store } from "../../api.ts";
+import type { Login, Store } from "../api.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
 import { WATCHED_LOGIN } from "../store/access/page-logins.ts";
 import type { GuestHost, LoginAnswer } from "../store/access/guest-host.ts";

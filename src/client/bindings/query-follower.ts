@@ -6,7 +6,7 @@
  * Limits: one read is in flight at a time, so a burst of changes causes one more read of the whole result.
  */
 
-import type { KeyPart, Live, Store, Table } from "../../api.ts";
+import type { KeyPart, Live, Store, Table } from "../api.ts";
 import {
   type SchemaError,
   AccessError,

@@ -4,7 +4,7 @@ import { Activity, type ReactNode, StrictMode, createElement, useEffect, useStat
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { expect, onTestFinished, test } from "vitest";
-import type { OpenStoreOptions, Store } from "../../api.ts";
+import type { OpenStoreOptions, Store } from "../api.ts";
 import { newCluster } from "../open/open-store.ts";
 import { TabringProvider, useList, useStatus, useStore, useValue } from "../../react.ts";
 

@@ -7,7 +7,7 @@ import { Component, type ReactNode, StrictMode, Suspense, createElement, useStat
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { NotReadyError, WrongSecretError } from "../../base/errors.ts";
 import { add, counter } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";

@@ -2,7 +2,7 @@
 
 import { createCollection } from "@tanstack/db";
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { record } from "../../crdt.ts";
 import { tabringCollectionOptions } from "../../tanstack-db.ts";
 import { testCluster } from "../../testing.ts";

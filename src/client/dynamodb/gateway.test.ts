@@ -2,7 +2,7 @@
 
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { TableCluster } from "../store/tables/testing/table-cluster.ts";
 import { Gateway } from "./gateway.ts";
 import { SeenWrites } from "./seen-writes.ts";

@@ -8,7 +8,7 @@
  * Limits: the replies of the last RECENT_MAX writes are kept, up to RECENT_LENGTH_MAX characters in all.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { hash52 } from "../../base/hash52.ts";
 import { md5Of } from "../../base/md5.ts";

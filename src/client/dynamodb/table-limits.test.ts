@@ -1,7 +1,7 @@
 /** How much the tables hold, and that one table's size does not affect the requests for another. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { Rows } from "../../core/tables/rows/rows.ts";
 import { defaultTableBytes } from "../../host/driver/table-memory.ts";
 import { dynamodbConfig } from "../../dynamodb.ts";

@@ -1,7 +1,7 @@
 /** Hashes, writes, reads and removes single chunks. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
-import type { Bucket, Context } from "../../api.ts";
+import type { Bucket, Context } from "../api.ts";
 import { bytesEqual, toHex } from "../../base/bytes.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { type FileBucket, codeOf } from "./file-bucket.ts";

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { sampleOf } from "../../base/testing/sample.ts";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../../files.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";

@@ -1,6 +1,6 @@
 /** The public types of `tabring/files`. */
 
-import type { BucketOptions, ListOptions, Live, Person, UnreadableEntry } from "../../api.ts";
+import type { BucketOptions, ListOptions, Live, Person, UnreadableEntry } from "../api.ts";
 
 /** Options for {@link files}. */
 export interface FilesOptions extends Pick<BucketOptions<unknown>, "seal" | "sealedAs"> {

@@ -1,6 +1,6 @@
 /** The bucket of one `files` object: its keys, its manifests, and the quorums and retries of its requests. */
 
-import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../../api.ts";
+import type { Bucket, BucketGetResult, BucketOptions, Codec, ReadSibling, Store } from "../api.ts";
 import { composed } from "../../base/spellings.ts";
 import { type Horizon, horizonOf } from "../../core/dynamo/horizon/horizon.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";

@@ -1,6 +1,6 @@
 /** The calls of a `Files` object: they validate arguments and read files. `file-writes.ts` has the writes. */
 
-import type { ListOptions } from "../../api.ts";
+import type { ListOptions } from "../api.ts";
 import { utf8Length } from "../../base/bytes.ts";
 import { InvalidKeyError } from "../../base/errors.ts";
 import {

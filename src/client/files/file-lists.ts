@@ -1,6 +1,6 @@
 /** Lists and live values of metadata, as views of the bucket's own lists of manifests. */
 
-import type { Bucket, Entry, ListOptions, Live, Person, UnreadableEntry } from "../../api.ts";
+import type { Bucket, Entry, ListOptions, Live, Person, UnreadableEntry } from "../api.ts";
 import { WeakValues } from "../store/buckets/weak-values.ts";
 import { isEqual } from "../values/copies.ts";
 import { LiveSource, sharedOf } from "../values/live.ts";

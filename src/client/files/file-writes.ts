@@ -5,7 +5,7 @@
  * A file that the device cannot keep is uploaded directly (`upload.ts`).
  */
 
-import type { Context } from "../../api.ts";
+import type { Context } from "../api.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
 import {
   type Clock,

@@ -10,7 +10,7 @@
  * bytes to these keys, so every field is validated and bounded.
  */
 
-import type { Codec, Siblings } from "../../api.ts";
+import type { Codec, Siblings } from "../api.ts";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { isPlain } from "../../host/driver/arguments.ts";
 

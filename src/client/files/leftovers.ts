@@ -6,7 +6,7 @@
  * Limits: one key at a time, and KEYS_MAX queued keys. A key that does not fit or that fails is met in the next round.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { filesOfNotice, filesOfUpload } from "../../core/extensions/access/file-parts.ts";
 import { isKeeper } from "../../core/dynamo/membership/membership.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";

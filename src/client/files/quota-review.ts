@@ -5,7 +5,7 @@
  * guests cannot keep a large disk busy.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { utf8Decode } from "../../base/bytes.ts";
 import { chargesOf } from "../../core/extensions/access/charges.ts";
 import { type Person, personIn } from "../../core/dynamo/protocol/person.ts";

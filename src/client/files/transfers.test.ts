@@ -1,7 +1,7 @@
 /** Tests what a caller of `tabring/files` sees: progress, live values, bad arguments, full disks and backups. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { type FileProgress, files } from "../../files.ts";
 import { type TestCluster, testCluster } from "../../testing.ts";
 import { CHUNK, blobOf, internalsOf, keysOf, printOf, suspendedAt, withoutRoom } from "./testing/file-world.ts";

@@ -11,7 +11,7 @@
  * Several writers may resume one upload, but at most one commits it. Any other starts again under a new id.
  */
 
-import type { Bucket, BucketGetResult } from "../../api.ts";
+import type { Bucket, BucketGetResult } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Dot } from "../../core/dynamo/replica/dvvset.ts";
 import type { Upload } from "./chunks.ts";

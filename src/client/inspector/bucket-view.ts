@@ -3,7 +3,7 @@
  * would use up one of the follows that members allow the application.
  */
 
-import type { BucketListing, Store } from "../../api.ts";
+import type { BucketListing, Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { badge, button, disclosure, element, facts, form, hint, labelled, named } from "./elements.ts";
 import { preview, textInput, timeOf, valueBlock } from "./elements.ts";

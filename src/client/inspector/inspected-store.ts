@@ -1,6 +1,6 @@
 /** What the readers of the inspector share: access to the internal parts of a store, and pages of lists. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { INTERNALS, type StoreInternals } from "../store/internals.ts";
 
 /** The number of entries on a page of any list. Values are read with their keys, and may have a megabyte each. */

@@ -1,7 +1,7 @@
 /** Tests the inspector's pages of keys on members, light clients and guests, online and offline. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { OfflineCluster } from "../offline/testing/offline-cluster.ts";
 import { denied, guestRoom, notes } from "../store/buckets/testing/guest-room.ts";
 import { type KeyQuery, readKeys } from "./key-pages.ts";

@@ -3,7 +3,7 @@
  * siblings as seen, and the application's next write would then replace them.
  */
 
-import type { ReadSibling, Store } from "../../api.ts";
+import type { ReadSibling, Store } from "../api.ts";
 import type { Rights } from "../../core/extensions/access/rights.ts";
 import { type WantedKeys, contains } from "../../core/extensions/follow/followed.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";

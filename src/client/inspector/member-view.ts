@@ -1,6 +1,6 @@
 /** The tab "Members": the members as this node sees them, and the guests that are connected to it. */
 
-import type { GuestInfo, NodeInfo, Store } from "../../api.ts";
+import type { GuestInfo, NodeInfo, Store } from "../api.ts";
 import { badge, disclosure, element, facts, hint, named, setText, timeOf } from "./elements.ts";
 import { pageOf, shortId } from "./inspected-store.ts";
 import { PagedList, type View } from "./paged-list.ts";

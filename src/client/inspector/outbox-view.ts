@@ -1,6 +1,6 @@
 /** The tab "Outbox": this browser's writes that have not reached their quorum, and those that members refused. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
 import { type Row, isStored } from "../offline/outbox-row.ts";
 import { badge, disclosure, element, facts, hint, named, preview, setText, timeOf, valueBlock } from "./elements.ts";

@@ -3,7 +3,7 @@
  * the inspector is first opened. The panel polls its stores instead of adding listeners to them.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { bucketView } from "./bucket-view.ts";
 import { button, element, hint, setText } from "./elements.ts";
 import { shortId } from "./inspected-store.ts";

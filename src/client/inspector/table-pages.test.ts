@@ -1,7 +1,7 @@
 /** Tests how the inspector lists tables and pages their items, with and without a replica. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { Gateway } from "../dynamodb/gateway.ts";
 import { denied, guestRoom } from "../store/buckets/testing/guest-room.ts";
 import { type ItemQuery, listTables, readItems } from "./table-pages.ts";

@@ -3,7 +3,7 @@
  * majority.
  */
 
-import type { Store, TableInfo } from "../../api.ts";
+import type { Store, TableInfo } from "../api.ts";
 import { NoTableError } from "../../base/errors.ts";
 import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import { type KeyPart, TABLE_NAME, type TableRequest, type TableResult } from "../../core/tables/table-request.ts";

@@ -1,6 +1,6 @@
 /** The tab "Tables": the tables of the cluster, and their items. */
 
-import type { Store, TableInfo } from "../../api.ts";
+import type { Store, TableInfo } from "../api.ts";
 import type { KeyPart } from "../../core/tables/table-request.ts";
 import { badge, button, disclosure, element, form, hint, labelled, named } from "./elements.ts";
 import { preview, setText, textInput, valueBlock } from "./elements.ts";

@@ -1,6 +1,6 @@
 /** Checks that the options of `openStore` describe a store that can run in Node: a light client or a guest. */
 
-import type { GuestStoreOptions, LocalStoreOptions, OpenStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions, LocalStoreOptions, OpenStoreOptions } from "../api.ts";
 import { InsecureContextError } from "../../host/browser/page-checks.ts";
 import { SAME_BROWSER } from "../../host/browser/signaling.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";

@@ -4,7 +4,7 @@
  * way: an open store reconnects for as long as it is open.
  */
 
-import type { Store, StoreStatus } from "../../api.ts";
+import type { Store, StoreStatus } from "../api.ts";
 import { NobodyThereError, WrongSecretError } from "../../base/errors.ts";
 import { worthGreeting } from "../../host/browser/light-ids.ts";
 import type { StoreTransport } from "../store/parts.ts";

@@ -3,7 +3,7 @@
  * links to tabs. The open store keeps the process alive, and a closed one leaves no timer or socket behind.
  */
 
-import type { GuestStoreOptions, Invite, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions, Invite, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { lightId } from "../../host/browser/light-ids.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
@@ -13,7 +13,7 @@ import { NO_DISK } from "../open/light-parts.ts";
 import { parseSecret, random } from "../store/access/secret.ts";
 import { SharedStores } from "../open/shared-stores.ts";
 import { untilAborted } from "../../host/driver/until-aborted.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "../store/store.ts";
 import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
 import { MemoryKeyring } from "../store/access/keyring.ts";

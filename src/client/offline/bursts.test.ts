@@ -1,7 +1,7 @@
 /** Tests that a write does not time out because the page's own earlier writes keep the disk busy. */
 
 import { expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";

@@ -2,7 +2,7 @@
  * What the cache and outbox need to know about the node: which peers it reaches, and how far to trust their replies.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { Prng } from "../../base/prng.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { floorOf, horizonOf } from "../../core/dynamo/horizon/horizon.ts";

@@ -1,6 +1,6 @@
 /** Groups the members into devices, and keeps the facts from which `departure.ts` derives the device's contact. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { mayBeMember } from "../../host/browser/light-ids.ts";
 import {
   type Member,

@@ -2,7 +2,7 @@
  * Reads for buckets with `offline: "keep"`. If no node replies, a read returns what the device knows, with `local` set.
  */
 
-import type { GetResult } from "../../api.ts";
+import type { GetResult } from "../api.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { EMPTY, equal } from "../../core/dynamo/replica/dvvset.ts";
 import { type Deadline, within } from "../../host/driver/time-limit.ts";

@@ -5,7 +5,7 @@
  * A store without a device disk has no cache. Its outbox only counts, in memory, the writes that a node has stored.
  */
 
-import type { GetOptions, PutOptions } from "../../api.ts";
+import type { GetOptions, PutOptions } from "../api.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
 import { pruned } from "../../core/dynamo/horizon/markers.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { testCluster } from "../../testing.ts";

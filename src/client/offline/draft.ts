@@ -1,6 +1,6 @@
 /** A write of this page, from its call until a node has it or the page can no longer change it. */
 
-import type { BucketPutResult, PutOptions } from "../../api.ts";
+import type { BucketPutResult, PutOptions } from "../api.ts";
 import { fail } from "../../base/assert.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";

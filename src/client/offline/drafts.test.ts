@@ -1,7 +1,7 @@
 /** Tests that a write is on the device before it touches the network, and takes effect once. */
 
 import { describe, expect, test, vi } from "vitest";
-import type { Bucket, Store } from "../../api.ts";
+import type { Bucket, Store } from "../api.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../../crdt.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { newSealKey } from "../store/access/secret.ts";

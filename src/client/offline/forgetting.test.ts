@@ -1,7 +1,7 @@
 /** Tests outboxes, caches and live values in a cluster that forgets: nothing is lost, and nothing comes back. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { Live } from "../../api.ts";
+import type { Live } from "../api.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { PIECE_BYTES } from "../bindings/yjs/pieces.ts";
 import { opened, storedKeys, storedText, type } from "../bindings/yjs/testing/editors.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import type { TabringError } from "../../base/errors.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { add, conflictsOf, counter, edited, excluding, including, record, setOf } from "../../crdt.ts";

@@ -1,7 +1,7 @@
 /** Tests the cache and the outbox of guests: an offline write takes effect once, or stays on the device as refused. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { add, counter } from "../../crdt.ts";
 import { GuestPacer } from "../store/buckets/guest-pacer.ts";

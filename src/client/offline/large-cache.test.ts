@@ -1,7 +1,7 @@
 /** A cache of more records than a store reads when it opens. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { MemoryDevice, READ_ANYWAY_MAX } from "../../host/driver/device-disk.ts";
 import { INTERNALS } from "../store/internals.ts";

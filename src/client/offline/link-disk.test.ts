@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Grant, Store } from "../../api.ts";
+import type { Grant, Store } from "../api.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { files } from "../../files.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";

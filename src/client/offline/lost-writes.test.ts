@@ -1,7 +1,7 @@
 /** After a server is restored from a backup, devices bring back their later writes. */
 
 import { describe, expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { nodeChecks } from "../bindings/checks/node-checks.ts";
 import { GuestRequests } from "../../core/extensions/access/guest-requests.ts";

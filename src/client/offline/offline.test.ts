@@ -1,7 +1,7 @@
 /** Tests the cache and the outbox on real in-memory nodes: the data that a page shows must stay usable offline. */
 
 import { describe, expect, test } from "vitest";
-import type { Entry } from "../../api.ts";
+import type { Entry } from "../api.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { IncompleteListError, NotReadyError, OperationReusedError } from "../../base/errors.ts";
 import { OutboxFullError, QuorumError, StorageError, TooManySiblingsError } from "../../base/errors.ts";

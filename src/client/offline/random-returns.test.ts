@@ -1,7 +1,7 @@
 /** Three users write chains of dependent keys. After a restore, their devices return in a random order. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
 import { add, counter } from "../../crdt.ts";

@@ -1,7 +1,7 @@
 /** Tests writes that wait behind their page's earlier ones. Times are those of the test cluster's virtual clock. */
 
 import { describe, expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { add, counter, record } from "../../crdt.ts";
 import { aged, backlog, bucketsOf, change, world } from "./testing/aging-values.ts";

@@ -1,7 +1,7 @@
 /** Tests what becomes of a key's other waiting edits when one of them is refused or does not fit. */
 
 import { describe, expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { check } from "../bindings/checks/check.ts";
 import { add, counter, record } from "../../crdt.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";

@@ -1,6 +1,6 @@
 /** The store's requests as its buckets use them: with options that are already validated, and with a deadline. */
 
-import type { GetOptions, GetResult, PutResult } from "../../api.ts";
+import type { GetOptions, GetResult, PutResult } from "../api.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientResult, ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import type { Timing } from "../../host/driver/silence-clock.ts";

@@ -1,7 +1,7 @@
 /** Writes that return after a restore depend on other writes, on groups and on quotas, which may return later. */
 
 import { expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { GuestRequests } from "../../core/extensions/access/guest-requests.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
 import type { Clock } from "../../host/driver/ports.ts";

@@ -18,7 +18,7 @@
  *    one device, and a quorum that the application has chosen.
  */
 
-import type { BucketPutResult } from "../../api.ts";
+import type { BucketPutResult } from "../api.ts";
 import { AssertionError, assert } from "../../base/assert.ts";
 import {
   AccessError,

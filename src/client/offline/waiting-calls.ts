@@ -3,7 +3,7 @@
  * node can be reached, or the caller's time runs out, the call resolves with `local` and the sender goes on.
  */
 
-import type { BucketPutResult } from "../../api.ts";
+import type { BucketPutResult } from "../api.ts";
 import { NotReadyError, OperationReusedError, TimedOutError, UnrepeatableUpdateError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { isSameValue } from "../../core/dynamo/replica/deadline.ts";

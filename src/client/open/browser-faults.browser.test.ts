@@ -2,7 +2,7 @@
 
 import { openDB } from "idb";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { issueGrant } from "../../host/wire/grant.ts";
 import { newCluster, openStore } from "./open-store.ts";

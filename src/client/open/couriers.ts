@@ -3,7 +3,7 @@
  * outbox first. The credentials are kept only in memory. Limit: the last COURIERS_MAX couriers of each cluster.
  */
 
-import type { Person, Store } from "../../api.ts";
+import type { Person, Store } from "../api.ts";
 
 const COURIERS_MAX = 8;
 

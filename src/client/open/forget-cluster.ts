@@ -1,6 +1,6 @@
 /** Deletes this browser's data for a cluster, after its nodes have left the cluster if they can. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { UnsentWritesError } from "../../base/errors.ts";
 import type { IdentityHost } from "../../host/browser/page-checks.ts";
 import { forgetOwners, namespacesOf } from "../../host/browser/namespaces.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, expectTypeOf, test } from "vitest";
-import type { Invite, OpenStoreOptions, StoreStatus } from "../../api.ts";
+import type { Invite, OpenStoreOptions, StoreStatus } from "../api.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { issueGrant } from "../../host/wire/grant.ts";
 import { DamagedInviteError, INVITE, inviteLink, parseInvite } from "./invite.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import type { Invite } from "../../api.ts";
+import type { Invite } from "../api.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { REFUSED, REPAIRED } from "./testing/invite-variants.ts";
 import { DamagedInviteError, inviteLink, parseInvite } from "./invite.ts";

@@ -8,7 +8,7 @@
  * is detected. Other fields and a path, as in `#/shop?cluster=…`, belong to the page.
  */
 
-import type { GuestInvite, Invite } from "../../api.ts";
+import type { GuestInvite, Invite } from "../api.ts";
 import { TabringError } from "../../base/errors.ts";
 import { SAME_BROWSER } from "../../host/browser/signaling.ts";
 import { InvalidArgumentError, type Kind, isPlain, kind, parseArgument } from "../../host/driver/arguments.ts";

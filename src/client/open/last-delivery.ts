@@ -1,6 +1,6 @@
 /** Before `forgetCluster` deletes the outbox, a light client delivers its entries if any member is reachable. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { databaseNames, isBlocked } from "../../host/browser/database-calls.ts";
 import { DeviceDatabase, deviceName } from "../../host/browser/device-database.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";

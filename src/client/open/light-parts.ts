@@ -1,6 +1,6 @@
 /** The parts that light clients and guests have in common: neither has a replica, a lock or a zone. */
 
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { StorageError } from "../../base/errors.ts";
 import { assertLocks } from "../../host/browser/page-checks.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";

@@ -1,7 +1,7 @@
 /** Opens guests on the browser's own IndexedDB and channels. No member is online. */
 
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import type { GuestStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions } from "../api.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { BLOB } from "../../host/driver/device-disk.ts";
 import { UNLISTED } from "../offline/device-files.ts";

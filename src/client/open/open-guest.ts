@@ -1,6 +1,6 @@
 /** Opens a guest's store in a page. This is a lazy chunk, which only guests load. */
 
-import type { GuestStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions } from "../api.ts";
 import { AccessError } from "../../base/errors.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { LateTransport } from "../../host/browser/late-transport.ts";

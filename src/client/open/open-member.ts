@@ -3,7 +3,7 @@
  * This is a lazy chunk, which only members load.
  */
 
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { cacheLimits } from "../../host/browser/cache-limits.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";

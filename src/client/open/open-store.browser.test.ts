@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { claimFounding } from "../../host/browser/identity.ts";
 import { deleteSlots } from "../../host/browser/slots.ts";
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { inviteLink, parseInvite } from "./invite.ts";
 import { newCluster, openStore } from "./open-store.ts";
 

@@ -4,13 +4,13 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, expectTypeOf, test } from "vitest";
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { LeapingClock } from "../../host/driver/leaping-clock.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { newCluster, openStore } from "./open-store.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "../store/store.ts";
 
 test("openStore is refused on a server, for members and light clients, and the process can end", async () => {
   const options = { ...newCluster(), seeds: ["ws://localhost/signal"] };

@@ -3,7 +3,7 @@
  * `page-store.ts` runs a node. If a step fails, everything opened before it is closed again.
  */
 
-import type { GuestStoreOptions, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../api.ts";
 import { toHex } from "../../base/bytes.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { preconnect } from "../../host/browser/late-transport.ts";
@@ -37,7 +37,7 @@ import { SharedStores } from "./shared-stores.ts";
 import { untilAborted } from "../../host/driver/until-aborted.ts";
 import { announce, announceOpening } from "./store-observers.ts";
 import type { StoreParts } from "../store/parts.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../store/store.ts";
 
 export { newCluster, parseSecret };
 

@@ -11,7 +11,7 @@ import { type Owner, clusterOf, ownersName, updateOwners } from "../../host/brow
 import { SAME_BROWSER } from "../../host/browser/signaling.ts";
 import { type DeviceDisk, LostDatabaseError } from "../../host/driver/device-disk.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import type { LateTransport } from "../../host/browser/late-transport.ts";
 import type { MakeOpening } from "./page-store.ts";
 import { random } from "../store/access/secret.ts";

@@ -4,7 +4,7 @@
  * the databases are named after the cluster, and because a sign-out must be recorded before the page can close.
  */
 
-import type { GuestStoreOptions, Login, LoginResult, LoginStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions, Login, LoginResult, LoginStoreOptions } from "../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { assertCluster } from "../../host/browser/page-checks.ts";
 import { parseGrant } from "../store/access/credentials.ts";

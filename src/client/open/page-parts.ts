@@ -1,7 +1,7 @@
 /** The parts that the stores of a page build in the same way, whatever their role. */
 
 import { cutKeeperOf } from "../../host/driver/cut-keeper.ts";
-import type { Invite, OpenStoreOptions } from "../../api.ts";
+import type { Invite, OpenStoreOptions } from "../api.ts";
 import type { Identity } from "../../host/browser/identity.ts";
 import { LateTransport } from "../../host/browser/late-transport.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";

@@ -10,7 +10,7 @@ import { ABSENCE_MS_MAX, GuardedClock } from "../../host/driver/guarded-clock.ts
 import { LeapingClock } from "../../host/driver/leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
-import type { StoreStatus } from "../../api.ts";
+import type { StoreStatus } from "../api.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { type MakeOpening, PageStore } from "./page-store.ts";
 import { json } from "../store/json.ts";

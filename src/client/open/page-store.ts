@@ -8,12 +8,12 @@
  * States: open, away, reopening, open. `close` or a failed reopening closes the store permanently from any state.
  */
 
-import type { Canary, StoreStatus } from "../../api.ts";
+import type { Canary, StoreStatus } from "../api.ts";
 import { watchPage } from "../../host/browser/page-lifecycle.ts";
 import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeObserver } from "../../host/driver/driver.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "../store/store.ts";
 import type { StoreParts } from "../store/parts.ts";
 import type { Closure } from "../store/status.ts";
 

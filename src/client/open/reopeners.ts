@@ -1,6 +1,6 @@
 /** Lets `forgetCluster` run the nodes of a cluster that this page has had open, so that they can leave it. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 
 /** Runs the node of the next slot that has data and is not in use. Resolves with undefined if there is none. */
 export type Reopener = () => Promise<Store | undefined>;

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
-import type { StoreStatus } from "../../api.ts";
+import type { StoreStatus } from "../api.ts";
 import { SharedStores } from "./shared-stores.ts";
 
 function page() {

@@ -6,7 +6,7 @@
  * waits for stores of the same name that are closing or were aborted, so that it resumes as the same node.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { asError } from "../../host/driver/request-errors.ts";
 import { untilAborted } from "../../host/driver/until-aborted.ts";
 

@@ -3,7 +3,7 @@
  * Without a tool, no global property refers to a store.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { EXTENSION_HOST, type ExtensionHost } from "../store/extension-host.ts";
 
 /**

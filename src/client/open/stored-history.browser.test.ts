@@ -1,7 +1,7 @@
 /** A member tab remembers which buckets keep history. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { OpenStoreOptions, Store } from "../../api.ts";
+import type { OpenStoreOptions, Store } from "../api.ts";
 import { newCluster, openStore } from "./open-store.ts";
 
 const HOUR = { keepMs: 3_600_000 };

@@ -7,7 +7,7 @@ import { json } from "./json.ts";
 import { InvalidKeyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 
 /** Calls without type checks, as from plain JavaScript. */
 type Loose = Record<string, (...args: unknown[]) => unknown>;

@@ -17,7 +17,7 @@ import type {
   RewindOptions,
   StoreEvents,
   SchemaOptions,
-} from "../../api.ts";
+} from "../api.ts";
 import {
   ANY,
   FLAG,

@@ -1,7 +1,7 @@
 /** Tests the canary on a virtual clock, with a fake store that is slow, fails or returns stale data. */
 
 import { expect, test } from "vitest";
-import type { Context } from "../../api.ts";
+import type { Context } from "../api.ts";
 import { utf8Decode } from "../../base/bytes.ts";
 import { type CanaryTarget, RunningCanary } from "../../host/driver/running-canary.ts";
 import { QuorumError } from "../../base/errors.ts";

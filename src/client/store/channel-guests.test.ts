@@ -1,7 +1,7 @@
 /** Channels and presence with guests. */
 
 import { expect, test, vi } from "vitest";
-import type { Role } from "../../api.ts";
+import type { Role } from "../api.ts";
 import { AccessError } from "../../base/errors.ts";
 import { presence } from "../../presence.ts";
 import { classroom, refusedAs } from "./access/testing/classroom.ts";

@@ -1,7 +1,7 @@
 /** Channels and presence among two members and two light clients, which have no link to each other. */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";

@@ -4,7 +4,7 @@
  * `core/extensions/channels/channel-router.ts` carries the messages.
  */
 
-import type { Channel } from "../../api.ts";
+import type { Channel } from "../api.ts";
 import { toHex, utf8Length } from "../../base/bytes.ts";
 import { type AccessError, NotReadyError, TabringError } from "../../base/errors.ts";
 import { CHANNEL_BYTES_MAX } from "../../base/limits.ts";

@@ -1,6 +1,6 @@
 /** The statistics of all members, individually and merged. This lazy chunk is loaded at the first call. */
 
-import type { ClusterStatistics } from "../../api.ts";
+import type { ClusterStatistics } from "../api.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { memberOf } from "../../core/dynamo/membership/membership.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";

@@ -4,7 +4,7 @@ import { createCollection } from "@tanstack/db";
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import type { Schema, Store } from "../../api.ts";
+import type { Schema, Store } from "../api.ts";
 import { conflictsOf, edited, record, resolving } from "../../crdt.ts";
 import { tabringCollectionOptions } from "../../tanstack-db.ts";
 import { testCluster } from "../../testing.ts";

@@ -1,7 +1,7 @@
 /** Values that expire, among devices of which one has a clock that is two hours off. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { testCluster } from "../../testing.ts";
 
 const HOUR_MS = 3_600_000;

@@ -1,11 +1,11 @@
 /** Faults injected into a store: their effects, how they end, and how the status reports them. */
 
 import { afterEach, expect, test } from "vitest";
-import type { Context } from "../../api.ts";
+import type { Context } from "../api.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import { InvalidFaultError } from "./faults.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 
 let cluster: MemoryCluster | undefined;
 afterEach(() => cluster?.close());

@@ -3,7 +3,7 @@
  * With no active fault, each wrapper passes everything through unchanged. `FaultControls` documents each fault.
  */
 
-import type { FaultControls, FaultName, MessageFault } from "../../api.ts";
+import type { FaultControls, FaultName, MessageFault } from "../api.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { TabringError } from "../../base/errors.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";

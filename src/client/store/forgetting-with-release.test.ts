@@ -5,7 +5,7 @@ import type { PutOptions } from "../api/requests.ts";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import { floorOf } from "../../core/dynamo/horizon/horizon.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "./store.ts";
 import { version4 } from "../testing/recorded-release.ts";
 
 const HORIZON_MS = 30_000;

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
 import { decodeRecord } from "../../host/wire/record.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";

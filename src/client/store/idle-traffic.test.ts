@@ -1,7 +1,7 @@
 /** What an idle store sends and receives, with real links in virtual time. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
 import { version4 } from "../testing/recorded-release.ts";
 

@@ -6,7 +6,7 @@ import type { ObservedEffect } from "../../core/protocol/observed-effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 
 let cluster: MemoryCluster | undefined;
 afterEach(() => cluster?.close());

@@ -1,6 +1,6 @@
 /** The inspector of one node. It returns copies of the node's state, and passes copies of each step to observers. */
 
-import type { NodeObserver, StoreInspector } from "../../api.ts";
+import type { NodeObserver, StoreInspector } from "../api.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { OBJECT, parseArgument } from "../../host/driver/arguments.ts";
 import type { Driver } from "../../host/driver/driver.ts";

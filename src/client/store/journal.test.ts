@@ -9,7 +9,7 @@ import { CrashingDisk } from "../../host/driver/testing/crashing-disk.ts";
 import { JOURNAL_LIMITS, Journal } from "../../host/driver/journal.ts";
 import { LeafJournal } from "../../host/driver/leaf-journal.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 import { decodeRecord } from "../../host/wire/record.ts";
 
 const LIMITS = { ...JOURNAL_LIMITS, foldAboveBytes: 6_000, bytesMax: 12_000, foldWrites: 4, foldBytes: 8_000 };

@@ -4,7 +4,7 @@
  * null.
  */
 
-import type { Codec } from "../../api.ts";
+import type { Codec } from "../api.ts";
 import { InvalidArgumentError, rejectOptions, describeValue } from "../../host/driver/invalid-argument.ts";
 
 /** The most levels of arrays and objects in a value. Validators and frameworks recurse, and need room on the stack. */

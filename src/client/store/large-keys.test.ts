@@ -1,7 +1,7 @@
 /** Keys whose siblings together are very large. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { testCluster } from "../../testing.ts";
 import { version4 } from "../testing/recorded-release.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";

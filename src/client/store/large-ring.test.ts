@@ -1,11 +1,11 @@
 /** Stores in a ring with more members than a tab can have links. The tests share one ring and run in order. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { StoreEvents } from "../../api.ts";
+import type { StoreEvents } from "../api.ts";
 import { LINKS_MAX } from "../../host/browser/webrtc-transport.ts";
 import { ModelledTabs } from "../testing/modelled-tabs.ts";
 import { presence } from "../../presence.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 
 const MEMBERS = LINKS_MAX + 6;
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);

@@ -1,6 +1,6 @@
 /** Decides whether `store.get`, `put` and `delete` may continue with one of two servers. */
 
-import type { GetOptions, PutOptions, Store } from "../../api.ts";
+import type { GetOptions, PutOptions, Store } from "../api.ts";
 import { bucketOf } from "../../core/dynamo/membership/buckets.ts";
 import type { View } from "../../core/dynamo/membership/membership.ts";
 import { hasReadSoleServer, soleServerOf } from "../../core/dynamo/membership/sole-server.ts";

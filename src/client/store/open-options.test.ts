@@ -1,7 +1,7 @@
 /** The options that `openStore` accepts, and those that it rejects before it opens anything. */
 
 import { describe, expect, test } from "vitest";
-import type { OpenStoreOptions } from "../../api.ts";
+import type { OpenStoreOptions } from "../api.ts";
 import { forgetCluster } from "../open/forget-cluster.ts";
 import { WrongSecretError } from "../../base/errors.ts";
 import { openOptions } from "./open-options.ts";

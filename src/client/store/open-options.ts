@@ -1,6 +1,6 @@
 /** Validates and copies the options of `openStore`, so that the caller may modify its object while the store opens. */
 
-import type { GuestStoreOptions, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../../api.ts";
+import type { GuestStoreOptions, LocalStoreOptions, LoginStoreOptions, OpenStoreOptions } from "../api.ts";
 import { TabringError } from "../../base/errors.ts";
 import {
   ANY,

@@ -7,7 +7,7 @@ import { type ClusterParameters, parametersFrom } from "../../core/dynamo/protoc
 import { ParametersDifferError } from "../../base/errors.ts";
 import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
 
 function world(parameters: Partial<ClusterParameters> = {}) {

@@ -1,6 +1,6 @@
 /** The components that a store is built from, and the interface shared by the files that implement it. */
 
-import type { GuestStatus, Invite, Merge, Store, StoreStatus } from "../../api.ts";
+import type { GuestStatus, Invite, Merge, Store, StoreStatus } from "../api.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { GuestStanding } from "../../core/extensions/access/guest-protocol.ts";
 import type { View } from "../../core/dynamo/membership/membership.ts";

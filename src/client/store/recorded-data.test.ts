@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { MemoryDisk, MemoryStorage } from "../../host/driver/memory-storage.ts";
 import type { StoreName } from "../../host/driver/ports.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
@@ -12,7 +12,7 @@ let cluster: MemoryCluster;
 afterEach(() => cluster.close());
 
 function rowsOf(version: number) {
-  const text = readFileSync(new URL(`../../sim/older-builds/version-${version}.tsv`, import.meta.url), "utf8");
+  const text = readFileSync(new URL(`../../../e2e/recordings/version-${version}.tsv`, import.meta.url), "utf8");
   return text
     .trim()
     .split("\n")

@@ -26,7 +26,7 @@ import {
   resumeWallClockAfter,
 } from "../testing/recorded-contents.ts";
 import { parseValue } from "../testing/recorded-values.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
 
 const databaseName = "tabring/recorded/0";
@@ -47,7 +47,10 @@ async function createDatabases(version: number): Promise<string> {
   const device = await openDB(deviceName, 1, { upgrade: (created) => void created.createObjectStore("values") });
   await database.put("identity", "recorded", "storeId");
   let cursor = "";
-  const text = readFileSync(new URL(`../../sim/older-builds/version-${version}-database.tsv`, import.meta.url), "utf8");
+  const text = readFileSync(
+    new URL(`../../../e2e/recordings/version-${version}-database.tsv`, import.meta.url),
+    "utf8",
+  );
   for (const line of text.trim().split("\n")) {
     const [store = "", key = "", bytes = "", json] = line.split("\t");
     const value: unknown = json === undefined ? bytesOf(bytes) : parseValue(json);

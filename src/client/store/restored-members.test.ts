@@ -1,7 +1,7 @@
 /** The only server is restored while a page that is a member sleeps. The page has the writes that the backup lacks. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { add, counter } from "../../crdt.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { backupOf } from "../testing/disk-backup.ts";

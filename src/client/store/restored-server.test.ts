@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store, TableSettings } from "../../api.ts";
+import type { Store, TableSettings } from "../api.ts";
 import { ChangesGoneError } from "../../base/errors.ts";
 import { liveQuery } from "../bindings/live-query.ts";
 import { PIECES } from "../bindings/yjs/pieces.ts";

@@ -3,7 +3,7 @@
  * cannot be reversed, so the usual forms are tried. A form counts only if the schema turns it into exactly that output.
  */
 
-import type { SchemaResult } from "../../api.ts";
+import type { SchemaResult } from "../api.ts";
 import type { SchemaIssue } from "../../base/errors.ts";
 import { type Fields, fieldOf, isEqual, isFields } from "../values/copies.ts";
 import { Computed } from "./conversions.ts";

@@ -3,7 +3,7 @@
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Bucket, Schema, Store, Table } from "../../api.ts";
+import type { Bucket, Schema, Store, Table } from "../api.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
 import { newSealKey } from "./access/secret.ts";

@@ -7,7 +7,7 @@
  * output (`schema-input.ts`).
  */
 
-import type { Codec, Schema, SchemaOptions } from "../../api.ts";
+import type { Codec, Schema, SchemaOptions } from "../api.ts";
 import { SchemaError, type SchemaIssue } from "../../base/errors.ts";
 import {
   FUNCTION,

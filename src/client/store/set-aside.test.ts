@@ -1,7 +1,7 @@
 /** A page that is a member returns after the server has forgotten, with values that the server does not have. */
 
 import { expect, test } from "vitest";
-import type { StoreEvents } from "../../api.ts";
+import type { StoreEvents } from "../api.ts";
 import { backupOf } from "../testing/disk-backup.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 

@@ -1,6 +1,6 @@
 /** `Store.setAside`: lists the reserved keys of `core/extensions/forgetting/set-aside.ts`. A lazy chunk. */
 
-import type { SetAsideValue, Store } from "../../api.ts";
+import type { SetAsideValue, Store } from "../api.ts";
 import { utf8Decode } from "../../base/bytes.ts";
 import { IncompleteListError, StorageError, TimedOutError } from "../../base/errors.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../core/extensions/forgetting/set-aside.ts";

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { floorOf } from "../../core/dynamo/horizon/horizon.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 
 const SERVERS = [1, 2, 3, 4];
 const KEYS = Array.from({ length: 24 }, (_, i) => `k${i}`);

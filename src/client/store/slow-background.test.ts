@@ -1,7 +1,7 @@
 /** Joins, repairs, departures and exports over a slow line, in virtual time. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import { archiveOf } from "./backup/testing/archives.ts";
 

@@ -1,9 +1,9 @@
 /** The status that a store reports in different situations. */
 
 import { afterEach, expect, onTestFinished, test } from "vitest";
-import type { StoreStatus } from "../../api.ts";
+import type { StoreStatus } from "../api.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "./store.ts";
 import { testCluster } from "../../testing.ts";
 import { FIRST_LINK_MS } from "./expected-links.ts";
 

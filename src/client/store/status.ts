@@ -1,6 +1,6 @@
 /** Builds a store's status and its list of nodes, as plain data with human-readable explanations. */
 
-import type { NodeInfo, StoreEvents, StoreStatus } from "../../api.ts";
+import type { NodeInfo, StoreEvents, StoreStatus } from "../api.ts";
 import { forgetAfterMsOf } from "../../core/dynamo/horizon/settings.ts";
 import { defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";

@@ -8,7 +8,7 @@ import { InvalidKeyError, NotReadyError, TooManySiblingsError, WrongSecretError 
 import { PROTOCOL } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { type MemoryHub, MemoryTransport, type MemoryTransportOptions } from "../../host/driver/memory-transport.ts";
 import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "./store.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 
 const bytes = (n: number) => new Uint8Array([n]);

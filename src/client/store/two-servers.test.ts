@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { add, counter } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store, TableSettings } from "../../api.ts";
+import type { Store, TableSettings } from "../api.ts";
 import { files } from "../../files.ts";
 import { liveQuery } from "../bindings/live-query.ts";
 import { newSealKey } from "../../index.ts";

@@ -2,7 +2,7 @@
 
 import * as Y from "yjs";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { counter, setOf } from "../../crdt.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { json } from "./json.ts";

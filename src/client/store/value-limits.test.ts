@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { edited, excluding, including, record, setOf } from "../../crdt.ts";
 import { presence } from "../../presence.ts";
 import { testCluster } from "../../testing.ts";

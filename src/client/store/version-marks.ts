@@ -5,7 +5,7 @@
  * history (`client/bindings/records/record-schema.ts`). Other codecs have none.
  */
 
-import type { Codec } from "../../api.ts";
+import type { Codec } from "../api.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { MARK_LENGTH_MAX } from "../../core/tables/table-request.ts";
 import { isPlain } from "../../host/driver/arguments.ts";

@@ -19,7 +19,7 @@ import { standingView } from "../../sim/world/preformed-view.ts";
 import { EventQueue } from "../../sim/world/event-queue.ts";
 import { WALL_START } from "../../sim/world/host.ts";
 import type { StoreParts } from "../store/parts.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "../store/store.ts";
 import { encodeMeta } from "../../host/wire/record.ts";
 
 /** The one-way latency of a frame or a signal. */

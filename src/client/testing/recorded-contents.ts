@@ -2,7 +2,7 @@
 
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { expect, onTestFinished, vi } from "vitest";
-import type { Store } from "../../api.ts";
+import type { Store } from "../api.ts";
 import { dynamodbConfig } from "../../dynamodb.ts";
 
 /** Sets the test's wall clock to a minute after the recording, whose grants and history would otherwise expire. */

@@ -2,7 +2,7 @@
  * Versions as readers see them, with their expiry and author. `core/dynamo/replica/deadline.ts` has the stored format.
  */
 
-import type { ReadSibling } from "../../api.ts";
+import type { ReadSibling } from "../api.ts";
 import { operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { NEVER, deadlineOf, withDeadline, withoutDeadline } from "../../core/dynamo/replica/deadline.ts";

@@ -7,7 +7,7 @@
  * A slow `for await` loop skips intermediate values and gets the newest value next.
  */
 
-import type { Live } from "../../api.ts";
+import type { Live } from "../api.ts";
 import { AccessError } from "../../base/errors.ts";
 import { FUNCTION, parseArgument, rejectOptions } from "../../host/driver/arguments.ts";
 import { callAside } from "../../host/driver/request-errors.ts";

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import type { Live, Store } from "../../api.ts";
+import type { Live, Store } from "../api.ts";
 import { add, conflictsOf, counter, edited, including, record, setOf } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { presence } from "../../presence.ts";

@@ -1,6 +1,6 @@
 /** How the concurrent versions of a key rank, and which of them a clock covers. */
 
-import type { ReadSibling } from "../../api.ts";
+import type { ReadSibling } from "../api.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { OperationId } from "../../core/dynamo/protocol/identifiers.ts";

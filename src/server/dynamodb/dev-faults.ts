@@ -3,7 +3,7 @@
  * requests that control faults are unknown operations.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../../client/api.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
 import type { Injector } from "../../client/dynamodb/faults/injector.ts";
 import type { Gateway } from "../../client/dynamodb/gateway.ts";

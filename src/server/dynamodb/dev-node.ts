@@ -15,7 +15,7 @@ import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import type { Clock, Storage } from "../../host/driver/ports.ts";
 import { defaultTableBytes } from "../../host/driver/table-memory.ts";
 import type { SeenWrites } from "../../client/dynamodb/seen-writes.ts";
-import { TabringStore } from "../../store.ts";
+import { TabringStore } from "../../client/store/store.ts";
 import type { StoreTransport } from "../../client/store/parts.ts";
 import { filesFolderOf } from "../storage/git-subfolder.ts";
 import { FileStorage, throwUncaught } from "../storage/file-storage.ts";

@@ -1,6 +1,6 @@
 /** The responses of `/health`. The endpoint is public, so paths and causes appear only in the server's notices. */
 
-import type { StoreStatus } from "../../api.ts";
+import type { StoreStatus } from "../../client/api.ts";
 import { type Redundancy, redundancySummary } from "../node/redundancy.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
 

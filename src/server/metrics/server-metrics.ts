@@ -3,7 +3,7 @@
  * node id, label or other text from users can appear.
  */
 
-import type { NodeInfo, Store } from "../../api.ts";
+import type { NodeInfo, Store } from "../../client/api.ts";
 import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { briefViewOf } from "../node/brief-view.ts";
 import { HEALTH_TEXTS, type ServerHealth } from "../http/health.ts";

@@ -4,7 +4,7 @@ import type { RoleEntry } from "../../core/extensions/access/guest-protocol.ts";
 import { QUOTAS_SINCE } from "../../core/extensions/access/usage-message.ts";
 import { type ValueChecks, hasCheck, unrequiredChecks } from "../../core/extensions/access/value-checks.ts";
 import { type View, hasDeparted } from "../../core/dynamo/membership/membership.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 
 /** Roles change without an event. The first look also leaves a program time to set its roles after the start. */

@@ -1,6 +1,6 @@
 /** Notifies the operator when members keep the cluster from forgetting deleted data, and when they no longer do. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../../client/api.ts";
 import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
 import type { ForgettingObstacle } from "../../core/dynamo/protocol/note.ts";
 

@@ -1,7 +1,7 @@
 /** The first steps of a server with an empty disk: joining through a load balancer, and replacing a lost server. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Store } from "../../api.ts";
+import type { Store } from "../../client/api.ts";
 import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { isGone } from "../../core/dynamo/membership/membership.ts";
 import { briefViewOf } from "./brief-view.ts";

@@ -1,6 +1,6 @@
 /** Notifies the operator when a server that keeps data is missing some of it, and when it has all of it again. */
 
-import type { Store, TableVotes } from "../../api.ts";
+import type { Store, TableVotes } from "../../client/api.ts";
 import { acquaintanceOf, isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { hasDeparted, isKeeper } from "../../core/dynamo/membership/membership.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Followed } from "../../core/extensions/follow/followed.ts";
 import { openClient } from "../../client/node/open-client.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 import { startServer } from "../store-server.ts";
 

@@ -1,6 +1,6 @@
 /** Notifies the operator when guests' lists stop because of a limit for all guests together. */
 
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 
 const LOOK_EVERY_MS = 1_000;

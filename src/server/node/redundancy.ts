@@ -9,7 +9,7 @@ import {
   isKeeper,
   stays,
 } from "../../core/dynamo/membership/membership.ts";
-import type { StoreStatus } from "../../api.ts";
+import type { StoreStatus } from "../../client/api.ts";
 
 /** How many more servers may fail, as one server sees it. A count is -1 if too many have failed already. */
 export interface Redundancy {

@@ -5,7 +5,7 @@
  * that have left no tombstone to hand over. Until then this server works as usual, and no wait has a time limit.
  */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../../client/api.ts";
 import { TabringError } from "../../base/errors.ts";
 import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { isKeeper } from "../../core/dynamo/membership/membership.ts";

@@ -9,7 +9,7 @@
 
 import { randomBytes } from "node:crypto";
 import * as v from "valibot";
-import type { Invite } from "../../api.ts";
+import type { Invite } from "../../client/api.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";
 import { memberKeys, pinOf } from "../../host/wire/grant.ts";

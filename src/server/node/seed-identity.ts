@@ -8,7 +8,7 @@ import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, ran
 import { readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import * as v from "valibot";
-import type { Invite } from "../../api.ts";
+import type { Invite } from "../../client/api.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";

@@ -1,6 +1,6 @@
 /** Exchanges reports with the other servers, derives the cluster's redundancy, and tells the operator of changes. */
 
-import type { Store } from "../../api.ts";
+import type { Store } from "../../client/api.ts";
 import { type Member, isKeeper } from "../../core/dynamo/membership/membership.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { briefViewOf } from "./brief-view.ts";

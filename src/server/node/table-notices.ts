@@ -1,6 +1,6 @@
 /** Notifies the operator of the store's warnings: corrupt or diverged tables, and keys with too many siblings. */
 
-import type { Store, StoreEvents } from "../../api.ts";
+import type { Store, StoreEvents } from "../../client/api.ts";
 
 const NAMED_KEYS_MAX = 100;
 

@@ -11,7 +11,7 @@ import { BoundedMap } from "../../base/bounded-map.ts";
 import { shownValue } from "../../client/bindings/checks/readings.ts";
 import { authorOf } from "../../core/extensions/access/charges.ts";
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 import { newestOf } from "../../client/values/version-order.ts";
 import type { PendingKeys } from "./pending-keys.ts";

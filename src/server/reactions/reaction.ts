@@ -1,6 +1,6 @@
 /** `reaction`: defines what a server does after a bucket's key has changed. */
 
-import type { Store, TypedBucketOptions } from "../../api.ts";
+import type { Store, TypedBucketOptions } from "../../client/api.ts";
 import { composed } from "../../base/spellings.ts";
 import { type Reading, bucketReading } from "../../client/bindings/checks/readings.ts";
 import { CHECKED_NAME } from "../../core/extensions/access/role.ts";

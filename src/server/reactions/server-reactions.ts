@@ -3,7 +3,7 @@
 import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { Ring } from "../../core/dynamo/ring/ring.ts";
 import type { Storage } from "../../host/driver/ports.ts";
-import type { TabringStore } from "../../store.ts";
+import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 import { type Metric, counter, gauge } from "../metrics/text-format.ts";
 import type { SeedTransport } from "../../../signaling/seed/seed-transport.ts";

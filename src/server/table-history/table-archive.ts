@@ -4,7 +4,7 @@
  * Limits: RUNNING_MAX jobs run at once, and the results of the last JOBS_MAX are remembered.
  */
 
-import type { TableRestored } from "../../api.ts";
+import type { TableRestored } from "../../client/api.ts";
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { TableRestoreError } from "../../base/errors.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";

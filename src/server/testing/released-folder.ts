@@ -12,7 +12,7 @@ export const WATERMARK = "tabring.log.end";
 
 /** The files that the server of this protocol version wrote, apart from the history of its tables. */
 export function recordedFiles(version: 2 | 3 | 4): Files {
-  const folder = new URL(`../../sim/older-builds/version-${version}-server/`, import.meta.url);
+  const folder = new URL(`../../../e2e/recordings/version-${version}-server/`, import.meta.url);
   const names = version < 4 ? [LOG] : [LOG, WATERMARK, "tabring.identity"];
   return Object.fromEntries(names.map((name) => [name, readFileSync(new URL(name, folder))]));
 }

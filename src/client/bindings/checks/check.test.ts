@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, conflictsOf, counter, including, record, setOf } from "../../../crdt.ts";
 import { files } from "../../../files.ts";

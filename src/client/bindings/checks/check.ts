@@ -1,6 +1,6 @@
 /** `check`: turns a bucket's options and a rule into the check that a server runs on the writes of guests. */
 
-import type { Schema, TypedBucketOptions } from "../../../api.ts";
+import type { Schema, TypedBucketOptions } from "../../api.ts";
 import { SchemaError, type SchemaIssue } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import type { CheckedWrite } from "../../../core/extensions/access/value-checks.ts";

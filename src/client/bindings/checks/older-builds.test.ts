@@ -1,7 +1,7 @@
 /** Tests checks with the recorded build of 0.3.0. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { MemoryDevice } from "../../../host/driver/device-disk.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
 import { MemoryKeyring } from "../../store/access/keyring.ts";

@@ -1,6 +1,6 @@
 /** Works out what the readers of a bucket or table see in stored bytes, by the options with which they open it. */
 
-import type { BucketOptions, SchemaOptions } from "../../../api.ts";
+import type { BucketOptions, SchemaOptions } from "../../api.ts";
 import { SchemaError } from "../../../base/errors.ts";
 import type { Sibling } from "../../../core/dynamo/replica/dvvset.ts";
 import { InvalidArgumentError, isPlain } from "../../../host/driver/arguments.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
 import { ClientRequests } from "../../../core/dynamo/requests/client-requests.ts";

@@ -5,7 +5,7 @@
  * Limit: KEYS_MAX keys for one write.
  */
 
-import type { Codec, Schema } from "../../../api.ts";
+import type { Codec, Schema } from "../../api.ts";
 import { CHECKED_NAME } from "../../../core/extensions/access/role.ts";
 import type { CheckedWrite } from "../../../core/extensions/access/value-checks.ts";
 import { InvalidArgumentError, type Kind, isPlain, kind, parseOptions } from "../../../host/driver/arguments.ts";

@@ -1,7 +1,7 @@
 /** Tests that a check's refusal is final only if it has seen the real writer, with that writer's role and scopes. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { testCluster } from "../../../testing.ts";
 import { type Check, check } from "./check.ts";
 

@@ -6,7 +6,7 @@
  * only if it has been probed, and this page was running when the time for its reply ended.
  */
 
-import type { Person } from "../../../api.ts";
+import type { Person } from "../../api.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 
 /** Another page that is present in the room. */

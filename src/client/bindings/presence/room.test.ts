@@ -1,7 +1,7 @@
 /** Presence in pages whose timers are late. `client/store/channels.test.ts` has the ordinary cases. */
 
 import { expect, test, vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { LeapingClock } from "../../../host/driver/leaping-clock.ts";
 import { presence } from "../../../presence.ts";
 import { classroom } from "../../store/access/testing/classroom.ts";

@@ -6,7 +6,7 @@
  * work of a timer that is overdue.
  */
 
-import type { Channel, Live, Person, Store } from "../../../api.ts";
+import type { Channel, Live, Person, Store } from "../../api.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { AccessError } from "../../../base/errors.ts";
 import { CHANNEL_BYTES_MAX } from "../../../base/limits.ts";

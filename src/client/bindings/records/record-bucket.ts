@@ -3,7 +3,7 @@
  * history. Each write is therefore an update that compares the new value with the record that it has read.
  */
 
-import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../../api.ts";
+import type { Bucket, BucketOptions, Codec, SchemaOptions } from "../../api.ts";
 import { FUNCTION, InvalidArgumentError, parseArgument } from "../../../host/driver/arguments.ts";
 import { Unrepeatable } from "../../offline/draft.ts";
 import { decodeJson } from "../../../reconcile/canonical-json.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Bucket, Store } from "../../../api.ts";
+import type { Bucket, Store } from "../../api.ts";
 import { conflictsOf, edited, record } from "../../../crdt.ts";
 import { newSealKey } from "../../store/access/secret.ts";
 import { testCluster } from "../../../testing.ts";

@@ -1,6 +1,6 @@
 /** The public functions for records, which `tabring/crdt` exports. */
 
-import type { BucketOptions } from "../../../api.ts";
+import type { BucketOptions } from "../../api.ts";
 import { InvalidArgumentError, rejectOptions } from "../../../host/driver/arguments.ts";
 import { digestOf } from "../../../reconcile/record-format.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";

@@ -1,7 +1,7 @@
 /** Connects one TanStack DB collection to a store, which may open later, fail to open, or be replaced. */
 
 import type { PendingMutation } from "@tanstack/db";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { asError } from "../../../host/driver/request-errors.ts";

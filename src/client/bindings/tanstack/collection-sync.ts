@@ -1,7 +1,7 @@
 /** Shows the lists of one store in a TanStack DB collection, from the start of its sync until its cleanup. */
 
 import type { SyncConfig } from "@tanstack/db";
-import type { Bucket, BucketOptions, Entry, Live, Store, UnreadableEntry } from "../../../api.ts";
+import type { Bucket, BucketOptions, Entry, Live, Store, UnreadableEntry } from "../../api.ts";
 import { type AccessError, SchemaError } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
 import { type Kind, TEXTS, parseArgument } from "../../../host/driver/arguments.ts";

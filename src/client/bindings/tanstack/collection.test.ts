@@ -6,7 +6,7 @@ import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import { conflictsOf, record, resolving } from "../../../crdt.ts";
 import { newSealKey } from "../../../index.ts";
 import { denied, guestRoom } from "../../store/buckets/testing/guest-room.ts";

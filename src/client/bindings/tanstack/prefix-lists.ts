@@ -5,7 +5,7 @@
  * Limit: `followsMax` follows, and VISITS_MAX more during visits.
  */
 
-import type { Bucket, Entry, LiveList, UnreadableEntry } from "../../../api.ts";
+import type { Bucket, Entry, LiveList, UnreadableEntry } from "../../api.ts";
 import { AccessError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -5,7 +5,7 @@
  * Limit: the last REJECTED_MAX of the latter, in memory.
  */
 
-import type { RefusedWrite, Store } from "../../../api.ts";
+import type { RefusedWrite, Store } from "../../api.ts";
 import { composed, isInBucket } from "../../../base/spellings.ts";
 import { keyWithin } from "../../store/buckets/key-forms.ts";
 import { LiveSource, isSignedOut } from "../../values/live.ts";

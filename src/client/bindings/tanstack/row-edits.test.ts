@@ -2,7 +2,7 @@
 
 import { createCollection, createTransaction } from "@tanstack/db";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { conflictsOf, record } from "../../../crdt.ts";
 import { guestRoom } from "../../store/buckets/testing/guest-room.ts";
 import { tabringCollectionOptions } from "../../../tanstack-db.ts";

@@ -6,7 +6,7 @@
  */
 
 import type { PendingMutation } from "@tanstack/db";
-import type { BucketOptions, Entry } from "../../../api.ts";
+import type { BucketOptions, Entry } from "../../api.ts";
 import { LatestMap } from "../../../base/bounded-map.ts";
 import { Unrepeatable } from "../../offline/draft.ts";
 import { CHANGE_INTENT } from "../../store/extension-host.ts";

@@ -1,6 +1,6 @@
 /** Converts between a bucket's entries and the rows of a TanStack DB collection. */
 
-import type { Entry, Person, Schema } from "../../../api.ts";
+import type { Entry, Person, Schema } from "../../api.ts";
 import { SchemaError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { isPlain } from "../../../host/driver/arguments.ts";

@@ -1,6 +1,6 @@
 <!-- For tests and the manual: a component that uses each function of `tabring/svelte`. -->
 <script lang="ts">
-  import type { Store } from "../../../api.ts";
+  import type { Store } from "../../api.ts";
   import { reactive, reactiveQuery, reactiveStatus } from "../../../svelte.ts";
 
   const { store, show }: { store: Store; show: string } = $props();

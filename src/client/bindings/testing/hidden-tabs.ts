@@ -1,6 +1,6 @@
 /** For tests: makes the timers and clocks that a store's bindings use behave like those of a hidden tab. */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { extensionHost } from "../../store/extension-host.ts";
 
 /** Lets all timers of later bindings fire only at multiples of `everyMs`. Messages still arrive on time. */

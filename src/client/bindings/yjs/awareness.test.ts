@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Awareness, removeAwarenessStates } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { classroom } from "../../store/access/testing/classroom.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { throttleTimers } from "../testing/hidden-tabs.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import { IncompleteListError } from "../../../base/errors.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";

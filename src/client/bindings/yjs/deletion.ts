@@ -7,7 +7,7 @@
  * 3. The marker `deleted@N` records that this is done. Older pieces that appear afterwards are orphans (`orphans.ts`).
  */
 
-import type { Bucket, Store } from "../../../api.ts";
+import type { Bucket, Store } from "../../api.ts";
 import { IncompleteListError, OverloadedError, TabringError } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
 import { soleServerQuorum } from "../../../core/dynamo/membership/sole-server.ts";

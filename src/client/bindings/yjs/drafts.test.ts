@@ -2,7 +2,7 @@
 
 import { describe, expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import { classroom } from "../../store/access/testing/classroom.ts";
 import { MemoryNodes } from "../../../testing/memory-nodes.ts";

@@ -5,7 +5,7 @@
  * too.
  */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";

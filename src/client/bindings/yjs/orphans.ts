@@ -4,7 +4,7 @@
  * reported and kept until the application discards them.
  */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";

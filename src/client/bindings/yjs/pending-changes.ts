@@ -9,7 +9,7 @@
  */
 
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { AccessError, NotReadyError } from "../../../base/errors.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { ExtensionHost } from "../../store/extension-host.ts";

@@ -7,7 +7,7 @@
  */
 
 import * as Y from "yjs";
-import type { BucketOptions, Entry } from "../../../api.ts";
+import type { BucketOptions, Entry } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { kind } from "../../../host/driver/arguments.ts";
 

@@ -12,7 +12,7 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
-import type { Person, Store } from "../../../api.ts";
+import type { Person, Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { isPlain } from "../../../host/driver/arguments.ts";

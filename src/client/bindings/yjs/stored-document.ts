@@ -10,7 +10,7 @@
  */
 
 import * as Y from "yjs";
-import type { Bucket, BucketPutResult, Context, Store } from "../../../api.ts";
+import type { Bucket, BucketPutResult, Context, Store } from "../../api.ts";
 import { AccessError, type TabringError } from "../../../base/errors.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import { type Key, SINGLE_USE } from "../../../core/dynamo/protocol/identifiers.ts";

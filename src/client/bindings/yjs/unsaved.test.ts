@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Role } from "../../../api.ts";
+import type { Role } from "../../api.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { classroom, refusedAs } from "../../store/access/testing/classroom.ts";
 import { TabringProvider } from "../../../yjs.ts";

@@ -6,7 +6,7 @@
  * has not noticed the deletion cannot add to the next document.
  */
 
-import type { Channel, Store } from "../../../api.ts";
+import type { Channel, Store } from "../../api.ts";
 import { fromBase64, toBase64 } from "../../../base/base64.ts";
 import type { AccessError } from "../../../base/errors.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import { presence } from "../../../presence.ts";
 import { classroom, refusedAs } from "../../store/access/testing/classroom.ts";

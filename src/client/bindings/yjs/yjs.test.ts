@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";

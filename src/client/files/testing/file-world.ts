@@ -1,7 +1,7 @@
 /** What the tests of files share: Blobs with known content, and views of what a cluster's disks hold. */
 
 import { vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { INTERNALS, type StoreInternals } from "../../store/internals.ts";
 

@@ -1,7 +1,7 @@
 /** For tests: a server that can be restored, and whose checks make the writes of its users depend on each other. */
 
 import { z } from "zod";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { check } from "../../bindings/checks/check.ts";
 import { nodeChecks } from "../../bindings/checks/node-checks.ts";
 import { counter, record, setOf } from "../../../crdt.ts";

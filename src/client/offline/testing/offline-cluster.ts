@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 import { MemoryDevice } from "../../../host/driver/device-disk.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import type { StoreParts } from "../../store/parts.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../../store/store.ts";
 
 /** The first node number for light clients, which get a new node each time they open. */
 const LIGHT_FROM = 100;

@@ -1,7 +1,7 @@
 /** For tests: one keeping server that is restored from a backup, and the devices of three users. */
 
 import { onTestFinished } from "vitest";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import type { MemoryDisk } from "../../../host/driver/memory-storage.ts";
 import { parametersFrom } from "../../../core/dynamo/protocol/config.ts";
 import type { StoreParts } from "../../store/parts.ts";

@@ -1,7 +1,7 @@
 /** For tests: one keeping server, and three devices that share a list. */
 
 import { onTestFinished } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { type TestClusterChecks, testCluster } from "../../../testing.ts";
 
 export const lists = (store: Store) => store.bucket<string[]>("lists");

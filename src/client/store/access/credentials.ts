@@ -3,7 +3,7 @@
  * the store's cache and outbox belong to it. If the keyring fails, the credentials keep working from memory.
  */
 
-import type { Login } from "../../../api.ts";
+import type { Login } from "../../api.ts";
 import { fromHex, toHex } from "../../../base/bytes.ts";
 import { AccessError } from "../../../base/errors.ts";
 import type { Person } from "../../../core/dynamo/protocol/person.ts";

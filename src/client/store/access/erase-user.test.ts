@@ -1,7 +1,7 @@
 /** What `eraseUser` and `reclaim` delete and keep. `e2e/node/erasure.test.ts` searches the disks of real servers. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { SET_ASIDE_KEYS, SET_ASIDE_VALUES } from "../../../core/extensions/forgetting/set-aside.ts";
 import { files } from "../../../files.ts";

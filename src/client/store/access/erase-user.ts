@@ -1,6 +1,6 @@
 /** `Store.eraseUser`: locks a user out for good, and then deletes its data until a search finds no more. */
 
-import type { EraseOptions, EraseReport, Role, Store } from "../../../api.ts";
+import type { EraseOptions, EraseReport, Role, Store } from "../../api.ts";
 import { utf8Decode } from "../../../base/bytes.ts";
 import { composed } from "../../../base/spellings.ts";
 import { filesOfChunk } from "../../../core/extensions/access/file-parts.ts";

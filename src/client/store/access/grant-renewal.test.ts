@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import type { Login } from "../../../api.ts";
+import type { Login } from "../../api.ts";
 import { issueGrant } from "../../../host/wire/grant.ts";
 import { BYTES, classroom, refusedAs } from "./testing/classroom.ts";
 

@@ -5,7 +5,7 @@
  * Limits: one call at a time. The delay between calls doubles, up to BACKOFF_MAX_MS, until a new grant is admitted.
  */
 
-import type { Login } from "../../../api.ts";
+import type { Login } from "../../api.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { MILLIS_MAX } from "../../../host/driver/arguments.ts";
 import type { StoreHost } from "../parts.ts";

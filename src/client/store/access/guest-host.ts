@@ -1,6 +1,6 @@
 /** What the buckets, channels, tables and bindings of a guest's store know about the guest. */
 
-import type { Login } from "../../../api.ts";
+import type { Login } from "../../api.ts";
 import type { AccessError } from "../../../base/errors.ts";
 import type { Person } from "../../../core/dynamo/protocol/person.ts";
 import type { AccessAction, Rights } from "../../../core/extensions/access/rights.ts";

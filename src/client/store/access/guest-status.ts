@@ -3,7 +3,7 @@
  * can do nothing about. A refused guest is "waiting", because it rejects requests.
  */
 
-import type { GuestStatus, StoreStatus } from "../../../api.ts";
+import type { GuestStatus, StoreStatus } from "../../api.ts";
 import type { StoreTransport } from "../parts.ts";
 
 interface Obstacles {

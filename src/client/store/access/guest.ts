@@ -6,7 +6,7 @@
  */
 
 import { sha256 } from "@noble/hashes/sha2.js";
-import type { GuestStatus, StoreStatus } from "../../../api.ts";
+import type { GuestStatus, StoreStatus } from "../../api.ts";
 import { toHex, utf8Encode } from "../../../base/bytes.ts";
 import { AccessError, NotReadyError } from "../../../base/errors.ts";
 import {

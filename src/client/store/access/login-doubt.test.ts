@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Grant, Login } from "../../../api.ts";
+import type { Grant, Login } from "../../api.ts";
 import { add, counter, record } from "../../../crdt.ts";
 import { files } from "../../../files.ts";
 import { TabringProvider } from "../../../yjs.ts";

@@ -1,6 +1,6 @@
 /** A member's calls for roles, grants and revocations. Each validates its arguments, then asks the node. */
 
-import type { AccessChangeReport, Grant, NamedRole, Role } from "../../../api.ts";
+import type { AccessChangeReport, Grant, NamedRole, Role } from "../../api.ts";
 import { unreachable } from "../../../base/assert.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";

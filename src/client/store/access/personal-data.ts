@@ -7,7 +7,7 @@
  * are deleted only with `discardUnsent`, so a write that races with the check is sent when its person returns.
  */
 
-import type { SignOutOptions } from "../../../api.ts";
+import type { SignOutOptions } from "../../api.ts";
 import { StorageError, UnsentWritesError } from "../../../base/errors.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { FLAG, FUNCTION, type Kinds, parseOptions } from "../../../host/driver/arguments.ts";

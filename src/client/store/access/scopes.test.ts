@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { files } from "../../../files.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
 import { presence } from "../../../presence.ts";

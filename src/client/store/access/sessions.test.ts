@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { issueGrant } from "../../../grant.ts";
 import { refusedAs } from "./testing/classroom.ts";
 import { groups, notes, scopesAt } from "./testing/groups.ts";

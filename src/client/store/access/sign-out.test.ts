@@ -1,7 +1,7 @@
 /** Tests `signOut` with several people and several tabs in one browser. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { liveQuery } from "../../bindings/live-query.ts";
 import { files } from "../../../files.ts";
 import { presence } from "../../../presence.ts";

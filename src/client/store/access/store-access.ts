@@ -1,6 +1,6 @@
 /** The part of the access API that every page loads. A member's calls are in the lazy chunk `member-calls.ts`. */
 
-import type { AccessAction, Person, Store } from "../../../api.ts";
+import type { AccessAction, Person, Store } from "../../api.ts";
 import { AccessError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { personIn } from "../../../core/dynamo/protocol/person.ts";

@@ -1,7 +1,7 @@
 /** Quotas as guests and operators see them. The scenarios `quota-*.txt` cover faults and several holders. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { add, counter, excluding, including, record, setOf } from "../../../crdt.ts";
 import { keysOf } from "../../files/testing/file-world.ts";
 import { files } from "../../../files.ts";

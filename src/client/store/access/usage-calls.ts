@@ -1,6 +1,6 @@
 /** An operator's calls to see which guests use the space, and to free it. */
 
-import type { ReclaimOptions, ReclaimReport, UsageOptions, UsageReport } from "../../../api.ts";
+import type { ReclaimOptions, ReclaimReport, UsageOptions, UsageReport } from "../../api.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { ListClient } from "../../../core/extensions/access/list-client.ts";

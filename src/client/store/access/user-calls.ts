@@ -1,6 +1,6 @@
 /** The calls that read and change a user's record (`core/extensions/access/user-record.ts`). They need the secret. */
 
-import type { Store, UserChangeReport } from "../../../api.ts";
+import type { Store, UserChangeReport } from "../../api.ts";
 import { AccessError, NotReadyError } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
 import { USERS_SINCE } from "../../../core/extensions/access/guest-protocol.ts";

@@ -6,7 +6,7 @@
  * Limits: PARTS_AHEAD partitions in memory, with one page each.
  */
 
-import type { ExportOptions, Store } from "../../../api.ts";
+import type { ExportOptions, Store } from "../../api.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { IncompleteGatheringError, NotReadyError, OverloadedError } from "../../../base/errors.ts";
 import { isInBucket, spellingsOf } from "../../../base/spellings.ts";

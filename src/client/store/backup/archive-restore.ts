@@ -12,7 +12,7 @@
  * Limits: one partition, and all Yjs documents, in memory.
  */
 
-import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../../api.ts";
+import type { ArchiveManifestInfo, ArchiveSource, RestoreOptions, RestoreReport, Store } from "../../api.ts";
 import { ArchiveError, ChangedArchiveError, InvalidKeyError, NoTableError } from "../../../base/errors.ts";
 import { isInBucket } from "../../../base/spellings.ts";
 import { EMPTY_LIST } from "../../../core/extensions/access/access-list.ts";

@@ -1,6 +1,6 @@
 /** Reads an archive from its source, and verifies it. The tables are kept in memory; the records are not. */
 
-import type { ArchiveManifestInfo, ArchiveSource } from "../../../api.ts";
+import type { ArchiveManifestInfo, ArchiveSource } from "../../api.ts";
 import { RECEIPTS } from "../../values/reaction-receipts.ts";
 import { DamagedArchiveError } from "../../../base/errors.ts";
 import { personsFrom, rolesIn } from "../../../core/extensions/access/person-sources.ts";

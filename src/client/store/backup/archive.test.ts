@@ -11,8 +11,8 @@ import {
 } from "../../../base/errors.ts";
 import { sampleOf } from "../../../base/testing/sample.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
-import type { ExportOptions } from "../../../api.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { ExportOptions } from "../../api.ts";
+import type { TabringStore } from "../store.ts";
 
 const clusters: MemoryCluster[] = [];
 async function cluster(...args: Parameters<typeof MemoryCluster.of>): Promise<MemoryCluster> {

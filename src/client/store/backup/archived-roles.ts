@@ -4,7 +4,7 @@
  * pass for one. Each record is an access list with one role, or with the revocations; a delete marks a failed read.
  */
 
-import type { RestoreOptions, RoleRestoreReport } from "../../../api.ts";
+import type { RestoreOptions, RoleRestoreReport } from "../../api.ts";
 import { utf8Decode, utf8Encode } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { DamagedArchiveError, NotReadyError, OverloadedError, StorageError } from "../../../base/errors.ts";

@@ -1,7 +1,7 @@
 /** An archive carries the settings of `setBucket`. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
 import { testCluster } from "../../../testing.ts";
 import { archiveOf } from "./testing/archives.ts";

@@ -5,7 +5,7 @@
  * Limit: a light client cannot change settings, so its restore only checks that the cluster has them.
  */
 
-import type { BucketSettings, RestoreOptions, SettingsRestoreReport, Store } from "../../../api.ts";
+import type { BucketSettings, RestoreOptions, SettingsRestoreReport, Store } from "../../api.ts";
 import { utf8Decode, utf8Encode } from "../../../base/bytes.ts";
 import { DamagedArchiveError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";

@@ -1,6 +1,6 @@
 /** The export, restore and rewind calls. They validate their arguments and delegate to `archive.ts` and `rewind.ts`. */
 
-import type { RewindOptions, Store } from "../../../api.ts";
+import type { RewindOptions, Store } from "../../api.ts";
 import { EXPORT, RESTORE, REWIND, STOPPABLE, isNotShared } from "../call-options.ts";
 import { NUMBER, TEXT, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import { files } from "../../../files.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
 import { TabringProvider } from "../../../yjs.ts";

@@ -5,7 +5,7 @@
  * Limits: one read for each person that the data mentions, and what `RemovalPlan` keeps about the erased ones.
  */
 
-import type { Role } from "../../../api.ts";
+import type { Role } from "../../api.ts";
 import { soleServerQuorum } from "../../../core/dynamo/membership/sole-server.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Person, personIn } from "../../../core/dynamo/protocol/person.ts";

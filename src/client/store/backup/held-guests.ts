@@ -5,7 +5,7 @@
  * Limit: member tabs cannot hold guests back, so a cluster without a server restores without a hold.
  */
 
-import type { ArchiveManifestInfo, RestoreOptions } from "../../../api.ts";
+import type { ArchiveManifestInfo, RestoreOptions } from "../../api.ts";
 import { isServer } from "../../../core/dynamo/membership/acquaintance.ts";
 import { hasDeparted } from "../../../core/dynamo/membership/membership.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";

@@ -4,7 +4,7 @@
  * Limit: SKIPPED_MAX skipped keys are reported by name.
  */
 
-import type { ArchiveManifestInfo, RestoreCounts, RestoreOptions, SkippedKey, Store, UnfitKey } from "../../../api.ts";
+import type { ArchiveManifestInfo, RestoreCounts, RestoreOptions, SkippedKey, Store, UnfitKey } from "../../api.ts";
 import { soleServerQuorum } from "../../../core/dynamo/membership/sole-server.ts";
 import { IncompleteListError, InvalidKeyError, TabringError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";

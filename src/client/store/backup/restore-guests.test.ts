@@ -1,7 +1,7 @@
 /** What guests leave in archives: authors, roles, undecodable values and long keys. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { counter } from "../../../crdt.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
 import { testCluster } from "../../../testing.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { opened, storedKeys, storedText, twoMembers, type } from "../../bindings/yjs/testing/editors.ts";
 import { add, counter, excluding, including, record, setOf } from "../../../crdt.ts";
 import { files } from "../../../files.ts";

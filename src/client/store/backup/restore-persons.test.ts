@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
-import type { ExportOptions, Login, RestoreOptions, Role, Store } from "../../../api.ts";
+import type { ExportOptions, Login, RestoreOptions, Role, Store } from "../../api.ts";
 import { toBase64Url } from "../../../base/base64.ts";
 import { check } from "../../bindings/checks/check.ts";
 import { nodeChecks } from "../../bindings/checks/node-checks.ts";

@@ -2,7 +2,7 @@
 
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { RestoreOptions } from "../../../api.ts";
+import type { RestoreOptions } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, counter } from "../../../crdt.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";

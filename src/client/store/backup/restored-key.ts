@@ -1,6 +1,6 @@
 /** Decides what a restore does with one key, and compares past and current state for restores and rewinds. */
 
-import type { RestoreOptions, SkipReason } from "../../../api.ts";
+import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { COMMON, GUEST_COMMON, SOLITARY, halfId, isCommon, isSolitary, newestOf } from "../../values/version-order.ts";
 import { type Person, operationPrefix } from "../../../core/dynamo/protocol/person.ts";

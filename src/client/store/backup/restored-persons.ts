@@ -6,7 +6,7 @@
  * decision cannot reach that write afterwards, although an erasure finds it.
  */
 
-import type { RestoreOptions, Store } from "../../../api.ts";
+import type { RestoreOptions, Store } from "../../api.ts";
 import { DamagedArchiveError, NotReadyError } from "../../../base/errors.ts";
 import { type AccessList, EMPTY_LIST, mergeLists } from "../../../core/extensions/access/access-list.ts";
 import {

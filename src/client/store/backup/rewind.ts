@@ -10,7 +10,7 @@
  */
 
 import { PART_TIMEOUT_MS, WRITE_CONCURRENCY, forEachConcurrently } from "./bulk-work.ts";
-import type { RewindOptions, RewindPreview, RewindReport } from "../../../api.ts";
+import type { RewindOptions, RewindPreview, RewindReport } from "../../api.ts";
 import { isExpiry } from "../../values/version-order.ts";
 import { PartitionReader } from "../../../core/extensions/backup/partition-reader.ts";
 import { type DvvSet, EMPTY, sync } from "../../../core/dynamo/replica/dvvset.ts";

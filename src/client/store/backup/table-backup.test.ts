@@ -1,7 +1,7 @@
 /** Exports and restores of tables on in-memory clusters: one moment, missing voters, conflicts and damaged archives. */
 
 import { expect, test } from "vitest";
-import type { ExportOptions, RestoreOptions, Store } from "../../../api.ts";
+import type { ExportOptions, RestoreOptions, Store } from "../../api.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { nodeId } from "../../../memory-cluster.ts";

@@ -6,7 +6,7 @@
  * uncommitted entries do not count against the size limit.
  */
 
-import type { RestoreOptions, SkippedItem, TableRestoreReport } from "../../../api.ts";
+import type { RestoreOptions, SkippedItem, TableRestoreReport } from "../../api.ts";
 import {
   DamagedArchiveError,
   InvalidTableRequestError,

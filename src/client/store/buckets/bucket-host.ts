@@ -1,6 +1,6 @@
 /** The state shared by all buckets of a store: requests, seen versions, followed keys, and per-key write queues. */
 
-import type { Live, RefusedWrite, Store } from "../../../api.ts";
+import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { bucketSpelled } from "../../../core/dynamo/membership/buckets.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -9,7 +9,7 @@ import type {
   LiveList,
   LiveValue,
   UnreadableEntry,
-} from "../../../api.ts";
+} from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { FollowLimitError, IncompleteListError } from "../../../base/errors.ts";
 import { listOptions } from "../call-options.ts";

@@ -1,7 +1,7 @@
 /** Tests `listBuckets` on members, light clients and guests, with all nodes present and with some missing. */
 
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import type { ListBucketsOptions, Store } from "../../../api.ts";
+import type { ListBucketsOptions, Store } from "../../api.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import { version3 } from "../../testing/recorded-store.ts";

@@ -7,7 +7,7 @@
  * Limits: windows of at most WINDOW_KEYS_MAX live keys; one at a time, or up to PROBES_MAX for a guest.
  */
 
-import type { BucketListing, ListBucketsOptions } from "../../../api.ts";
+import type { BucketListing, ListBucketsOptions } from "../../api.ts";
 import { IncompleteListError, TimedOutError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { TokenBucket } from "../../../base/token-bucket.ts";

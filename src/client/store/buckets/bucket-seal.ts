@@ -1,6 +1,6 @@
 /** Loads the cipher of a sealed bucket (`value-cipher.ts`). Codecs are synchronous, so calls wait for it beforehand. */
 
-import type { BucketOptions } from "../../../api.ts";
+import type { BucketOptions } from "../../api.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
 import { SealError } from "./seal-error.ts";
 import type { ValueCipher } from "./value-cipher.ts";

@@ -5,7 +5,7 @@
  * on a first visit, gets its draft in its turn, and so do the calls behind it.
  */
 
-import type { BucketPutResult } from "../../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Looked } from "../../offline/device-reads.ts";

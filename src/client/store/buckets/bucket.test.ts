@@ -1,7 +1,7 @@
 /** How a bucket turns siblings into one value, and which options it passes on to the store. */
 
 import { afterEach, describe, expect, test, vi } from "vitest";
-import type { BucketOptions } from "../../../api.ts";
+import type { BucketOptions } from "../../api.ts";
 import { UnknownMergeError } from "../../../base/errors.ts";
 import type { BucketPolicy } from "../../../core/dynamo/membership/buckets.ts";
 import { Driver } from "../../../host/driver/driver.ts";

@@ -3,7 +3,7 @@
  * context of earlier reads to its writes. The options are documented in `client/api/buckets.ts`.
  */
 
-import type { Bucket, BucketGetResult, BucketOptions } from "../../../api.ts";
+import type { Bucket, BucketGetResult, BucketOptions } from "../../api.ts";
 import { AccessError, QuorumError } from "../../../base/errors.ts";
 import { type RequestCall, type RequestOptions, bucketOptions, requestOptions } from "../call-options.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";

@@ -4,7 +4,7 @@
  * request starts, and the error gives the outcome for every key. A guest's long calls wait for `guest-pacer.ts`.
  */
 
-import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../../api.ts";
+import type { Bucket, BucketPutResult, BulkEntry, ClearOptions, Context, UnreadableEntry } from "../../api.ts";
 import { BulkWriteError, IncompleteListError, OverloadedError, TimedOutError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../../../core/dynamo/replica/dvvset.ts";

@@ -1,6 +1,6 @@
 /** One key of a bulk call. A call makes all of these in its first step, so they leave what they can for later. */
 
-import type { BucketPutResult, Context } from "../../../api.ts";
+import type { BucketPutResult, Context } from "../../api.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Turn } from "../../offline/request-host.ts";
 import type { Change } from "../change-traits.ts";

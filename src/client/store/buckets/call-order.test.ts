@@ -1,7 +1,7 @@
 /** No call destroys something because an argument was undefined, or because it ran later than it was made. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { Bucket, Store } from "../../../api.ts";
+import type { Bucket, Store } from "../../api.ts";
 import { add, counter, record } from "../../../crdt.ts";
 import { files } from "../../../files.ts";
 import { testCluster } from "../../../testing.ts";

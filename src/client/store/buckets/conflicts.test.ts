@@ -1,7 +1,7 @@
 /** Tests when the event `conflict` fires, and that its context ends the conflict. */
 
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { ConflictEvent, Store } from "../../../api.ts";
+import type { ConflictEvent, Store } from "../../api.ts";
 import { add, counter, edited, record, resolving } from "../../../crdt.ts";
 import { append, lists } from "../../offline/testing/shared-list.ts";
 import { testCluster } from "../../../testing.ts";

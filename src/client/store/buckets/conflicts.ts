@@ -5,7 +5,7 @@
  * Limits: KEYS_MAX keys and buckets, and TOLD_MAX versions for each listener, which may hear of an older one again.
  */
 
-import type { ConflictEvent } from "../../../api.ts";
+import type { ConflictEvent } from "../../api.ts";
 import { BoundedMap, LatestMap } from "../../../base/bounded-map.ts";
 import { AccessError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";

@@ -1,6 +1,6 @@
 /** `Bucket.create`: a write of an initial value, on condition that the key has none. */
 
-import type { BucketPutResult } from "../../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual, toHex } from "../../../base/bytes.ts";
 import { OperationReusedError } from "../../../base/errors.ts";
 import { md5Of } from "../../../base/md5.ts";

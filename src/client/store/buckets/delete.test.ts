@@ -2,7 +2,7 @@
 
 import * as Y from "yjs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { BucketOptions } from "../../../api.ts";
+import type { BucketOptions } from "../../api.ts";
 import { add, counter, including, setOf } from "../../../crdt.ts";
 import { json } from "../json.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";

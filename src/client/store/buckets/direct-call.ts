@@ -5,7 +5,7 @@
  * Limit: CALLS_MAX calls share a request.
  */
 
-import type { BucketPutResult, Context } from "../../../api.ts";
+import type { BucketPutResult, Context } from "../../api.ts";
 import { AccessError, TimedOutError } from "../../../base/errors.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";

@@ -3,7 +3,7 @@
  * calls of a store without a device disk. Such a call succeeds or fails as a whole, and leaves nothing to send later.
  */
 
-import type { BucketPutResult } from "../../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { OperationReusedError, QuorumError, TimedOutError, TooManySiblingsError } from "../../../base/errors.ts";
 import { personIn } from "../../../core/dynamo/protocol/person.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";

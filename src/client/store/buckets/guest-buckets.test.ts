@@ -3,7 +3,7 @@
 import { Keyv } from "keyv";
 import { createStorage } from "unstorage";
 import { describe, expect, test, vi } from "vitest";
-import type { Siblings, Store } from "../../../api.ts";
+import type { Siblings, Store } from "../../api.ts";
 import { OperationReusedError } from "../../../base/errors.ts";
 import { add, counter, including, setOf } from "../../../crdt.ts";
 import { keyvTabring } from "../../../keyv.ts";

@@ -1,6 +1,6 @@
 /** Adapts a store's bucket requests, followed keys and outbox to a guest. This code is in the guests' lazy chunk. */
 
-import type { PutResult } from "../../../api.ts";
+import type { PutResult } from "../../api.ts";
 import { BoundedMap } from "../../../base/bounded-map.ts";
 import { AccessError, OverloadedError, TooManySiblingsError } from "../../../base/errors.ts";
 import { GUEST_CLOCK_ENTRIES_MAX } from "../../../core/extensions/access/claims.ts";

@@ -3,7 +3,7 @@
  * caller spelled it, because options such as `history` and an export's `prefix` refer to the bucket by that name.
  */
 
-import type { BucketOptions } from "../../../api.ts";
+import type { BucketOptions } from "../../api.ts";
 import { InvalidKeyError } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
 import { clientKey } from "../canary.ts";

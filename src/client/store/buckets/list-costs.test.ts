@@ -1,7 +1,7 @@
 /** How much lists and live values read and send, and what their limits are. These tests count; they do not time. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import type { Entry, ListOptions, Live } from "../../../api.ts";
+import type { Entry, ListOptions, Live } from "../../api.ts";
 import { FollowLimitError } from "../../../base/errors.ts";
 import { Prng } from "../../../base/prng.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";
@@ -11,7 +11,7 @@ import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { json } from "../json.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import { version3 } from "../../testing/recorded-store.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../store.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 
 let cluster: MemoryCluster;

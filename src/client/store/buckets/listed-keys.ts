@@ -3,7 +3,7 @@
  * sort far apart, so each form is followed as a separate window.
  */
 
-import type { BucketOptions, ListOptions, Live } from "../../../api.ts";
+import type { BucketOptions, ListOptions, Live } from "../../api.ts";
 import type { Key, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { FollowedKeys, Shown } from "./followed-keys.ts";
 import type { FollowedPrefixes, Watched } from "./followed-prefixes.ts";

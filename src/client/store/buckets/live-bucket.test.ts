@@ -5,8 +5,8 @@ import { afterEach, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { json } from "../json.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
-import type { Entry, Live } from "../../../api.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { Entry, Live } from "../../api.ts";
+import type { TabringStore } from "../store.ts";
 
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());

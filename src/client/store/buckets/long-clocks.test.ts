@@ -1,7 +1,7 @@
 /** Tests keys whose clocks have reached the limits of guests, or have passed those of release 0.3.0. */
 
 import { expect, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import {
   PERSON_CLOCK_ENTRIES_MAX,
   GUEST_CLOCK_ENTRIES_MAX,

@@ -4,7 +4,7 @@
  * from the caller's id, a hash that identifies the change function, and a hash of what was read and written.
  */
 
-import type { BucketPutResult } from "../../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual, toHex } from "../../../base/bytes.ts";
 import { OperationReusedError } from "../../../base/errors.ts";
 import { md5Of } from "../../../base/md5.ts";

@@ -1,7 +1,7 @@
 /** An `operation` id belongs to one write of a key: a retry counts once, and a different write is rejected. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, counter, excluding, including, setOf } from "../../../crdt.ts";
 import { SINGLE_USE } from "../../../core/dynamo/protocol/identifiers.ts";

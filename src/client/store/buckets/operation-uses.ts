@@ -10,7 +10,7 @@
  * Limits: USES_MAX ids, evicted oldest first. The last UPDATES_MAX updates can be replayed.
  */
 
-import type { BucketPutResult, PutOptions } from "../../../api.ts";
+import type { BucketPutResult, PutOptions } from "../../api.ts";
 import { BoundedMap } from "../../../base/bounded-map.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { OperationReusedError, QuorumError } from "../../../base/errors.ts";

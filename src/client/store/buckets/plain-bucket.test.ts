@@ -5,7 +5,7 @@ import { utf8Encode } from "../../../base/bytes.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { json } from "../json.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../store.ts";
 
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());

@@ -1,6 +1,6 @@
 /** `Store.refusedWrites`: presents the outbox's refused entries to the application, which retries or discards them. */
 
-import type { RefusedWrite } from "../../../api.ts";
+import type { RefusedWrite } from "../../api.ts";
 import { AccessError, WriteTooOldError } from "../../../base/errors.ts";
 import { withoutDeadline } from "../../../core/dynamo/replica/deadline.ts";
 import { sealOf } from "./bucket-seal.ts";

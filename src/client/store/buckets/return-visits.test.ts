@@ -1,7 +1,7 @@
 /** What a list costs, and what it shows, when the device has seen it before. These tests count; they do not time. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import type { ListOptions, Store } from "../../../api.ts";
+import type { ListOptions, Store } from "../../api.ts";
 import { emptyPage } from "../../../core/dynamo/protocol/empty-page.ts";
 import type { FollowRequest } from "../../../core/dynamo/protocol/message.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";

@@ -1,7 +1,7 @@
 /** Lists in descending order: pages, and live lists while keys come and go. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Entry } from "../../../api.ts";
+import type { Entry } from "../../api.ts";
 import { Prng } from "../../../base/prng.ts";
 import { testCluster } from "../../../testing.ts";
 

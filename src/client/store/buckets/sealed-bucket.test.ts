@@ -1,7 +1,7 @@
 /** Tests sealed buckets: every call works, and neither nodes nor devices can read or undetectably change a value. */
 
 import { expect, onTestFinished, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { toHex, utf8Encode } from "../../../base/bytes.ts";
 import { including, setOf } from "../../../crdt.ts";
 import { InvalidArgumentError, SealError, json, newSealKey } from "../../../index.ts";

@@ -1,14 +1,14 @@
 /** What the clients of keeping servers see in their lists, and what that costs. These tests count; they do not time. */
 
 import { afterEach, expect, test, vi } from "vitest";
-import type { ListOptions } from "../../../api.ts";
+import type { ListOptions } from "../../api.ts";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
 import { DiskWindow } from "../../../core/extensions/follow/disk-window.ts";
 import { FollowServer } from "../../../core/extensions/follow/follow-server.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../store.ts";
 import { version3 } from "../../testing/recorded-store.ts";
 import { INTERNALS } from "../internals.ts";
 import { json } from "../json.ts";

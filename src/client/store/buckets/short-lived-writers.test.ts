@@ -1,7 +1,7 @@
 /** Tests that scripts, which open a store, write a key and exit, stop adding entries to the key's clock. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { testCluster } from "../../../testing.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -7,7 +7,7 @@
  * A window that waits for a first link stays "loading", because a false "nothing there" is worse than a delay.
  */
 
-import type { Live } from "../../../api.ts";
+import type { Live } from "../../api.ts";
 import type { Followed, WantedKeys } from "../../../core/extensions/follow/followed.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Device } from "../../offline/device.ts";

@@ -1,7 +1,7 @@
 /** A call ends within its `timeoutMs`, however many requests and waits it consists of. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Bucket } from "../../../api.ts";
+import type { Bucket } from "../../api.ts";
 import { TimedOutError } from "../../../base/errors.ts";
 import { MemoryDevice } from "../../../host/driver/device-disk.ts";
 import { LeapingClock } from "../../../host/driver/leaping-clock.ts";

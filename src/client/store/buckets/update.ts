@@ -1,6 +1,6 @@
 /** `Bucket.update`: a write that is computed from the key's value, and again if that turns out to be another. */
 
-import type { BucketPutResult } from "../../../api.ts";
+import type { BucketPutResult } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import { UnrepeatableUpdateError } from "../../../base/errors.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -1,6 +1,6 @@
 /** Resolves the versions of a key into the single value that a bucket returns. */
 
-import type { Codec, Merge, Siblings } from "../../../api.ts";
+import type { Codec, Merge, Siblings } from "../../api.ts";
 import { bytesEqual, toHex } from "../../../base/bytes.ts";
 import { UnknownMergeError } from "../../../base/errors.ts";
 import { md5Of } from "../../../base/md5.ts";

@@ -3,7 +3,7 @@
  * cannot report changes, or while its reads fail or return stale data.
  */
 
-import type { BucketGetResult } from "../../../api.ts";
+import type { BucketGetResult } from "../../api.ts";
 import {
   NotReadyError,
   OverloadedError,

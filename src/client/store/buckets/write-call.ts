@@ -1,6 +1,6 @@
 /** What `put.ts`, `update.ts` and `creation.ts` have in common, and the steps that a bucket gives them. */
 
-import type { BucketPutResult, Context, GetResult } from "../../../api.ts";
+import type { BucketPutResult, Context, GetResult } from "../../api.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";

@@ -1,6 +1,6 @@
 /** Previews of membership changes (`plan`). This lazy chunk is loaded at the first call. */
 
-import type { MembershipPlan, OperatorChange } from "../../../api.ts";
+import type { MembershipPlan, OperatorChange } from "../../api.ts";
 import { type LoadPlan, planForLoad } from "../../../core/dynamo/load/load-plan.ts";
 import { type ChangeRefusal, changeRefusal } from "../../../core/dynamo/membership/membership-change.ts";
 import { type Plan, type PlannedChange, planOf } from "../../../core/dynamo/membership/membership-plan.ts";

@@ -1,7 +1,7 @@
 /** Dormant members as an application sees them, including alongside the recorded build of protocol version 3. */
 
 import { afterEach, expect, test } from "vitest";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { IncompleteGatheringError, QuorumError } from "../../../base/errors.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import { newCluster, openStore } from "../../open/open-store.ts";

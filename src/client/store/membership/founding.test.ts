@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { LeapingClock } from "../../../host/driver/leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../../host/driver/memory-transport.ts";
-import { TabringStore } from "../../../store.ts";
+import { TabringStore } from "../store.ts";
 import type { StoreParts, StoreTransport } from "../parts.ts";
 
 const id = (n: number) => n.toString(16).padStart(32, "0") as NodeId;

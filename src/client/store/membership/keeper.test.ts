@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import type { StoreParts } from "../parts.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../store.ts";
 
 const KEEPER = { zone: "keeper:1" };
 const KEYS = Array.from({ length: 60 }, (_, i) => `${100 + i}`);

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { MemoryCluster, nodeId as id } from "../../../memory-cluster.ts";
 import { NEWCOMER } from "../../../core/dynamo/membership/newcomer.ts";
 import { DepartedError, MembershipChangeError } from "./operator.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../store.ts";
 
 const bytes = (n: number) => new Uint8Array([n & 255, n >> 8]);
 const KEYS = 60;

@@ -1,6 +1,6 @@
 /** Validates an operator's membership changes and passes them to the node. `change-plans.ts` previews them. */
 
-import type { MembershipPlan, OperatorChange } from "../../../api.ts";
+import type { MembershipPlan, OperatorChange } from "../../api.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { FORCING, TIMED, isNotShared, operatorChange } from "../call-options.ts";
 import type { MembershipChange } from "../../../core/dynamo/membership/membership-change.ts";

@@ -1,6 +1,6 @@
 /** Converts an operator's change for the node. Defines the errors for rejected changes and for departed nodes. */
 
-import type { OperatorChange } from "../../../api.ts";
+import type { OperatorChange } from "../../api.ts";
 import { unreachable } from "../../../base/assert.ts";
 import { TabringError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -3,7 +3,7 @@
  * and then polls for its result. The time limit applies to each poll.
  */
 
-import type { RequestOptions } from "../../../api.ts";
+import type { RequestOptions } from "../../api.ts";
 import { TableRestoreError } from "../../../base/errors.ts";
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { DynamoDbCall } from "../../../core/tables/table-request.ts";

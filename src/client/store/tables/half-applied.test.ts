@@ -1,7 +1,7 @@
 /** One group loses its share of a transaction that the other groups keep, and no copy of that share ever returns. */
 
 import { expect, test } from "vitest";
-import type { LeftItem } from "../../../api.ts";
+import type { LeftItem } from "../../api.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 /** In locking order. "fees" and "orders" have a group each, and "stock" is in group 0. */

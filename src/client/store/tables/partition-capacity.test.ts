@@ -2,7 +2,7 @@
 
 import { blob } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import type { TableCapacity } from "../../../api.ts";
+import type { TableCapacity } from "../../api.ts";
 import type { ThrottledError } from "../../../base/errors.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 

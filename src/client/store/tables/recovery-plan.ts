@@ -1,6 +1,6 @@
 /** Builds the public recovery plan, with a summary of the possible data loss, and validates a plan passed back in. */
 
-import type { RecoveryPlan } from "../../../api.ts";
+import type { RecoveryPlan } from "../../api.ts";
 import { InvalidTableRequestError } from "../../../base/errors.ts";
 import type { RecoveryPlan as RecoveryFacts, Seat } from "../../../core/tables/table-request.ts";
 import { FLAG, type Kinds, NUMBER, TEXT, kind, parseArgument } from "../../../host/driver/arguments.ts";

@@ -1,6 +1,6 @@
 /** A page's spare voters: nodes that run on the storage slots of this browser's closed tabs. */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import type { Identity } from "../../../host/browser/identity.ts";
 import { claimSlotOf, isAwaited } from "../../../host/browser/spare-slots.ts";
 import type { Spares, StoreHost } from "../parts.ts";

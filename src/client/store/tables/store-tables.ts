@@ -3,7 +3,7 @@
  * validates and sends them (`table-calls.ts`). Calls keep their order while the chunk loads.
  */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../api.ts";
 import { TABLE_NAME } from "../../../core/tables/table-request.ts";
 import { MILLIS, isPlain, kind, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";

@@ -10,7 +10,7 @@ import type {
   RequestOptions,
   ScanOptions,
   TransactOptions,
-} from "../../../api.ts";
+} from "../../api.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { ValueTooLargeError } from "../../../base/errors.ts";
 import {

@@ -1,7 +1,7 @@
 /** Each call to a table, on a cluster without faults. */
 
 import { expect, expectTypeOf, test } from "vitest";
-import type { Condition, Got, MembershipPlan, Store, TableWrite, Written } from "../../../api.ts";
+import type { Condition, Got, MembershipPlan, Store, TableWrite, Written } from "../../api.ts";
 import { InvalidTableRequestError, NoTableError, NotReadyError, TablesFullError } from "../../../base/errors.ts";
 import { testCluster } from "../../../testing.ts";
 import { type Book, TableCluster, stockOf } from "./testing/table-cluster.ts";

@@ -4,16 +4,7 @@
  * first call.
  */
 
-import type {
-  Got,
-  LeftItem,
-  Page,
-  RecoveryPlan,
-  RequestOptions,
-  TableChange,
-  TableInfo,
-  Written,
-} from "../../../api.ts";
+import type { Got, LeftItem, Page, RecoveryPlan, RequestOptions, TableChange, TableInfo, Written } from "../../api.ts";
 import type { HistorySpan, RestoreTableOptions, TableRestored } from "../../api/table-history.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { NoMajorityError, NotReadyError, OutcomeUnknownError, OverloadedError } from "../../../base/errors.ts";

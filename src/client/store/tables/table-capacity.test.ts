@@ -1,7 +1,7 @@
 /** The capacity of plain tables, through the public API. */
 
 import { expect, test } from "vitest";
-import type { TableSettings } from "../../../api.ts";
+import type { TableSettings } from "../../api.ts";
 import { ThrottledError } from "../../../base/errors.ts";
 import { version3 } from "../../testing/recorded-store.ts";
 import { TableCluster } from "./testing/table-cluster.ts";

@@ -1,7 +1,7 @@
 /** Paths, deadlines, key types and sums through the public calls. The tests in `core/tables` have the edge cases. */
 
 import { expect, expectTypeOf, test } from "vitest";
-import type { Change, Condition, Table, TableSettings } from "../../../api.ts";
+import type { Change, Condition, Table, TableSettings } from "../../api.ts";
 import type { NestedValues } from "../../api/attribute-paths.ts";
 import { InvalidTableRequestError } from "../../../base/errors.ts";
 import { version3 } from "../../testing/recorded-store.ts";

@@ -1,7 +1,7 @@
 /** What reads and other tables' writes cost a table's change feed, and how a guest's limits count costs. */
 
 import { expect, test } from "vitest";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../api.ts";
 import { ChangesGoneError, OverloadedError } from "../../../base/errors.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";
 

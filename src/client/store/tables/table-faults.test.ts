@@ -1,7 +1,7 @@
 /** Tables while nodes are partitioned, reload, leave, have bad disks or older builds, or are gone permanently. */
 
 import { expect, test } from "vitest";
-import type { Store, StoreEvents, StoreStatus, TableChange } from "../../../api.ts";
+import type { Store, StoreEvents, StoreStatus, TableChange } from "../../api.ts";
 import { ChangesGoneError, InvalidTableRequestError, NoMajorityError, StorageError } from "../../../base/errors.ts";
 import type { Message } from "../../../core/dynamo/protocol/message.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";

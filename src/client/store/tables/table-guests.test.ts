@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import type { Role } from "../../../api.ts";
+import type { Role } from "../../api.ts";
 import { NoTableError } from "../../../base/errors.ts";
 import { refusedAs } from "../access/testing/classroom.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";

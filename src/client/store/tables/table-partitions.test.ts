@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "../../../host/driver/invalid-argument.ts";
 import { version3 } from "../../testing/recorded-store.ts";
 import { blob } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import type { Table, TableChange } from "../../../api.ts";
+import type { Table, TableChange } from "../../api.ts";
 import { ChangesGoneError, NoMajorityError, NoTableError, OutcomeUnknownError } from "../../../base/errors.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
-import type { Store, Table } from "../../../api.ts";
+import type { Store, Table } from "../../api.ts";
 import { type TestCluster, testCluster } from "../../../testing.ts";
 
 type Item = Record<string, unknown>;

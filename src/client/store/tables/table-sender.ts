@@ -3,7 +3,7 @@
  * if they hold missing votes, and converts failures into errors.
  */
 
-import type { RequestOptions } from "../../../api.ts";
+import type { RequestOptions } from "../../api.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";

@@ -8,7 +8,7 @@
  * also records the decisions of two-phase commits and the changes of the catalog.
  */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../../client/api.ts";
 import { NoTableError, TableRestoreError } from "../../../base/errors.ts";
 import { Prng } from "../../../base/prng.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";

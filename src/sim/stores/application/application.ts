@@ -1,6 +1,6 @@
 /** The application's code in one page. It calls the store, and reports each call and each result to the model. */
 
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../../client/api.ts";
 import type { Clock } from "../../../host/driver/ports.ts";
 import { extensionHost } from "../../../client/store/extension-host.ts";
 import { checkReading } from "./checkers/effects.ts";

@@ -1,6 +1,6 @@
 /** What a page does and shows around a restore: transfers between accounts, notes in a bucket, and a Yjs document. */
 
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../../client/api.ts";
 import { ChangesGoneError, TabringError } from "../../../base/errors.ts";
 import { liveQuery } from "../../../client/bindings/live-query.ts";
 import type { Application } from "./application.ts";

@@ -2,7 +2,7 @@
 
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../../../client/store/store.ts";
 import { MemoryKeyring } from "../../../client/store/access/keyring.ts";
 import { INTERNALS } from "../../../client/store/internals.ts";
 import { backupOf } from "../../../client/testing/disk-backup.ts";

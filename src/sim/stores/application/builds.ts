@@ -5,7 +5,7 @@ import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import * as crdt from "../../../crdt.ts";
 import { files } from "../../../files.ts";
 import * as recorded from "../../older-builds/version-6.js";
-import { TabringStore } from "../../../store.ts";
+import { TabringStore } from "../../../client/store/store.ts";
 import { Credentials } from "../../../client/store/access/credentials.ts";
 import { Guest } from "../../../client/store/access/guest.ts";
 import { TabringProvider } from "../../../yjs.ts";

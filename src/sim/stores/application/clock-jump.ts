@@ -7,7 +7,7 @@ import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { type ClockRecord, DAY_MS, GuardedClock } from "../../../host/driver/guarded-clock.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import { TabringStore } from "../../../store.ts";
+import { TabringStore } from "../../../client/store/store.ts";
 import { Credentials } from "../../../client/store/access/credentials.ts";
 import { Guest } from "../../../client/store/access/guest.ts";
 import { MemoryKeyring } from "../../../client/store/access/keyring.ts";

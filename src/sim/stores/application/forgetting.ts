@@ -8,7 +8,7 @@
 
 import { floorOf, horizonOf } from "../../../core/dynamo/horizon/horizon.ts";
 import { keyOfRecord } from "../../../core/dynamo/ring/address.ts";
-import type { TabringStore } from "../../../store.ts";
+import type { TabringStore } from "../../../client/store/store.ts";
 import { INTERNALS } from "../../../client/store/internals.ts";
 import { decodeRecord } from "../../../host/wire/record.ts";
 import { backupOf } from "../../../client/testing/disk-backup.ts";

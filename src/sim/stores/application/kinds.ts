@@ -2,7 +2,7 @@
 
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Bucket, Store } from "../../../api.ts";
+import type { Bucket, Store } from "../../../client/api.ts";
 import { type Counter, counter } from "../../../crdt.ts";
 import { ValueCipher, isSealed } from "../../../client/store/buckets/value-cipher.ts";
 import type { TabringProvider } from "../../../yjs.ts";

@@ -1,6 +1,6 @@
 /** A page that edits records with prices. Release 1 keeps them in euros, and release 2 upgrades them to cents. */
 
-import type { Bucket, Schema, Store } from "../../../api.ts";
+import type { Bucket, Schema, Store } from "../../../client/api.ts";
 import { conflictsOf, edited, record } from "../../../crdt.ts";
 import type { Application } from "./application.ts";
 import type { PriceChecker, Release } from "./checkers/prices.ts";

@@ -1,6 +1,6 @@
 /** The parts of one seed: its clock, network, servers and browsers. */
 
-import type { Role } from "../../../api.ts";
+import type { Role } from "../../../client/api.ts";
 import type { Prng } from "../../../base/prng.ts";
 import * as keeperCode from "../../../core/keeper-parts.ts";
 import { FORGET_AFTER_MS_MIN } from "../../../core/dynamo/horizon/settings.ts";
@@ -11,7 +11,7 @@ import { keyOfRecord } from "../../../core/dynamo/ring/address.ts";
 import { type MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import type { Clock, Storage } from "../../../host/driver/ports.ts";
 import { type Invariant, InvariantViolation } from "../../checkers/invariant.ts";
-import { TabringStore } from "../../../store.ts";
+import { TabringStore } from "../../../client/store/store.ts";
 import { decodeRecord } from "../../../host/wire/record.ts";
 import { BUCKET } from "../edits/editing-page.ts";
 import { DOCUMENT } from "../edits/typing-page.ts";

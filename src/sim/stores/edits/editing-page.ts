@@ -1,6 +1,6 @@
 /** A user who edits shared lists through the public API, and logs it. Runs in the simulator and in real tabs. */
 
-import type { Bucket, BucketPutResult, Live, Store } from "../../../api.ts";
+import type { Bucket, BucketPutResult, Live, Store } from "../../../client/api.ts";
 import type { EditEvent, EditKind, FinalValue, Items, Refusal, Shown } from "./edit-log.ts";
 
 export const BUCKET = "edits";

@@ -2,7 +2,7 @@
 
 import type { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { Store } from "../../../api.ts";
+import type { Store } from "../../../client/api.ts";
 import { type Presence, presence } from "../../../presence.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import type { EditEvent, Roster } from "./edit-log.ts";

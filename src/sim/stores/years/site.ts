@@ -7,7 +7,7 @@ import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.t
 import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import { MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import { TabringStore } from "../../../store.ts";
+import { TabringStore } from "../../../client/store/store.ts";
 import { Credentials } from "../../../client/store/access/credentials.ts";
 import { Guest } from "../../../client/store/access/guest.ts";
 import { MemoryKeyring } from "../../../client/store/access/keyring.ts";

@@ -1,7 +1,7 @@
 /** What visitors, the script and the server's own daily job do. Each of them checks what it reads against the model. */
 
 import assert from "node:assert/strict";
-import type { Role, Store } from "../../../api.ts";
+import type { Role, Store } from "../../../client/api.ts";
 import type { Prng } from "../../../base/prng.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { add, counter, record } from "../../../crdt.ts";

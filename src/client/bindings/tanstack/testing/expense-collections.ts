@@ -3,7 +3,7 @@
 import { createCollection } from "@tanstack/db";
 import { onTestFinished } from "vitest";
 import { z } from "zod";
-import type { Store } from "../../../../api.ts";
+import type { Store } from "../../../api.ts";
 import { type TabringCollectionConfig, tabringCollectionOptions } from "../../../../tanstack-db.ts";
 
 export const Expense = z.strictObject({

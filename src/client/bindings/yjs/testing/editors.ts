@@ -2,7 +2,7 @@
 
 import { onTestFinished, vi } from "vitest";
 import * as Y from "yjs";
-import type { Store } from "../../../../api.ts";
+import type { Store } from "../../../api.ts";
 import { testCluster } from "../../../../testing.ts";
 import { TabringProvider } from "../../../../yjs.ts";
 import { PIECES } from "../pieces.ts";

@@ -1,7 +1,7 @@
 /** For tests: a cluster with the role "pupil". */
 
 import { onTestFinished } from "vitest";
-import type { GrantOptions, Role } from "../../../../api.ts";
+import type { GrantOptions, Role } from "../../../api.ts";
 import { testCluster } from "../../../../testing.ts";
 
 export const PUPIL: Role = {

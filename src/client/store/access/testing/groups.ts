@@ -1,7 +1,7 @@
 /** For tests: users with a login, whose role gives them everything of their groups. */
 
 import { onTestFinished, vi } from "vitest";
-import type { Login, Role, Store } from "../../../../api.ts";
+import type { Login, Role, Store } from "../../../api.ts";
 import { testCluster } from "../../../../testing.ts";
 
 const USER: Role = {

@@ -1,6 +1,6 @@
 /** For tests: an export in memory. */
 
-import type { ExportOptions, Store } from "../../../../api.ts";
+import type { ExportOptions, Store } from "../../../api.ts";
 
 export async function archiveOf(store: Store, options?: ExportOptions): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];

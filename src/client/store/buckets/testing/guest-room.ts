@@ -1,7 +1,7 @@
 /** For tests: members, and guests whose role can change and whose tabs go offline. */
 
 import { onTestFinished, vi } from "vitest";
-import type { GrantOptions, Live, Role, Store } from "../../../../api.ts";
+import type { GrantOptions, Live, Role, Store } from "../../../api.ts";
 import { testCluster } from "../../../../testing.ts";
 
 export const WRITER: Role = { read: ["class/"], write: ["notes/"] };

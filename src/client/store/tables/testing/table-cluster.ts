@@ -1,7 +1,7 @@
 /** For tests: an in-memory cluster with a "stock" table, and helpers for table tests. */
 
 import { onTestFinished } from "vitest";
-import type { Store, Table } from "../../../../api.ts";
+import type { Store, Table } from "../../../api.ts";
 import { MemoryCluster, nodeId } from "../../../../memory-cluster.ts";
 import type { StoreParts } from "../../parts.ts";
 

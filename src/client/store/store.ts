@@ -28,11 +28,11 @@ import type {
   TypedBucketOptions,
   StoreStatus,
   SignOutOptions,
-} from "./api.ts";
-import { toHex } from "./base/bytes.ts";
-import { NobodyThereError, NotReadyError, RtcRefusedError } from "./base/errors.ts";
-import { plainCopy } from "./base/plain-copy.ts";
-import { Prng } from "./base/prng.ts";
+} from "../api.ts";
+import { toHex } from "../../base/bytes.ts";
+import { NobodyThereError, NotReadyError, RtcRefusedError } from "../../base/errors.ts";
+import { plainCopy } from "../../base/plain-copy.ts";
+import { Prng } from "../../base/prng.ts";
 import {
   accessCalls,
   assertAdmitted,
@@ -40,18 +40,11 @@ import {
   assertNotGuest,
   loadMemberCalls,
   personOf,
-} from "./client/store/access/store-access.ts";
-import { withCheckedContext } from "./client/offline/context-checks.ts";
-import { makeBucket } from "./client/store/buckets/bucket.ts";
-import { bucketHost } from "./client/store/buckets/bucket-host.ts";
-import type {
-  Acknowledged,
-  Got,
-  ReadOptions,
-  SendOptions,
-  WriteOptions,
-  WriteTerms,
-} from "./client/offline/request-host.ts";
+} from "./access/store-access.ts";
+import { withCheckedContext } from "../offline/context-checks.ts";
+import { makeBucket } from "./buckets/bucket.ts";
+import { bucketHost } from "./buckets/bucket-host.ts";
+import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "../offline/request-host.ts";
 import {
   CANARY,
   TIMED_AND_STOPPABLE,
@@ -61,62 +54,56 @@ import {
   STOPPABLE,
   isNotShared,
   requestOptions,
-} from "./client/store/call-options.ts";
-import {
-  CANARY_BUCKET,
-  CANARY_INTERVAL_MS,
-  LIGHT_CANARY,
-  validateCanaryInterval,
-  clientKey,
-} from "./client/store/canary.ts";
-import type { RunningCanary } from "./host/driver/running-canary.ts";
-import { type BucketEntry, isReservedEntry } from "./core/dynamo/membership/buckets.ts";
-import { holds, memberOf } from "./core/dynamo/membership/membership.ts";
-import type { NodeView } from "./core/node.ts";
-import { type ClusterParameters, defaultParameters } from "./core/dynamo/protocol/config.ts";
-import { type Key, type NodeId, type OperationId, VALUE_BYTES_MAX } from "./core/dynamo/protocol/identifiers.ts";
-import type { ClientWrite } from "./core/dynamo/protocol/message.ts";
-import { partitionOf, positionOf } from "./core/dynamo/ring/address.ts";
-import { Ring } from "./core/dynamo/ring/ring.ts";
-import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "./core/dynamo/statistics/statistics.ts";
-import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "./host/driver/arguments.ts";
-import { Driver } from "./host/driver/driver.ts";
-import { FreezableInput } from "./host/driver/freezable-input.ts";
-import { reworded } from "./host/driver/guest-errors.ts";
-import { onDemand } from "./host/driver/on-demand.ts";
-import { checkQuorum, parseKey, parseOperation, parseValue } from "./host/driver/request.ts";
-import { type Deadline, loadedWithin } from "./host/driver/time-limit.ts";
-import { isError, notOpenError } from "./host/driver/request-errors.ts";
-import { expiryOf, readableAt, withDeadline } from "./client/values/expiry.ts";
-import { onOwnClock } from "./client/values/call-order.ts";
-import { CLOCK_CHANNEL, ExpiryClock } from "./client/store/expiry-clock.ts";
-import { EXTENSION_HOST } from "./client/store/extension-host.ts";
-import type { Founding } from "./host/driver/founding.ts";
-import { SIGNED_OUT } from "./client/values/live.ts";
-import { PersonalData } from "./client/store/access/personal-data.ts";
-import { loneServerFor } from "./client/store/lone-requests.ts";
-import { Listeners } from "./client/store/listeners.ts";
-import { InvalidClusterOptionsError } from "./client/store/open-options.ts";
-import { DepartedError } from "./client/store/membership/operator.ts";
-import { Refusals } from "./client/store/membership/refusals.ts";
-import { backupCalls } from "./client/store/backup/backups.ts";
-import { StoreChannels } from "./client/store/channels.ts";
-import { StoreFaults } from "./client/store/faults.ts";
-import { inspectorOf } from "./client/store/inspector.ts";
-import { INTERNALS, type StoreInternals } from "./client/store/internals.ts";
-import { StoreMembership } from "./client/store/membership/membership.ts";
-import { type Spares, type StoreHost, type StoreParts, configOf } from "./client/store/parts.ts";
-import { copyOfDot, copyOfSibling } from "./client/store/sibling-copies.ts";
-import { type Validator, validatorIn } from "./client/store/schema.ts";
-import { ExpectedLinks } from "./client/store/expected-links.ts";
-import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./client/store/status.ts";
-import { StoreTables } from "./client/store/tables/store-tables.ts";
-import { decodeContext, encodeContext } from "./host/wire/context.ts";
+} from "./call-options.ts";
+import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, validateCanaryInterval, clientKey } from "./canary.ts";
+import type { RunningCanary } from "../../host/driver/running-canary.ts";
+import { type BucketEntry, isReservedEntry } from "../../core/dynamo/membership/buckets.ts";
+import { holds, memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { NodeView } from "../../core/node.ts";
+import { type ClusterParameters, defaultParameters } from "../../core/dynamo/protocol/config.ts";
+import { type Key, type NodeId, type OperationId, VALUE_BYTES_MAX } from "../../core/dynamo/protocol/identifiers.ts";
+import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
+import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
+import { Ring } from "../../core/dynamo/ring/ring.ts";
+import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "../../core/dynamo/statistics/statistics.ts";
+import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "../../host/driver/arguments.ts";
+import { Driver } from "../../host/driver/driver.ts";
+import { FreezableInput } from "../../host/driver/freezable-input.ts";
+import { reworded } from "../../host/driver/guest-errors.ts";
+import { onDemand } from "../../host/driver/on-demand.ts";
+import { checkQuorum, parseKey, parseOperation, parseValue } from "../../host/driver/request.ts";
+import { type Deadline, loadedWithin } from "../../host/driver/time-limit.ts";
+import { isError, notOpenError } from "../../host/driver/request-errors.ts";
+import { expiryOf, readableAt, withDeadline } from "../values/expiry.ts";
+import { onOwnClock } from "../values/call-order.ts";
+import { CLOCK_CHANNEL, ExpiryClock } from "./expiry-clock.ts";
+import { EXTENSION_HOST } from "./extension-host.ts";
+import type { Founding } from "../../host/driver/founding.ts";
+import { SIGNED_OUT } from "../values/live.ts";
+import { PersonalData } from "./access/personal-data.ts";
+import { loneServerFor } from "./lone-requests.ts";
+import { Listeners } from "./listeners.ts";
+import { InvalidClusterOptionsError } from "./open-options.ts";
+import { DepartedError } from "./membership/operator.ts";
+import { Refusals } from "./membership/refusals.ts";
+import { backupCalls } from "./backup/backups.ts";
+import { StoreChannels } from "./channels.ts";
+import { StoreFaults } from "./faults.ts";
+import { inspectorOf } from "./inspector.ts";
+import { INTERNALS, type StoreInternals } from "./internals.ts";
+import { StoreMembership } from "./membership/membership.ts";
+import { type Spares, type StoreHost, type StoreParts, configOf } from "./parts.ts";
+import { copyOfDot, copyOfSibling } from "./sibling-copies.ts";
+import { type Validator, validatorIn } from "./schema.ts";
+import { ExpectedLinks } from "./expected-links.ts";
+import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./status.ts";
+import { StoreTables } from "./tables/store-tables.ts";
+import { decodeContext, encodeContext } from "../../host/wire/context.ts";
 
-const loadBucketNames = onDemand("listBuckets", () => import("./client/store/buckets/bucket-names.ts"));
-const loadPurge = onDemand("purge", () => import("./client/store/purge.ts"));
-const loadSetAside = onDemand("setAside", () => import("./client/store/set-aside.ts"));
-const loadClusterMetrics = onDemand("statistics", () => import("./client/store/cluster-figures.ts"));
+const loadBucketNames = onDemand("listBuckets", () => import("./buckets/bucket-names.ts"));
+const loadPurge = onDemand("purge", () => import("./purge.ts"));
+const loadSetAside = onDemand("setAside", () => import("./set-aside.ts"));
+const loadClusterMetrics = onDemand("statistics", () => import("./cluster-figures.ts"));
 
 /** Status changes within this interval are reported as one event. */
 const STATUS_MS = 30;

@@ -1,7 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * The public types of a store. `openStore` returns a `Store`, and `api/` has the types of its arguments and results.
- * `store.ts` has the implementation.
+ * The type of a store, which `openStore` returns. `client/store/store.ts` has the implementation.
  *
  * A store validates and copies its arguments during the call and returns copies, so you may modify both afterwards. An
  * argument of the wrong type causes an `InvalidArgumentError`, which is a TypeError, and the call has no effect.
@@ -25,7 +24,7 @@ import type {
   UsageOptions,
   UsageReport,
   UserChangeReport,
-} from "./client/api/access.ts";
+} from "./access.ts";
 import type {
   ArchiveManifestInfo,
   ArchiveSource,
@@ -35,22 +34,22 @@ import type {
   RewindOptions,
   RewindPreview,
   RewindReport,
-} from "./client/api/backups.ts";
-import type { BucketListing, ListBucketsOptions } from "./client/api/bucket-listing.ts";
-import type { Bucket, BucketEntry, BucketSettings, RefusedWrite } from "./client/api/buckets.ts";
-import type { Channel } from "./client/api/channels.ts";
-import type { StoreEvents } from "./client/api/events.ts";
-import type { FaultControls } from "./client/api/faults.ts";
-import type { StoreInspector } from "./client/api/inspector.ts";
-import type { Live } from "./client/api/live.ts";
-import type { MembershipPlan, NodeInfo, OperatorChange } from "./client/api/membership.ts";
-import type { Invite } from "./client/api/open-store-options.ts";
-import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./client/api/requests.ts";
-import type { SchemaOptions, TypedBucketOptions } from "./client/api/schemas.ts";
-import type { SetAsideValue } from "./client/api/set-aside.ts";
-import type { Canary, ClusterStatistics } from "./client/api/statistics.ts";
-import type { StoreStatus } from "./client/api/status.ts";
-import type { HistorySpan, RestoreTableOptions, TableRestored } from "./client/api/table-history.ts";
+} from "./backups.ts";
+import type { BucketListing, ListBucketsOptions } from "./bucket-listing.ts";
+import type { Bucket, BucketEntry, BucketSettings, RefusedWrite } from "./buckets.ts";
+import type { Channel } from "./channels.ts";
+import type { StoreEvents } from "./events.ts";
+import type { FaultControls } from "./faults.ts";
+import type { StoreInspector } from "./inspector.ts";
+import type { Live } from "./live.ts";
+import type { MembershipPlan, NodeInfo, OperatorChange } from "./membership.ts";
+import type { Invite } from "./open-store-options.ts";
+import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } from "./requests.ts";
+import type { SchemaOptions, TypedBucketOptions } from "./schemas.ts";
+import type { SetAsideValue } from "./set-aside.ts";
+import type { Canary, ClusterStatistics } from "./statistics.ts";
+import type { StoreStatus } from "./status.ts";
+import type { HistorySpan, RestoreTableOptions, TableRestored } from "./table-history.ts";
 import type {
   Got,
   LeftItem,
@@ -64,29 +63,9 @@ import type {
   TableWrite,
   TransactOptions,
   Written,
-} from "./client/api/tables.ts";
-import type { NodeId, Partition } from "./core/dynamo/protocol/identifiers.ts";
-import type { StatisticsFigures } from "./core/dynamo/statistics/statistics.ts";
-
-export type * from "./client/api/access.ts";
-export type * from "./client/api/backups.ts";
-export type * from "./client/api/bucket-listing.ts";
-export type * from "./client/api/buckets.ts";
-export type * from "./client/api/bulk.ts";
-export type * from "./client/api/channels.ts";
-export type * from "./client/api/events.ts";
-export type * from "./client/api/faults.ts";
-export type * from "./client/api/inspector.ts";
-export type * from "./client/api/live.ts";
-export type * from "./client/api/membership.ts";
-export type * from "./client/api/open-store-options.ts";
-export type * from "./client/api/requests.ts";
-export type * from "./client/api/schemas.ts";
-export type * from "./client/api/set-aside.ts";
-export type * from "./client/api/statistics.ts";
-export type * from "./client/api/status.ts";
-export type * from "./client/api/table-history.ts";
-export type * from "./client/api/tables.ts";
+} from "./tables.ts";
+import type { NodeId, Partition } from "../../core/dynamo/protocol/identifiers.ts";
+import type { StatisticsFigures } from "../../core/dynamo/statistics/statistics.ts";
 
 /** This tab's node of a cluster, and the entry point for reading and writing data. Returned by `openStore`. */
 export interface Store extends AsyncDisposable {
