@@ -1,6 +1,6 @@
 /**
  * Runs a seed with any combination of the simulator's workloads. The lab imports `swarm.ts` directly, and so loads
- * neither the guests' code, the tables' checkers, the DynamoDB engine nor a recorded build.
+ * neither the guests' code, the tables' checkers nor the DynamoDB engine.
  */
 
 import { assert } from "../base/assert.ts";
@@ -11,8 +11,6 @@ import { sampleGuestSeed } from "./guests/guest-plan.ts";
 import { type GuestPlan, GuestWorkload } from "./guests/guest-workload.ts";
 import { sampleLineSeed } from "./lines/line-plan.ts";
 import { LineWorkload } from "./lines/line-workload.ts";
-import { makeMixedNode } from "./older-builds/mixed-builds.ts";
-import { makeVersion3Node } from "./older-builds/version-3-node.ts";
 import { BANK_TABLES } from "./partitions/bank.ts";
 import { type SplitPlan, sampleSplitSeed } from "./partitions/split-plan.ts";
 import { SplitWorkload } from "./partitions/split-workload.ts";
@@ -62,19 +60,13 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
       ],
     };
   };
-  // The bank judges only replies, so its fixed seeds can run the real 0.2.0. Other checkers look inside the nodes.
-  const makeNode = names.join() === "splits" ? makeWithVersion3 : makeMixedNode;
-  return new SeedRun(seed, { makeNode, ...options }, setup).run();
+  return new SeedRun(seed, options, setup).run();
 }
 
-const makeWithVersion3: typeof makeMixedNode = (options, light) =>
-  !light && options.config.protocolMax < 4 ? makeVersion3Node(options) : makeMixedNode(options, light);
-
 /** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
-function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], asked: AnySeedOptions): Plans {
+function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {
   const has = (name: WorkloadName): boolean => names.includes(name);
-  if (names.join() === "lines") return { plan: sampleLineSeed(prng, asked) };
-  const options = has("lines") ? { ...asked, without: [...(asked.without ?? []), "older-versions"] } : asked;
+  if (names.join() === "lines") return { plan: sampleLineSeed(prng, options) };
   const { without = [], hasFastClocks = false } = options;
   // The bank has no model of two groups that were each bootstrapped as the first.
   const spared = has("splits") ? [...without, "late-founders"] : without;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { floorOf, horizonOf } from "../core/dynamo/horizon/horizon.ts";
+import { horizonOf } from "../core/dynamo/horizon/horizon.ts";
 import { stampOf } from "../core/extensions/forgetting/stamp.ts";
 import type { Actor } from "../core/dynamo/protocol/identifiers.ts";
 import { idOf } from "./scenarios/scenario-words.ts";
@@ -303,59 +303,6 @@ describe("other members", () => {
     for (let i = 0; i < 8; i++) world.put("a", `x/${i}`, "value", { w: 2 });
     world.wait(1_000);
     expect(world.simulator.diskOf(b).meta!.fence!.synced).toBe(before);
-  });
-
-  test("of an older build join and work, and stop the floor", () => {
-    const world = new ForgettingCluster(["k"]);
-    world.put("k", "x/kept", "live");
-    world.outlast("k");
-    world.add("a", { protocolMax: 4 }, "k");
-    world.wait(10_000);
-    const floor = floorOf(world.simulator.viewOf(k));
-    world.put("a", "x/kept", "more");
-    expect([world.read("a", "x/kept"), world.phase("a")]).toEqual([["live", "more"], "member"]);
-    world.wait(40_000);
-    expect(floorOf(world.simulator.viewOf(k))).toBe(floor);
-  });
-
-  test("of an older build have what they bring back set aside, and drop it", () => {
-    const world = new ForgettingCluster(["k"]);
-    world.add("a", { protocolMax: 4 }, "k");
-    world.wait(5_000);
-    world.put("k", "x/gone", "old");
-    world.close("a");
-    world.forget("k", "x/gone");
-    world.bringBack("a");
-    expect([world.read("k", "x/gone"), world.setAside("k")]).toEqual([[], ["x/gone=old"]]);
-    world.close("a");
-    world.simulator.reconfigure(a, { ...world.simulator.configOf(a), protocolMax: 5 });
-    world.bringBack("a");
-    expect([world.anywhere("x/gone"), world.setAside("k")]).toEqual([[], ["x/gone=old"]]);
-  });
-
-  test("of an older build do not bring back a live value that is deleted while its replacements are set aside", () => {
-    const world = new ForgettingCluster(["k"], { r: 1, w: 1 });
-    world.add("a", { protocolMax: 4 }, "k");
-    world.wait(5_000);
-    const context = [{ actor: "c".repeat(48) as Actor, counter: 1 }];
-    world.put("k", "x/key", "live", { actor: context[0]!.actor });
-    world.simulator.network.cut(k, a);
-    for (const value of ["one", "two"]) world.put("a", "x/key", value, { context });
-    world.simulator.crash(a);
-    world.outlast("k");
-    world.simulator.heal();
-    world.simulator.diskOf(k).slow(100);
-    let isSettingAside = false;
-    world.onStep = (node, effects) => {
-      const stores = effects.filter((effect) => node === k && effect.kind === "store");
-      isSettingAside ||= JSON.stringify(stores).includes("$tabring-set-aside/");
-    };
-    world.simulator.restart(a);
-    world.until("the keeper sets the values aside", () => isSettingAside, 5);
-    world.put("k", "x/key", null, { context });
-    world.simulator.diskOf(k).recover();
-    world.wait(20_000);
-    expect([world.anywhere("x/key"), world.setAside("k")]).toEqual([[], ["x/key=one", "x/key=two"]]);
   });
 });
 

@@ -15,7 +15,6 @@ import { type RequestMix, sampleRequestMix } from "./clients/bucket-callers.ts";
 import { type ClusterPlan, sampleCluster } from "./faults/cluster-plan.ts";
 import { type FaultPlan, sampleFaultPlan } from "./faults/fault-plan.ts";
 import { type Ambush, type Distance, type Focus, sampleFocus } from "./faults/focused-faults.ts";
-import { ONE_VERSION, type VersionPlan, sampleVersions } from "./faults/mixed-versions.ts";
 import { type VisitorPlan, sampleVisitors } from "./faults/visitors.ts";
 import { BUCKET_CALLERS_MAX, type TablePlan, smallCluster, withLogOnlyNode } from "./tables/table-plan.ts";
 
@@ -34,14 +33,13 @@ const KEEPERS = 0x4e_e9e5;
 const LINKS = 0x11_a4c5;
 export const LOAD_SEED = 0x10_ad0e;
 const READS = 0x2e_ad5;
-const VERSIONS = 0x0b_51_0ae3;
 
 export interface PlanOptions {
   /**
    * Fault classes to leave out, to see whether a failure needs them. Also "ambush", "batches", "chained-puts", "core",
-   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "older-versions", "reaping", "dormancy",
+   * "exports", "followers", "foundings", "grace", "keepers", "lights", "load", "reaping", "dormancy",
    * "eager", "partial-reads", "visitors" and "link-limit"; with tables also "capacity", "large-items", "recoveries",
-   * "scores" and "streams"; with guests "rogue"; with splits "capacity", "drops", "large-items", "recoveries",
+   * "scores" and "streams"; with guests "rogue"; with splits "capacity", "codec", "drops", "large-items", "recoveries",
    * "restored-disks" and "small-memory".
    */
   readonly without?: readonly string[];
@@ -65,7 +63,6 @@ export interface SeedPlan {
   /** If set, each computer has one of these rates, for both of its clocks. */
   readonly clockRates?: readonly number[] | undefined;
   readonly lights: LightPlan;
-  readonly versions: VersionPlan;
   readonly visitors?: VisitorPlan | undefined;
   /** Set in one seed of four, in which nodes process several events in one step. */
   readonly batchMs: Millis | undefined;
@@ -123,10 +120,7 @@ export function sampleBucketSeed(
   };
   const drawnLights = sampleLights(Prng.fromNumber(seed + 0x11_0000_0000).fork(), faultsUntil);
   const lights = without.includes("lights") ? NO_LIGHTS : drawnLights;
-  const nodes = 1 + plan.joins.length;
-  const mixed = sampleVersions(Prng.fromNumber(seed ^ VERSIONS), nodes, 1_000, faultsUntil);
-  const versions = without.includes("older-versions") || isLimited ? ONE_VERSION : mixed;
-  const cluster = { ...plan, config, usesCodec: plan.usesCodec || versions.isMixed };
+  const cluster = { ...plan, config };
   const batches = Prng.fromNumber(seed ^ BATCHES);
   const foundings = Prng.fromNumber(seed ^ FOUNDINGS);
   const mayFoundAgain = foundings.chance(FOUNDED_AGAIN) && !without.includes("foundings");
@@ -138,7 +132,6 @@ export function sampleBucketSeed(
     foundsAgain: mayFoundAgain ? plan.joins.map(() => foundings.chance(0.5)) : undefined,
     faults: { ...faults, actions: faults.actions.filter((_, i) => !dropActions.includes(i)) },
     lights,
-    versions,
     visitors: visitors && (without.includes("visitors") ? { ...visitors, visits: [] } : visitors),
     batchMs: batches.chance(1 / 4) && !without.includes("batches") ? batches.pick([1, 4, 16]) : undefined,
     restMs: REST_MS,
@@ -165,7 +158,7 @@ export function withTables(plan: SeedPlan, tables: TablePlan | undefined): SeedP
 }
 
 /** Words that describe the cluster. */
-export function describePlan({ cluster, lights, versions, batchMs }: SeedPlan): string[] {
+export function describePlan({ cluster, lights, batchMs }: SeedPlan): string[] {
   const { n, r, w, partitions, placement, tokensPerNode } = cluster.parameters;
   const { linksMax, dormantAfterMs } = cluster.config;
   const features = Object.entries({
@@ -179,7 +172,6 @@ export function describePlan({ cluster, lights, versions, batchMs }: SeedPlan): 
     "partial reads": cluster.config.fullReadsPerSecond < Infinity,
     batches: batchMs !== undefined,
     [`dormancy=${dormantAfterMs}`]: dormantAfterMs !== undefined,
-    "mixed versions": versions.isMixed,
   });
   return features.flatMap(([words, isOn]) => (isOn ? words : []));
 }

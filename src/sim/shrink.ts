@@ -36,7 +36,7 @@ export function shrink(seed: number, options: AnySeedOptions, mayGoOn: () => boo
   let before: number;
   do {
     before = without().length;
-    for (const name of ["core", "ambush", "chained-puts", "older-versions", ...best.outcome.faultClasses])
+    for (const name of ["core", "ambush", "chained-puts", ...best.outcome.faultClasses])
       if (!without().includes(name)) fails({ without: [...without(), name] });
   } while (without().length > before);
   // These workloads have no number of callers, and the command line would reject the option in the replay.

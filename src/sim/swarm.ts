@@ -27,14 +27,13 @@ import { Sometimes } from "./checkers/sometimes.ts";
 import { LightClients } from "./clients/light-clients.ts";
 import { FaultInjector } from "./faults/fault-injector.ts";
 import { describeFault } from "./faults/fault-plan.ts";
-import { MixedVersions } from "./faults/mixed-versions.ts";
 import { scheduleVisits } from "./faults/visitors.ts";
 import { type Phase, together } from "./phase.ts";
 import { type PlanOptions, type SeedPlan, describePlan, sampleBucketSeed } from "./seed-plan.ts";
 import { SeedTrace } from "./seed-trace.ts";
 import type { Setup, Workload } from "./workload.ts";
 import { SimulationError } from "./world/host.ts";
-import type { Observer, SimulatorOptions } from "./world/simulator-options.ts";
+import type { Observer } from "./world/simulator-options.ts";
 import { Simulator } from "./world/simulator.ts";
 import { calmNetwork } from "./world/virtual-network.ts";
 import { type StorageCodec, calmStorage } from "./world/virtual-storage.ts";
@@ -53,8 +52,6 @@ export interface SeedOptions extends PlanOptions {
   readonly onLine?: (line: string) => void;
   /** Called after the checkers. It must not change any state. */
   readonly observer?: Observer;
-  /** Creates the nodes. If omitted, as in the lab, all nodes run the current build. */
-  readonly makeNode?: SimulatorOptions["makeNode"];
 }
 
 export interface SeedOutcome {
@@ -111,7 +108,6 @@ export class SeedRun {
   /** Undefined if nothing is traced. */
   readonly #trace: SeedTrace | undefined;
   readonly #injector: FaultInjector;
-  readonly #versions: MixedVersions;
   readonly #lightClients: LightClients;
   readonly #workloads: readonly Workload[];
   readonly #phases: Phase = this.#runPhases();
@@ -133,12 +129,6 @@ export class SeedRun {
     const simulator = (this.simulator = this.#makeSimulator(options));
     const ledger = (this.#ledger = new WriteLedger(simulator));
     this.#trace = options.trace === true ? new SeedTrace(simulator, options.onLine) : undefined;
-    this.#versions = new MixedVersions(simulator, plan.versions, {
-      newer: config,
-      sometimes,
-      mayChange: (node) => this.#injector.mayStart(node),
-      whenAwake: (run) => this.#injector.whenAwake(run),
-    });
     this.#lightClients = new LightClients(simulator, plan.lights, {
       config: { ...config, capacity: 0 },
       count,
@@ -175,17 +165,17 @@ export class SeedRun {
     // A node takes its first step as soon as it is added, so all checkers must exist by now.
     simulator.add({
       name: "n0",
-      config: this.#versions.configOf(0, { ...config, capacity: cluster.founderCapacity, zone: plan.founderZone }),
+      config: { ...config, capacity: cluster.founderCapacity, zone: plan.founderZone },
       found: cluster.parameters,
       seeds: [],
     });
   }
 
-  #makeSimulator({ observer, makeNode }: SeedOptions): Simulator {
+  #makeSimulator({ observer }: SeedOptions): Simulator {
     const { simulatorSeed, cluster, faults, startsCalm, clockRates, batchMs } = this.#plan;
     const { network, storage, timerLatenessMs, skewedClocks, driftingClocks } = faults;
     return new Simulator(simulatorSeed, {
-      makeNode: makeNode ?? ((own, light) => (light ? new DynamoClient(own) : new DynamoNode(own))),
+      makeNode: (own, light) => (light ? new DynamoClient(own) : new DynamoNode(own)),
       network: startsCalm ? { ...calmNetwork, latencyMs: network.latencyMs } : network,
       storage: startsCalm ? calmStorage : storage,
       codec: cluster.usesCodec ? { encode: encodeMessage, decode: decodeMessage } : undefined,
@@ -205,7 +195,6 @@ export class SeedRun {
           this.#onStep(node, event, effects);
           observer?.stepped?.(node, event, effects);
         },
-        unread: (node, from, kind) => this.#versions.onUnread(from, node, kind),
         applied: (node, store, address, before, after) => {
           this.#ledger.durability.onApplied(node, store, address, before, after);
           for (const workload of this.#workloads) workload.onApplied?.(node, store, address, before, after);
@@ -230,7 +219,6 @@ export class SeedRun {
     const step = stepOf(node, received, made);
     this.#ledger.onStep(step);
     for (const workload of this.#workloads) workload.onStep(step);
-    this.#versions.onStep(node, made);
   }
 
   get parameters(): ClusterParameters {
@@ -292,7 +280,6 @@ export class SeedRun {
     yield* together([...workloads.map((workload) => workload.runFaults()), this.#watchLimits()]);
     this.#injector.end();
     this.#lightClients.end();
-    this.#versions.end();
     for (const workload of workloads) workload.endFaults?.();
     for (const workload of workloads) yield* workload.beforeHealing?.() ?? [];
     this.#heal();
@@ -315,7 +302,7 @@ export class SeedRun {
     joins.forEach(({ at, capacity, zone, tableLogOnly = false }, i) => {
       const join = (): void => {
         count("fault join");
-        const own = this.#versions.configOf(i + 1, { ...config, capacity, zone, tableLogOnly });
+        const own = { ...config, capacity, zone, tableLogOnly };
         const found = foundsAgain?.[joined++] === true ? cluster.parameters : undefined;
         if (found !== undefined) count("fault founded again");
         simulator.add({ name: `n${i + 1}`, config: own, found, seeds: [founder] });
@@ -333,7 +320,6 @@ export class SeedRun {
     const until = faults.endsAt;
     scheduleVisits(visitors?.visits ?? [], { simulator, faultInjector: injector, config, seed: founder, until, count });
     this.#lightClients.schedule();
-    this.#versions.schedule();
   }
 
   *#watchLimits(): Phase {
@@ -351,7 +337,6 @@ export class SeedRun {
     simulator.network.profile = { ...calmNetwork, latencyMs: this.#plan.faults.network.latencyMs };
     simulator.setStorageProfile((profile) => ({ ...profile, commitFailureProbability: 0, readFailureProbability: 0 }));
     for (const node of simulator.nodes) simulator.recover(node);
-    this.#versions.upgradeAll();
     for (const workload of this.#workloads) workload.onHealed?.();
   }
 
@@ -371,7 +356,7 @@ export class SeedRun {
       for (const workload of workloads) workload.onSettling?.();
       checkLimits(simulator);
       const rest = this.#ledger.convergence.rest();
-      let missing = rest.missing ?? this.#versions.outstanding;
+      let missing = rest.missing;
       for (const workload of workloads) missing ??= workload.outstanding;
       if (missing !== waitsFor) this.#trace?.log(`no rest yet: ${missing ?? "it must last"}`);
       waitsFor = missing;

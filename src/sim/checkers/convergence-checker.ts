@@ -8,8 +8,7 @@ import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { keepMsOf } from "../../core/dynamo/replica/history-ledger.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { Key, Millis, NodeId, RingDigest } from "../../core/dynamo/protocol/identifiers.ts";
-import { reads, sharedVersion } from "../../core/dynamo/protocol/protocol-versions.ts";
-import { type View, isDormant, isGone, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
+import { isDormant, isGone, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
 import { type Clock, type DvvSet, covers, equal, isDeleted, spareEntries } from "../../core/dynamo/replica/dvvset.ts";
 import { partitionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import type { Ring } from "../../core/dynamo/ring/ring.ts";
@@ -19,9 +18,6 @@ import { guestContents } from "../guests/fork-ledger.ts";
 import { InvariantViolation } from "./invariant.ts";
 import { PutCopies, positionFor } from "./put-copies.ts";
 import type { Watched } from "./watched.ts";
-
-/** The first protocol version in which nodes shorten clocks. */
-const CLOCKS_SINCE = 3;
 
 export class ConvergenceChecker {
   readonly #world: Watched;
@@ -119,16 +115,13 @@ export class ConvergenceChecker {
     // A dormant member blocks reaping, because its disk may still hold values that the tombstones cover.
     if (ring.view.members.some(isDormant)) return undefined;
     const members = presentMembers(ring.view);
-    const isOn = members.every(({ node }) => {
-      const { reapAfterMs, protocolMax, writesProtocol } = world.configOf(node);
-      return reapAfterMs < Number.POSITIVE_INFINITY && reads(Math.min(protocolMax, writesProtocol), "reap-drop");
-    });
+    const isOn = members.every(({ node }) => world.configOf(node).reapAfterMs < Infinity);
     if (!isOn || members.some(({ node }) => world.stateOf(node) !== "running")) return undefined;
     const address = recordAddress(key, positionFor(key));
     for (const { node } of members) {
       const set = world.diskOf(node).get("records", address)?.set;
       if (set === undefined) continue;
-      const toGo = isDeleted(set) ? set.clock : longClockOf(ring.view, key, set, world.configOf(node));
+      const toGo = isDeleted(set) ? set.clock : longClockOf(key, set, world.configOf(node));
       // A light client is not a member, so no node can ask whether it will repeat its put.
       const isProvable = toGo.every(({ actor }) => memberOf(ring.view, actor.slice(0, 32) as NodeId) !== undefined);
       if (toGo.length > 0 && isProvable)
@@ -194,8 +187,8 @@ export class ConvergenceChecker {
 }
 
 /** The clock entries that nodes should remove from this record; none if its clock may stay as it is. */
-function longClockOf(view: View, key: Key, set: DvvSet, config: Config): Clock {
-  if (keepMsOf(config, key) !== undefined || sharedVersion(view, config.writesProtocol) < CLOCKS_SINCE) return [];
+function longClockOf(key: Key, set: DvvSet, config: Config): Clock {
+  if (keepMsOf(config, key) !== undefined) return [];
   if (set.siblings.some(({ dots }) => dots.some(({ actor }) => isGuestId(actor)))) return [];
   const spare = spareEntries(set);
   return spare.length > config.spareClockEntriesMax ? spare : [];

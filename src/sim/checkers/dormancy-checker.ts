@@ -82,7 +82,7 @@ export class DormancyChecker {
       );
     };
     const { capacity, zone } = simulator.configOf(node);
-    // All nodes that run the current build have the same setting.
+    // All nodes have the same setting.
     const { dormantAfterMs } = simulator.configOf(by);
     const waitMs = (typeof dormantAfterMs === "number" ? dormantAfterMs : PROMPT_MS) - ROUND_SLACK_MS;
     ensure(at - awakeSince >= waitMs, `after being awake for only ${at - awakeSince} ms`);
@@ -123,8 +123,8 @@ export class DormancyChecker {
     const simulator = this.#simulator;
     for (const node of core) {
       const view = simulator.viewOf(node);
-      const { dormantAfterMs, protocolMax } = simulator.configOf(node);
-      if (view === undefined || dormantAfterMs === undefined || protocolMax < 4) continue;
+      const { dormantAfterMs } = simulator.configOf(node);
+      if (view === undefined || dormantAfterMs === undefined) continue;
       const reaches = this.#reachedBy(node);
       if (!this.#mayDeclareDormant(node, reaches)) continue;
       const absent = presentMembers(view).filter((member) => !reaches(member.node));

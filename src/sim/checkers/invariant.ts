@@ -52,8 +52,6 @@ export type Invariant =
   // In a ring larger than the link limit, routes have no loops, new nodes get a link, and absent members are detected
   // (link-checker.ts).
   | "links"
-  // No node is sent a message that its build cannot read (mixed-versions.ts).
-  | "protocol"
   // Every partition has a holder, and failures move no data (placement-checker.ts). A node that claims to hold a
   // partition has its records, and in a settled cluster only owners store a record (copy-checker.ts).
   | "placement"

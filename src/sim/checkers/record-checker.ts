@@ -55,7 +55,7 @@ export class RecordChecker {
     }
   }
 
-  #onSend(node: NodeId, { message, protocol }: Effect & { kind: "send" }): void {
+  #onSend(node: NodeId, { message }: Effect & { kind: "send" }): void {
     if (message.kind === "replica-put") this.check(message.key, message.set, node, "sends");
     // A record with an omitted value is checked once the follower has restored and returned it.
     else if (message.kind === "follow-news" && message.omitted === undefined)
@@ -64,10 +64,6 @@ export class RecordChecker {
       for (const record of message.records) this.check(record.key, record.set, node, "copies");
     else if (message.kind === "archive-page")
       for (const record of message.records) this.check(record.key, record.set, node, "copies", true);
-    else if (message.kind === "coordinate-put" && protocol !== undefined) {
-      const operation = this.#history.keys.get(message.key)?.byId.get(message.write.operation);
-      if (operation !== undefined) operation.manyDots = true;
-    }
   }
 
   #onNote(note: Note): void {

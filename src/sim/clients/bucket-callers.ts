@@ -104,7 +104,7 @@ export interface CallerOptions {
   readonly foundedApart?: boolean;
   /** The time since which no member has been dormant. */
   readonly wholeSince?: () => Millis;
-  /** The buckets that keep history, on builds that support it. */
+  /** The buckets that keep history. */
   readonly keptBuckets?: readonly string[];
 }
 

@@ -20,9 +20,6 @@ import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { InvariantViolation } from "../checkers/invariant.ts";
 import type { Simulator } from "../world/simulator.ts";
 
-/** The first protocol version with buffered buckets. */
-const BUFFERS_SINCE = 2;
-
 const SETS_MAX = 12;
 const AGREE_MS_MAX: Millis = 60_000;
 const OTHERS = ["reviews", "shelves", "talk"];
@@ -104,10 +101,8 @@ export class BucketChanges {
     const simulator = this.#simulator;
     const node = this.#prng.pick(simulator.running);
     if (node === undefined) return;
-    // An older build does not know about buffered buckets, so it would not reject them.
-    const mayBuffer = (simulator.inspect(node)?.protocol ?? 0) >= BUFFERS_SINCE;
     const none = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined };
-    const properties = { ...none, policy: "siblings" as const, ...changes, ...(mayBuffer ? {} : { buffered: false }) };
+    const properties = { ...none, policy: "siblings" as const, ...changes };
     simulator.setBucket(node, name, properties, (refusal) => {
       if (refusal?.code === "invalid")
         throw new InvariantViolation("answered", `a bucket was refused: ${refusal.fault}`);

@@ -83,10 +83,7 @@ export interface Operation {
   acknowledged: Acknowledgement | undefined;
   /** Whether losing the put is acceptable, because all its copies were lost to faults within the fault budget. */
   forgiven: boolean;
-  /**
-   * Whether the put may have more than one dot: its client retried it, or it was forwarded to an older build, which
-   * mints its own dot.
-   */
+  /** Whether the put may have more than one dot, because its client retried it. */
   manyDots: boolean;
   /** The number of copies lost to disk faults or with a node's memory. */
   copiesLost: number;

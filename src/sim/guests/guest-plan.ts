@@ -1,5 +1,5 @@
 /**
- * Samples the cluster, faults and builds of a seed with guests. Each member enforces access on its own, so many short
+ * Samples the cluster and faults of a seed with guests. Each member enforces access on its own, so many short
  * runs of small clusters find more than a few large ones.
  */
 
@@ -9,7 +9,6 @@ import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { NO_LIGHTS } from "../clients/light-clients.ts";
 import type { ClusterPlan } from "../faults/cluster-plan.ts";
 import { type FaultClass, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION, sampleVersions } from "../faults/mixed-versions.ts";
 import type { PlanOptions, SeedPlan } from "../seed-plan.ts";
 
 const WORKLOAD_FROM: Millis = 3_000;
@@ -31,8 +30,6 @@ export function sampleGuestSeed(
   const isSparse = prng.chance(1 / 40);
   const members = isSparse ? 9 : prng.pick([1, 2, 3, 3, 3, 4, 4, 5])!;
   const faultsUntil = WORKLOAD_FROM + prng.between(8_000, 16_000);
-  const mixed = sampleVersions(prng.fork(), members, 1_000, faultsUntil);
-  const isMixed = prng.chance(0.6) && mixed.isMixed && !isSparse && !without.includes("older-versions");
   const hasTables = prng.chance(0.4) || hasTableWorkload;
   const share = prng.pick([0.1, 0.25, 0.5])!;
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
@@ -60,7 +57,7 @@ export function sampleGuestSeed(
     },
     workloadFrom: WORKLOAD_FROM,
     faultsUntil,
-    usesCodec: prng.chance(0.25) || isMixed,
+    usesCodec: prng.chance(0.4),
     large: false,
   };
   const plan: SeedPlan = {
@@ -72,7 +69,6 @@ export function sampleGuestSeed(
       network: { ...faults.network, lateMsMax: LATE_MS_MAX },
       actions: faults.actions.filter((_, i) => !dropActions.includes(i)),
     },
-    versions: isMixed ? mixed : ONE_VERSION,
     batchMs: prng.chance(0.25) && !without.includes("batches") ? 4 : undefined,
     restMs: REST_MS,
     simulatorSeed: outer.uint32(),

@@ -30,5 +30,4 @@ export const guestPoints: readonly string[] = [
   "revocation unconfirmed",
   "member restarted with a revocation",
   "access change failed: storage",
-  "mixed ring served",
 ];

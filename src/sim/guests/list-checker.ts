@@ -8,9 +8,8 @@
 
 import { type AccessList, EMPTY_LIST } from "../../core/extensions/access/access-list.ts";
 import type { AccessChange, ListChange } from "../../core/extensions/access/guest-protocol.ts";
-import { olderList, parseStoredList } from "../../core/extensions/access/older-list.ts";
+import { parseStoredList } from "../../core/extensions/access/older-list.ts";
 import { roleShape } from "../../core/extensions/access/role.ts";
-import { QUOTAS_SINCE } from "../../core/extensions/access/usage-message.ts";
 import { hasDeparted } from "../../core/dynamo/membership/membership.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
@@ -25,8 +24,6 @@ export class ListChecker {
   readonly #requested = new Set<string>();
   readonly #lists = new Map<NodeId, AccessList>();
   readonly #revoking = new Map<RequestId, { readonly name: string; readonly members: readonly NodeId[] }>();
-  /** Members that have run a build without guests. Their peers may not know of an upgrade yet. */
-  readonly #wereOlder = new Set<NodeId>();
   /** Set this once a disk has been restored, which may have undone a confirmed revocation. */
   hasOldDisks = false;
 
@@ -38,10 +35,9 @@ export class ListChecker {
   /** Call this for each step of a member. */
   onStep(node: NodeId, event: NodeEvent, effects: readonly Effect[]): void {
     const list = this.#world.accessListOf(node);
-    if (list === undefined) return void this.#wereOlder.add(node);
+    if (list === undefined) return;
     if (event.kind === "started") {
-      const isOlder = this.#world.configOf(node).protocolMax < QUOTAS_SINCE;
-      this.#lists.set(node, isOlder ? olderList(this.#onDisk(node)) : this.#onDisk(node));
+      this.#lists.set(node, this.#onDisk(node));
       if (revocationsIn(list).length > 0) this.#count("member restarted with a revocation");
     } else if (event.kind === "change-access") this.#onChange(node, event.request, event.change);
     for (const effect of effects)
@@ -70,8 +66,7 @@ export class ListChecker {
   unsettled(): string | undefined {
     const members = this.#world.running.filter((node) => this.#world.accessListOf(node) !== undefined);
     const lists = members.flatMap((node) => [this.#world.accessListOf(node), this.#onDisk(node)]);
-    const hasOlder = members.some((node) => this.#world.configOf(node).protocolMax < QUOTAS_SINCE);
-    const { size } = new Set(lists.map((list) => JSON.stringify(hasOlder ? olderList(list!) : list)));
+    const { size } = new Set(lists.map((list) => JSON.stringify(list)));
     return size > 1 ? `the members have ${size} different access lists` : undefined;
   }
 
@@ -79,9 +74,6 @@ export class ListChecker {
     if (change.kind === "compare" || change.kind === "merge" || change.kind === "usage" || change.kind === "reviewed")
       return;
     this.#requested.add(nameOf(change));
-    // Older builds get a role with a quota or a check without its rights.
-    if (change.kind === "set-role" && (change.role.limits?.storedBytes ?? change.role.checked))
-      this.#requested.add(nameOf({ ...change, role: {} }));
     if (change.kind === "set-role") return;
     const members = (this.#world.viewOf(node)?.members ?? []).filter((member) => !hasDeparted(member));
     this.#revoking.set(request, { name: nameOf(change), members: members.map((member) => member.node) });
@@ -92,7 +84,7 @@ export class ListChecker {
     if (revoking === undefined || this.hasOldDisks) return;
     this.#count(unconfirmed.length > 0 ? "revocation unconfirmed" : "revocation confirmed");
     for (const node of revoking.members) {
-      if (unconfirmed.includes(node) || this.#wereOlder.has(node)) continue;
+      if (unconfirmed.includes(node)) continue;
       if (!revocationsIn(this.#onDisk(node)).includes(revoking.name))
         throw new InvariantViolation(
           "revocation",

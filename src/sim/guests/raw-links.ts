@@ -1,13 +1,11 @@
 /** Sends arbitrary messages over a guest's links, past the guest's own node. */
 
-import { AssertionError } from "../../base/assert.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
 import { isGuestId, operationPrefix, personIn } from "../../core/dynamo/protocol/person.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Actor, Epoch, Key, NodeId, OperationId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { CoordinatePut, Message } from "../../core/dynamo/protocol/message.ts";
-import { olderProtocol, reads } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { type DvvSet, EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";
 import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
 import { setsOnDisk } from "../checkers/put-copies.ts";
@@ -42,15 +40,10 @@ export class RawLinks {
     return ++this.#requests;
   }
 
-  /**
-   * The message passes through the codec, which throws if no real link could carry it. It is in the member's version,
-   * because an older member's decoder would drop a newer form before the gate sees it.
-   */
+  /** The message passes through the codec, which throws if no real link could carry it. */
   send(guest: NodeId, member: NodeId, forged: Message): void {
-    const { protocolMax } = this.#world.configOf(member);
-    if (!reads(protocolMax, forged.kind) || isTooNew(forged, protocolMax)) return;
-    const { epoch, message } = decodeMessage(encodeMessage(forged, this.epochOf(member, guest), protocolMax));
-    this.#world.network.send(guest, member, epoch, "foreground", message, olderProtocol(protocolMax).protocol);
+    const { epoch, message } = decodeMessage(encodeMessage(forged, this.epochOf(member, guest)));
+    this.#world.network.send(guest, member, epoch, "foreground", message);
   }
 
   /** A put without a context and without false claims. */
@@ -69,18 +62,5 @@ export class RawLinks {
   /** What all disks together hold of the key. No guarantee may rely on a guest's ignorance. */
   recordOf(key: Key): DvvSet {
     return this.#world.nodes.flatMap((node) => setsOnDisk(this.#world.diskOf(node), key)).reduce(sync, EMPTY);
-  }
-}
-
-/** Whether only a newer version can carry the message, such as one that was overheard between two newer members. */
-function isTooNew(message: Message, protocol: number): boolean {
-  try {
-    encodeMessage(message, 0, protocol);
-    return false;
-  } catch (error) {
-    if (!(error instanceof AssertionError)) throw error;
-    // This throws if no version can carry it, which is a fault of the forger.
-    encodeMessage(message, 0);
-    return true;
   }
 }

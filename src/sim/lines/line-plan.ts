@@ -9,7 +9,6 @@ import { defaultConfig, parametersFrom } from "../../core/dynamo/protocol/config
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { NO_LIGHTS } from "../clients/light-clients.ts";
 import { type FaultClass, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION } from "../faults/mixed-versions.ts";
 import type { PlanOptions, SeedPlan } from "../seed-plan.ts";
 
 const WORKLOAD_FROM: Millis = 6_000;
@@ -61,7 +60,6 @@ export function sampleLineSeed(outer: Prng, { without = [], dropActions = [] }: 
       actions: faults.actions.filter((_, i) => !dropActions.includes(i)),
     },
     startsCalm: true,
-    versions: ONE_VERSION,
     batchMs: undefined,
     restMs: 2_000,
     simulatorSeed: outer.uint32(),

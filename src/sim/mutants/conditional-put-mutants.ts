@@ -14,15 +14,6 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       replace: "siblings.length > expected.size",
     },
   },
-  "host/wire/request-messages.ts": {
-    "older-node-gets-the-condition": {
-      trap: "A server of 0.4.0 rejects every update of a key that has siblings.",
-      bug: "A put loses its spared siblings on the way to an older node, but keeps its condition.",
-      ...by("put-spares-siblings-at-an-older-server"),
-      find: "isDropped ? undefined : limit",
-      replace: "limit",
-    },
-  },
   "core/dynamo/requests/key-reservations.ts": {
     "own-zone-coordinates": {
       trap: "The second tab of an offline laptop accepts an update, which later hides the others' edits.",

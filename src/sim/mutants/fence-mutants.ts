@@ -91,13 +91,6 @@ export const fenceMutants = mutantsIn<Mutant>({
       find: "&& synced < this.#synced) this.#setSynced(synced);",
       replace: "&& false) this.#setSynced(synced);",
     },
-    "older-build-believed": {
-      trap: BACK,
-      bug: "Records without a stamp are taken as they come.",
-      ...by("fenced-older-build"),
-      find: "return this.olderBuilds.incoming(from, message);",
-      replace: "return message;",
-    },
   },
   "core/extensions/forgetting/judge.ts": {
     "restored-keeper-believed": {

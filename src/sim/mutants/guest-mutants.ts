@@ -411,14 +411,6 @@ export const guestMutants = mutantsIn<Mutant>({
     },
   },
   "core/extensions/access/list-replication.ts": {
-    "older-member-gets-a-quota": {
-      trap: "An older member serves a role without its quota.",
-      bug: "Older members are sent the real list.",
-      caughtBy: ["scenario"],
-      scenario: "quota-and-older-builds",
-      find: "< QUOTAS_SINCE ? copy.older : copy",
-      replace: "< 0 ? copy.older : copy",
-    },
     "restart-forgets-a-revocation": {
       trap: "A restarted member admits a revoked guest.",
       bug: "Revoked persons are not read from the disk.",
@@ -574,16 +566,6 @@ export const guestMutants = mutantsIn<Mutant>({
       guestSeed: 3,
       find: "what.write.actor !== undefined) return what;",
       replace: "(what.write.actor !== undefined && !this.#isLight)) return what;",
-    },
-  },
-  "core/dynamo/requests/forwarding.ts": {
-    "guest-put-forwarded-to-an-old-build": {
-      trap: "A guest's value appears to be a member's.",
-      bug: "A put is forwarded in a format without its actor.",
-      caughtBy: ["test"],
-      test: { file: "core/older-peers.test.ts", title: "a build that would drop its author" },
-      find: "isByGuest && !readsProtocol(this.#env, node, 3)",
-      replace: "false",
     },
   },
 });

@@ -108,15 +108,6 @@ export const limitMutants = mutantsIn<Mutant>({
       find: "budget.charge(costOf(request, result));",
     },
   },
-  "core/extensions/access/guest-sessions.ts": {
-    "guest-assumed-to-be-current": {
-      trap: "A guest of an older build is never admitted.",
-      bug: "The guest's protocol version is not passed on.",
-      ...COSTS,
-      find: "this.#node.link(node, session.protocol)",
-      replace: "this.#node.link(node, undefined)",
-    },
-  },
   "core/dynamo/requests/digest-read.ts": {
     "fork-hidden-by-a-digest": {
       trap: "A get from all replicas returns only one value of a fork.",

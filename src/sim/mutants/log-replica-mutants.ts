@@ -45,14 +45,6 @@ export const logReplicaMutants = mutantsIn<Mutant>({
     },
   },
   "core/tables/raft/leader.ts": {
-    "rolled-back-node-stays-a-log-replica": {
-      trap: "A voter never gets its copy.",
-      bug: "The leader goes on feeding a log replica that has been rolled back to an older build.",
-      caughtBy: ["scenario"],
-      scenario: "table-log-replica-is-rolled-back",
-      find: "host.predatesLogReplicas?.(from) === true",
-      replace: "false",
-    },
     "log-replica-serves": {
       trap: EMPTY,
       bug: "A log replica that has won an election serves requests.",
@@ -84,13 +76,6 @@ export const logReplicaMutants = mutantsIn<Mutant>({
       caughtBy: ["scenario"],
       scenario: "table-log-replica-replaces-a-lost-voter",
       find: "this.#hurry(nodes);",
-    },
-    "log-replica-beside-older-builds": {
-      trap: "An older leader takes a log replica for a copy.",
-      bug: "A log-only node is made a voter although a member runs an older build.",
-      caughtBy: ["scenario"],
-      scenario: "table-log-replica-and-an-older-build",
-      find: " || host.logReplicaAboveBytes === Infinity",
     },
   },
   "core/tables/serving/requests.ts": {

@@ -1072,30 +1072,6 @@ export const mutants = mutantsIn<Mutant>({
       find: '    this.#onceDurable.push({ what: "bucket-set", request });',
       replace: "    this.#settingBuckets--;\n    this.#node.bucketSet(request, undefined);",
     },
-    "disk-ahead-of-the-ring": {
-      trap: "A node can no longer be downgraded during an upgrade of the cluster.",
-      bug: "A node writes the newer disk format before all members can read it.",
-      caughtBy: ["test"],
-      test: { file: "sim/faults/mixed-versions.test.ts", title: "store only metadata that its build can read" },
-      find: "const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;",
-      replace: "const caughtUp = this.#node.caughtUp();",
-      also: [
-        {
-          file: "core/dynamo/membership/local-membership.ts",
-          find: "if (this.protocol >= 2) this.#changed = true;",
-          replace: "this.#changed = true;",
-        },
-      ],
-    },
-    "silent-members-forgotten": {
-      trap: "An older node receives messages that it cannot read when it returns.",
-      bug: "The common version ignores members that are away.",
-      caughtBy: ["test"],
-      test: { file: "core/older-peers.test.ts", title: "a member that is downgraded lowers the shared version" },
-      find: "sharedVersion(view, ceiling);",
-      replace:
-        "sharedVersion({ ...view, members: view.members.filter(({ node }) => this.#env.reachable(node)) }, ceiling);",
-    },
   },
   "core/dynamo/membership/departure.ts": {
     "leaves-with-its-hints": {
@@ -1302,21 +1278,6 @@ export const mutants = mutantsIn<Mutant>({
       find: "const stranger = writers.find((writer) => memberOf(ring.view, writer) === undefined);",
       replace: "const stranger = writers.find((writer) => writer.length === 0 && memberOf(ring.view, writer));",
     },
-    "older-member-asked-to-watch": {
-      trap: "An older node receives messages that it cannot read.",
-      bug: "Reaping asks all members, whatever their version.",
-      caughtBy: ["test"],
-      test: { file: "core/older-peers.test.ts", title: "does not begin while one member's build" },
-      find: 'if (!this.#env.reads(node, "reap-watch-request")) this.#stop(node, "older");',
-      replace: 'if (node === "") this.#stop(node, "older");',
-      also: [
-        {
-          file: "core/extensions/tombstones/reaping.ts",
-          find: '!reads(this.#env.protocol, "reap-watch-request")',
-          replace: "this.#env.protocol < 0",
-        },
-      ],
-    },
   },
   "core/dynamo/transfer/read-activation.ts": {
     "opens-on-the-word-of-newcomers": {
@@ -1375,14 +1336,6 @@ export const mutants = mutantsIn<Mutant>({
       find: "rendezvousOrder(partition, this.#keepers)",
       replace: "rendezvousOrder(0, this.#keepers)",
     },
-    "keepers-share-beside-an-older-build": {
-      trap: "Members disagree about the owners of a key.",
-      bug: "Servers share the partitions although an older member gives them all to the first N.",
-      caughtBy: ["scenario"],
-      scenario: "servers-share-the-keys",
-      find: "&& sharedVersion(view, 5) === 5;",
-      replace: "&& sharedVersion(view, 5) > 0;",
-    },
     "newcomers-count-at-once": {
       trap: "A read misses older data.",
       bug: "A new owner counts towards quorums before it has the data.",
@@ -1432,14 +1385,6 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["catch-up"],
       find: "if (!settled || told === undefined) return;",
       replace: "if (told === undefined) return;",
-    },
-    "older-peer-asked-for-its-log": {
-      trap: "An older node receives messages that it cannot read.",
-      bug: "A returning peer is asked for its log of recent writes, whatever its version.",
-      caughtBy: ["test"],
-      test: { file: "core/older-peers.test.ts", title: "is not requested from an older peer" },
-      find: 'if (!this.#env.reads(peer, "recent-request")) {',
-      replace: "if (peer === this.#env.self) {",
     },
   },
   "core/dynamo/repair/write-log.ts": {
@@ -1662,14 +1607,6 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["archive"],
       find: "return new Set([...part.silent, ...part.incomplete, ...unknown]);",
       replace: "return new Set([...part.incomplete, ...unknown]);",
-    },
-    "older-member-asked-for-its-archive": {
-      trap: "An older node receives messages that it cannot read.",
-      bug: "An export asks all members, whatever their version.",
-      caughtBy: ["test"],
-      test: { file: "core/older-peers.test.ts", title: "whose build does not support archives" },
-      find: 'if (this.#env.reads(node, "archive-request")) return this.#env.send(node, asked, "background");',
-      replace: 'if (node !== "") return this.#env.send(node, asked, "background");',
     },
   },
   "core/extensions/backup/partition-read-server.ts": {
@@ -1941,14 +1878,6 @@ export const mutants = mutantsIn<Mutant>({
         },
       ],
     },
-    "light-client-stays-with-an-older-member": {
-      trap: "An older node receives messages that it cannot read.",
-      bug: "A light client introduces itself to members whose build does not know light clients.",
-      caughtBy: ["protocol", "scenario"],
-      scenario: "light-client-and-an-old-tab",
-      find: 'if (!reads(this.#sender.versionWith(peer), "light-hello")) {',
-      replace: "if (peer === this.#id) {",
-    },
   },
   "core/dynamo/membership/view-refresh.ts": {
     "news-taken-for-the-view": {
@@ -1979,30 +1908,6 @@ export const mutants = mutantsIn<Mutant>({
       caughtBy: ["test"],
       test: { file: "core/dynamo/membership/view-refresh.test.ts", title: "polls happen at the same rate" },
       find: "    if (this.#asking === undefined) this.#ask(undefined);\n",
-    },
-  },
-  "core/dynamo/protocol/protocol-versions.ts": {
-    "greeting-ignored": {
-      trap: "An older node receives messages that it cannot read.",
-      bug: "The version from the handshake of a link is ignored.",
-      caughtBy: ["test"],
-      test: {
-        file: "core/dynamo/protocol/protocol-versions.test.ts",
-        title: "the handshake takes precedence over gossip",
-      },
-      find: "return Math.min(PROTOCOL_VERSION, own, greeted ?? gossiped ?? PROTOCOL_VERSION);",
-      replace: "return Math.min(PROTOCOL_VERSION, own, Math.max(greeted ?? 0, gossiped ?? 0, PROTOCOL_VERSION));",
-    },
-    "gossip-believed-before-the-greeting": {
-      trap: "A downgraded node receives messages that it cannot read.",
-      bug: "The gossiped version has priority over the one from the handshake of the present link.",
-      caughtBy: ["test"],
-      test: {
-        file: "core/dynamo/protocol/protocol-versions.test.ts",
-        title: "the handshake takes precedence over gossip",
-      },
-      find: "greeted ?? gossiped ?? PROTOCOL_VERSION",
-      replace: "(view && memberOf(view, peer)?.protocolMax) ?? greeted ?? PROTOCOL_VERSION",
     },
   },
   "core/dynamo/membership/cluster-merge.ts": {

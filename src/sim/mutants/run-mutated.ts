@@ -45,11 +45,6 @@ const PROJECT = fileURLToPath(new URL("../../..", import.meta.url));
 const SOURCE = join(PROJECT, "src");
 /** Everything that the simulator imports, directly or indirectly. */
 const FOLDERS = ["base", "core", "host/wire", "sim"];
-/** A recorded build cannot contain the mutant, so the nodes that would run a recent release run the copy. */
-const WITHOUT_RECORDED_BUILD = [
-  "sim/older-builds/release-node.ts",
-  'export { DynamoNode, DynamoNode as Version5Node } from "../../core/dynamo-node.ts";\n',
-] as const;
 /** Seeds of whole stores need all of the source. */
 const STORE_FOLDERS = ["."];
 const hasWholeStores = (words: readonly string[]): boolean =>
@@ -120,7 +115,7 @@ export function patchedFiles(mutant: Mutant | undefined): Map<string, string> {
  */
 export function makeTree(mutant: Mutant | undefined, folders = FOLDERS): string {
   // Apply the patches before copying anything, so that a patch that does not match leaves no folder behind.
-  const texts = new Map([WITHOUT_RECORDED_BUILD, ...patchedFiles(mutant)]);
+  const texts = patchedFiles(mutant);
   mkdirSync(SCRATCH, { recursive: true });
   const tree = join(mkdtempSync(join(SCRATCH, `${mutant?.name ?? "control"}-`)), "src");
   for (const folder of folders)

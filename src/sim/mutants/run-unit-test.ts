@@ -28,7 +28,6 @@ const vitest = await createVitest(
     unstubGlobals: true,
     setupFiles: ["./tool/checks/property-tests.setup.ts"],
     provide: { propertySeed: 2_007, isFullSize: true },
-    server: { deps: { external: [/older-builds\/.*\.js$/] } },
   },
   {
     resolve: { tsconfigPaths: true },

@@ -28,7 +28,7 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
     "queued-hint-resent": {
       trap: "A large hint fills a slow line for ever.",
       bug: "A delivery times out although its bytes are leaving.",
-      ...by("slow-return-of-an-older-tab"),
+      ...by("slow-return"),
       find: "silentMs(this.#env, node, startedAt)",
       replace: "this.#env.now - startedAt",
     },

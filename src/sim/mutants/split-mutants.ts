@@ -3,16 +3,6 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 export const splitMutants = mutantsIn<Mutant>({
-  "core/tables/serving/requests.ts": {
-    "forwarded-write-called-invalid": {
-      trap: "An older tab is told that nothing was written, and its write is applied later.",
-      bug: "A member that learns of a table's partitions forgets that it has already forwarded the write.",
-      caughtBy: ["scenario"],
-      scenario: "split-beside-an-older-tabs-write",
-      find: "the table was split.\n    if (this.#mayTakeEffect(pending))",
-      replace: "the table was split.\n    if (false)",
-    },
-  },
   "core/tables/partitions/catalog-sync.ts": {
     "lost-reservation-stays": {
       trap: "A partition that was recovered from nothing never splits again.",
@@ -209,14 +199,6 @@ export const splitMutants = mutantsIn<Mutant>({
       scenario: "split-catalog-restored-to-a-reservation",
       find: "servedIn === undefined || servedIn === entry.handedIn",
       replace: "true",
-    },
-    "recovered-orphan-is-retired": {
-      trap: "Nodes of 0.3.0 delete items without a listing after the other side has recovered their partition.",
-      bug: "A group that one era has handed in is listed as retired, which 0.3.0 applies to the copies of every era.",
-      caughtBy: ["scenario"],
-      scenario: "split-orphan-recovered-from-nothing",
-      find: "const { retired, abandoned = [] } = withoutRetired(catalog, [group]);",
-      replace: "const { retired, abandoned = [] } = withRetired(catalog, [group]);",
     },
     "abandoned-split-kept": {
       trap: "An interrupted split leaves a group behind.",

@@ -385,7 +385,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
     source: ["src/core/dynamo/membership/gossip.ts", "src/core/dynamo/membership/membership.ts"],
     scenarios: ["claims-before-claimant"],
     limits:
-      "An entry contains tokens, held partitions, protocol versions and whether the tab is hidden. A digest is sent " +
+      "An entry contains tokens, held partitions and whether the tab is hidden. A digest is sent " +
       "first, so that equal views cost one message. Load has messages of its own.",
   },
   D33: {
@@ -832,18 +832,10 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E18: {
     from: "DynamoDB 6.4",
     title: "upgrade and downgrade in a mixed ring: readers of a new format first, then writers",
-    source: [
-      "src/core/dynamo/protocol/protocol-versions.ts",
-      "src/core/dynamo/membership/membership.ts",
-      "src/host/wire/handshake.ts",
-      "src/host/wire/codec.ts",
-    ],
-    scenarios: ["old-tab-and-new-ones"],
-    points: ["mixed ring served", "upgraded", "downgraded"],
-    invariants: ["protocol"],
-    commands: ["sim"],
+    source: ["src/host/wire/handshake.ts"],
     limits:
-      "Recorded older builds run in the simulator and over links within one process, and one also runs in a real tab.",
+      "A release speaks one protocol, and the handshake refuses all others. Only servers with the same protocol can " +
+      "be upgraded one at a time.",
   },
   E19: {
     from: "DynamoDB 6.5",

@@ -145,7 +145,6 @@ export class Bank {
       if (result.report.group === undefined) this.since = result.report.index;
       this.firstEra ??= result.report.era;
       if (simulator.isLight(node)) this.count("light client served");
-      if (simulator.configOf(node).protocolMax < Infinity) this.count("older build served");
     }
     return result;
   }
@@ -168,10 +167,6 @@ export class Bank {
     if (teller && (teller.owns(request) || (GUEST_READS.includes(kind) && this.prng.chance(TELLER_SHARE))))
       return this.prng.pick(teller.tabs)!;
     const { running, trustedLights: lights, nodes } = this.simulator;
-    // A build of protocol 3 does not send `since`, so its retry would be applied again after the table's drop.
-    const suitsOlder =
-      kind === "get" || (request.kind === "write" && request.writes.every(({ table }) => table !== TRIALS));
-    const able = [...running, ...lights].filter((node) => suitsOlder || this.simulator.configOf(node).protocolMax >= 4);
-    return this.prng.pick(able) ?? nodes[0]!;
+    return this.prng.pick([...running, ...lights]) ?? nodes[0]!;
   }
 }

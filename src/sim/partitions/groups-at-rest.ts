@@ -9,7 +9,6 @@ import type { Replica } from "../../core/tables/raft/replica.ts";
 import { TABLE_NAME } from "../../core/tables/table-request.ts";
 import type { Simulator } from "../world/simulator.ts";
 
-/** Empty for a recorded build from before partitions. */
 function groupsAt(simulator: Simulator, node: NodeId): ReadonlyMap<number, { readonly replica: Replica }> {
   return simulator.tablesOf(node)?.groups ?? new Map();
 }
@@ -83,17 +82,14 @@ function* wrongRows({ tables }: Catalog, leaders: ReadonlyMap<number, Replica>):
 
 function* leftovers(simulator: Simulator, catalog: Catalog, leaders: ReadonlyMap<number, Replica>): Generator<string> {
   const listed = [0, ...catalog.tables.flatMap(({ partitions }) => partitions.map(({ group }) => group))];
-  const handedIn = (catalog.abandoned ?? []).flatMap((each) => (each.handedIn === undefined ? [] : each.group));
   const isRecovered = firstIndexOf(leaders.get(0)!.era) > 0;
   for (const node of simulator.running) {
     const [name, tables] = [simulator.nameOf(node), simulator.tablesOf(node)];
-    // Release 0.3.0 cannot retire one era of a group, so the catalog lets it keep that copy (`withHandedIn`).
-    const kept = simulator.configOf(node).protocolMax === 4 ? [...listed, ...handedIn] : listed;
     for (const key of simulator.diskOf(node).tables.keys()) {
       const group = Number(key.split("/")[1]);
       // If only a lost history of the catalog has retired a group, a node that merely heard of it keeps one state row.
       const isHearsay = isRecovered && key.endsWith("/state") && !isRetired(catalog, group, undefined);
-      if (!kept.includes(group) && !isHearsay) yield `${name} still stores ${key} of an unlisted group`;
+      if (!listed.includes(group) && !isHearsay) yield `${name} still stores ${key} of an unlisted group`;
     }
     for (const [group, { replica, wakeAt }] of tables?.groups ?? []) {
       if (wakeAt < Infinity) yield `group ${group} is not idle at ${name}`;

@@ -27,8 +27,7 @@ export class SplitAmbushes {
   }
 
   onStep(node: NodeId): void {
-    // The recorded build has no `groups`.
-    for (const { replica } of this.#bank.simulator.tablesOf(node)?.groups?.values() ?? []) {
+    for (const { replica } of this.#bank.simulator.tablesOf(node)?.groups.values() ?? []) {
       if (this.#groups.size < this.#groups.add(replica.group).size) this.#onMoment(node, "group founded");
       if (replica.role === "leading") this.#onLeading(node, replica);
       else this.#seenUpTo.delete(replica);

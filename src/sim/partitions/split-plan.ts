@@ -8,7 +8,6 @@ import type { TableSettings } from "../../core/tables/table-request.ts";
 import { NO_LIGHTS, sampleLights } from "../clients/light-clients.ts";
 import type { ClusterPlan } from "../faults/cluster-plan.ts";
 import { type FaultClass, faultClasses, sampleFaultPlan } from "../faults/fault-plan.ts";
-import { ONE_VERSION, RECORDED_VERSION } from "../faults/mixed-versions.ts";
 import { sampleVisitors } from "../faults/visitors.ts";
 import { type PlanOptions, type SeedPlan, withTables } from "../seed-plan.ts";
 import type { TablePlan } from "../tables/table-plan.ts";
@@ -81,8 +80,7 @@ export function sampleSplitSeed(
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
   const spared = [...without, ...SPARED];
   const faults = sampleFaultPlan(prng.fork(), WORKLOAD_FROM, faultsUntil, spared, { classes, hurry: 1 });
-  // One further tab runs a release until the faults end.
-  const hasOlderTab = has("older-versions", 0.15);
+  const usesCodec = has("codec", 0.15);
   const paddingBytes = has("large-items", 0.02) ? 30_000 : 0;
   const ambushes = Array.from({ length: prng.below(5) }, () => sampleAmbush(prng));
   const restore = sampleRestore(prng);
@@ -90,7 +88,7 @@ export function sampleSplitSeed(
   // Wiping half of the disks would also lose acknowledged puts.
   const kind = prng.chance(0.5) || hasRecords ? "cut-off" : "wiped";
   const recovery = { at: prng.between(4_000, faultsUntil - 4_000), kind } as const;
-  const [founder, ...joins] = Array.from({ length: servers + tabs + Number(hasOlderTab) }, (_, i) => {
+  const [founder, ...joins] = Array.from({ length: servers + tabs }, (_, i) => {
     if (i >= servers) return { at: 0, capacity: 1, zone: `zone-${i}` };
     return serversKeep ? { at: 0, capacity: 1, zone: `keeper:${i}` } : { at: 0, capacity: 0, zone: "seed" };
   });
@@ -107,7 +105,7 @@ export function sampleSplitSeed(
     config,
     workloadFrom: WORKLOAD_FROM,
     faultsUntil,
-    usesCodec: hasOlderTab,
+    usesCodec,
     large: false,
   };
   const visitors = without.includes("dormancy") ? undefined : sampleVisitors(seed, cluster, 0.35);
@@ -115,9 +113,6 @@ export function sampleSplitSeed(
   const network = { ...faults.network, latencyMs: { min: 1, max: prng.pick([2, 10, 30])! }, lateMsMax: LATE_MS_MAX };
   const storage = { ...faults.storage, commitMs: { min: 0.25, max: prng.pick([2, 10, 30])! } };
   const lights = sampleLights(prng.fork(), faultsUntil);
-  const hasRelease = seed % 5 === 0 && !without.includes("older-versions");
-  const runsRelease = (i: number) => (hasOlderTab && i === joins.length) || (hasRelease && (seed / 5 + i) % 2 === 0);
-  const releases = [founder, ...joins].map((_, i) => (runsRelease(i) ? RECORDED_VERSION : undefined));
   const plan: SeedPlan = {
     cluster: { ...cluster, config: { ...config, ...visitors?.config } },
     founderZone: founder!.zone,
@@ -126,7 +121,6 @@ export function sampleSplitSeed(
     startsCalm: true,
     restoresTables,
     lights: without.includes("lights") ? NO_LIGHTS : lights,
-    versions: { ...ONE_VERSION, isMixed: hasOlderTab, releases, endsUpgraded: hasOlderTab },
     visitors: visitors && { ...visitors, visits: without.includes("visitors") ? [] : visitors.visits.slice(0, 3) },
     batchMs: has("batches", 0.25) ? 4 : undefined,
     restMs: REST_MS,

@@ -26,7 +26,6 @@ export const splitPoints: readonly string[] = [
   "retry after a reply",
   "cheque cashed",
   "light client served",
-  "older build served",
   "partition recovered",
   "catalog recovered",
   "write throttled",

@@ -90,17 +90,6 @@ test("a request for changes does not end with the empty result of an earlier req
   expect(changes(since)).toMatchObject({ changes: [{ key: { id: 1 } }] });
 });
 
-test("a light client whose slow write is also sent through an older member is not told that it is invalid", () => {
-  const cluster = new CalmTables(1, 0);
-  const { simulator } = cluster;
-  cluster.define("a", "auto");
-  cluster.add({ protocolMax: 3 });
-  const light = cluster.add({}, true);
-  cluster.wait(15_000);
-  simulator.diskOf(simulator.nodes[0]!).slow(1_000);
-  expect(outcomeOf(cluster.ask(cluster.increment(["a"], [1]), light))).toBe("written");
-});
-
 test("a partition accepts writes after it has forgotten a stamp that a restored catalog does not reach", () => {
   const cluster = new CalmTables(0, 0);
   cluster.add({ tableOperationsMax: 4 });

@@ -187,8 +187,6 @@ export class ScenarioChecks {
         const blockedBy = this.#world.inspect(node)?.reaping.blockedBy ?? [];
         return blockedBy.map((one) => this.#world.nameOf(one.node)).join(" ") || "nobody";
       }
-      case "protocol":
-        return this.#world.inspect(node)?.protocol ?? 0;
       case "share":
         return Math.round((this.#world.inspect(node)?.background.share ?? 0) * 100);
       case "slow": {

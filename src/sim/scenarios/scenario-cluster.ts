@@ -25,7 +25,6 @@ import { DormancyChecker } from "../checkers/dormancy-checker.ts";
 import { DurabilityChecker } from "../checkers/durability-checker.ts";
 import { effectsEndToEnd, eventEndToEnd } from "../checkers/end-to-end.ts";
 import { HedgingChecker } from "../checkers/hedging-checker.ts";
-import { InvariantViolation } from "../checkers/invariant.ts";
 import { LinkChecker } from "../checkers/link-checker.ts";
 import { RecordChecker } from "../checkers/record-checker.ts";
 import { ShortcutChecker } from "../checkers/shortcut-checker.ts";
@@ -33,9 +32,6 @@ import { History } from "../clients/client-history.ts";
 import { isSessionKey } from "../clients/bucket-callers.ts";
 import { Budget } from "../faults/durability-budget.ts";
 import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
-import { canGoBack, olderConfig } from "../faults/mixed-versions.ts";
-import * as release from "../older-builds/release-node.ts";
-import * as version4 from "../older-builds/version-4-node.ts";
 import { AccessCheckers } from "../guests/access-checkers.ts";
 import { EngineLoader } from "../tables/engine-loader.ts";
 import { GroupChecker } from "../tables/group-checker.ts";
@@ -125,21 +121,13 @@ export class ScenarioCluster {
     const simulator = new Simulator(numbers.get("seed") ?? 1, {
       makeNode: (options, light) => {
         if (light) return new DynamoClient(options);
-        if (options.config.protocolMax === 4 && numbers.get("recorded") === 1) return new version4.DynamoNode(options);
-        const Build = options.config.protocolMax === 5 ? release.Version5Node : DynamoNode;
-        return new Build({ ...options, checks: checksOf(options.id, words) });
+        return new DynamoNode({ ...options, checks: checksOf(options.id, words) });
       },
       codec: numbers.get("encoded") === 1 ? { encode: encodeMessage, decode: decodeMessage } : undefined,
       network: calmNetwork,
       storage: calmStorage,
       observer: {
         stepped: (node, event, effects) => this.#onStep(node, event, effects),
-        unread: (node, from, kind) => {
-          throw new InvariantViolation(
-            "protocol",
-            `${simulator.nameOf(from)} sent ${simulator.nameOf(node)} a ${kind}`,
-          );
-        },
         applied: (node, store, address, before, after) => {
           if (!this.#forgets) this.durability.onApplied(node, store, address, before, after);
         },
@@ -201,14 +189,12 @@ export class ScenarioCluster {
   }
 
   #add(word: string, found: ClusterParameters | undefined, seed: NodeId | undefined): void {
-    const [, name, capacity, zone, version] =
-      /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?(?:\/([1345]))?$/.exec(word) ?? [];
+    const [, name, capacity, zone] = /^([a-z][a-z0-9]*)(?::(\d+))?(?:@([a-z:]+))?$/.exec(word) ?? [];
     if (name === undefined || name.length > 16 || this.nodes.has(name))
       throw new ScenarioError(
         `cannot add node "${word}": the syntax is invalid, or the name is too long or already in use`,
       );
-    const own = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
-    const config = version === undefined ? own : olderConfig(own, Number(version) as 1 | 3 | 4 | 5);
+    const config = { ...this.#config, capacity: Number(capacity ?? 1), zone: zone ?? name };
     const node = this.simulator.add({ name, id: idOf(name), config, found, seeds: seed === undefined ? [] : [seed] });
     this.#first ??= node;
     this.nodes.set(name, node);
@@ -217,26 +203,9 @@ export class ScenarioCluster {
   light([name = "", via, ...rest]: readonly string[], guest?: Pick<HostOptions, "id" | "pass">): void {
     if (!/^[a-z][a-z0-9]{0,15}$/.test(name) || this.nodes.has(name) || via !== "via")
       throw new ScenarioError(`cannot add light client "${name}": expected a valid, unused name followed by "via"`);
-    const [linksMax = this.#config.linksMax, protocolMax = this.#config.protocolMax] = ["links", "protocol"].map(
-      (option) => numbersOf(rest).get(option),
-    );
-    const config = { ...this.#config, linksMax, protocolMax };
+    const config = { ...this.#config, linksMax: numbersOf(rest).get("links") ?? this.#config.linksMax };
     const seeds = this.several(rest.filter((word) => !word.includes("=")));
     this.nodes.set(name, this.simulator.add({ name, id: idOf(name), config, seeds, light: true, ...guest }));
-  }
-
-  build(words: readonly string[]): void {
-    const [name, version] = words;
-    const node = this.node(name);
-    const older = version === "1" ? 1 : version === "3" ? 3 : undefined;
-    if (older === undefined && version !== "newest") throw new ScenarioError("build needs a version: 1, 3 or newest");
-    const { capacity, zone } = this.simulator.configOf(node);
-    const newer = { ...this.#config, capacity, zone };
-    this.simulator.close(node);
-    const refused = older !== undefined && !canGoBack(this.simulator.diskOf(node).meta, older);
-    if (refused) this.transcript.add("refused: what is on its disk was written by a newer build, and stays as it is");
-    this.simulator.reconfigure(node, older !== undefined && !refused ? olderConfig(newer, older) : newer);
-    this.simulator.restart(node);
   }
 
   /** Restarts the keeper with this `forgetAfterMs`. */

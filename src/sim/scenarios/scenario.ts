@@ -140,7 +140,6 @@ class Scenario {
       "cut-notice": () => world.noticeCut(cluster.node(rest[0]), cluster.node(rest[1]), rest[2] !== "off"),
       fail: () => fail(cluster, rest),
       clock: () => clients.setClock(rest),
-      build: () => cluster.build(rest),
       forget: () => cluster.forget(cluster.node(rest[0]), duration(rest[1])),
       wait: () => world.runUntil(world.now + duration(rest[0])),
       until: () => checks.runUntil(rest.length === 2 ? [rest[0]!, "role", "=", rest[1]!] : rest),

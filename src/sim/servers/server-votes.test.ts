@@ -1,17 +1,13 @@
 /** Who votes while servers fail, stop, leave and are replaced. */
 
 import { expect, test } from "vitest";
-import { DynamoNode } from "../../core/dynamo-node.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import * as release from "../older-builds/release-node.ts";
 import { LOG_ONLY, ServerCluster } from "./server-cluster.ts";
 
 /** The first server leads. */
 function threeServers(third: Partial<Config> = {}, all: Partial<Config> = {}) {
-  const cluster = new ServerCluster(1, {
-    makeNode: (own) => (own.config.protocolMax === 5 ? new release.Version5Node(own) : new DynamoNode(own)),
-  });
+  const cluster = new ServerCluster(1);
   const { simulator } = cluster;
   const a = cluster.add(all);
   cluster.pass(3_000);
@@ -98,28 +94,6 @@ test("a log replica keeps the writes while a full server replaces its corrupt co
   expect(cluster.disksWith("<meanwhile>")).toEqual([a, c]);
   simulator.network.release(a, b);
   cluster.until("all three vote", () => cluster.hasVoters(3));
-});
-
-test("a group that 0.4.0 has shrunk to one voter writes to two disks after an upgrade", () => {
-  const { cluster, simulator, a, b, c, statusAt } = threeServers({}, { protocolMax: 5 });
-  const upgrade = (node: NodeId) => {
-    simulator.reconfigure(node, { ...simulator.configOf(node), protocolMax: 6 });
-    simulator.restart(node);
-    cluster.untilLinked(simulator.running);
-  };
-  simulator.crash(c);
-  cluster.pass(8_000);
-  expect(statusAt(a).needed).toBe(1);
-  for (const node of [b, a]) {
-    simulator.crash(node);
-    upgrade(node);
-  }
-  expect(write(cluster, a)).toBe(2);
-  expect(statusAt(a)).toMatchObject({ needed: 2, missing: [{ node: c }] });
-  cluster.pass(1_000);
-  simulator.crash(a);
-  upgrade(c);
-  expect(write(cluster, c)).toBe(2);
 });
 
 test.each(["before", "after"])("an empty server replaces a dead one %s its removal", (when) => {

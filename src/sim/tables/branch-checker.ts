@@ -39,9 +39,8 @@ interface Seen {
   readonly committed: number;
 }
 
-/** The recorded builds hold their pages of left-behind items as arrays, and this build holds them as JSON. */
-export function leftItemsOf({ left }: { readonly left: readonly (string | readonly LeftItem[])[] }): LeftItem[] {
-  return left.flatMap((page) => (typeof page === "string" ? (parsed(leftItems, page) ?? []) : page));
+export function leftItemsOf({ left }: { readonly left: readonly string[] }): LeftItem[] {
+  return left.flatMap((page) => parsed(leftItems, page) ?? []);
 }
 
 export class BranchChecker {

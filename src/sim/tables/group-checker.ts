@@ -93,8 +93,6 @@ export class GroupChecker {
   readonly #branches = new BranchChecker();
   /** The eras in which a disk was rolled back and lost rows. */
   readonly #restored = new Set<string>();
-  /** Whether any node has run protocol 3, which neither compares histories nor tracks acquaintance. */
-  #hasOlderBuild = false;
   /** The recovery plans that operators have committed. */
   readonly #plans: RecoveryPlan[] = [];
   readonly #commits = new Map<Logged, { readonly at: Millis; readonly term: number }>();
@@ -136,7 +134,6 @@ export class GroupChecker {
   onStep(node: NodeId, event: NodeEvent, made: readonly Effect[]): void {
     const simulator = this.#simulator;
     const own = this.#others.exist ? made.filter((effect) => !isNoteOfPartition(effect)) : made;
-    this.#hasOlderBuild ||= simulator.configOf(node).protocolMax < 4;
     if (event.kind === "client-table" && this.#others.isAskedBy(event.ask))
       this.#callsOfOthers.add(`${node} ${event.request}`);
     else if (event.kind === "client-table") {
@@ -166,8 +163,7 @@ export class GroupChecker {
       const hasBegunEra = effects.some(
         (effect) => effect.kind === "note" && effect.note.what === "table" && BEGINNINGS.includes(effect.note.change),
       );
-      if (!this.#hasOlderBuild)
-        this.#branches.onStep(node, this.#name(node), replica, hasBegunEra, () => events.flatMap(eraOfMain));
+      this.#branches.onStep(node, this.#name(node), replica, hasBegunEra, () => events.flatMap(eraOfMain));
     }
     for (const effect of effects)
       if (effect.kind === "note" && effect.note.what === "table") this.#onNote(node, replica!, effect.note);
@@ -231,9 +227,7 @@ export class GroupChecker {
 
   #readLog(node: NodeId, replica: Replica): void {
     const { era, log } = replica;
-    // The recorded builds have no `takesEntries`.
-    if (!(log.hasRows || log.isLogOnly) || replica.isDoubtful || this.mayBranch(era))
-      return void this.#seen.delete(node);
+    if (!log.takesEntries || replica.isDoubtful || this.mayBranch(era)) return void this.#seen.delete(node);
     const seen = this.#seen.get(node);
     const { rows, commitIndex: committed, last: place } = log;
     const isSame = seen?.rows === rows && seen.last.index === place.index && seen.last.term === place.term;
@@ -440,7 +434,7 @@ export class GroupChecker {
     const { members, buckets } = this.#simulator.viewOf(node)!;
     // An operator who recovers before any tables are known accepts that other nodes may be creating some.
     if (this.#plans.some(({ era }) => era === "")) return;
-    if (this.#hasOlderBuild || members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
+    if (members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
     // A recovered era starts at a positive index, even if a crash erases it before it has elected a leader.
     const hadLeader = (era: string): boolean => [...this.#leaders.keys()].some((key) => key.startsWith(`${era} `));
     for (const [era, { index }] of this.tree.committed)

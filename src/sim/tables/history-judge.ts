@@ -169,7 +169,7 @@ export class HistoryChecker {
       throw new InvariantViolation("once", `${call.name} was wrongly rejected for reusing an operation id`);
     }
     // All other failures are log entries, which keep the operation from being committed again.
-    const unlogged = ["no-majority", "overloaded", "not-ready", "forgotten", "older-node", "throttled"];
+    const unlogged = ["no-majority", "overloaded", "not-ready", "forgotten", "throttled"];
     const isUnlogged = unlogged.includes(failure.code);
     if (operation !== undefined && isUnlogged && !("mayTakeEffect" in failure && failure.mayTakeEffect)) {
       operation.open--;

@@ -170,8 +170,7 @@ export class TableFaults {
     const { simulator, prng, callers } = this.#world;
     const leader = leaderIn(simulator);
     const replica = leader && simulator.tablesOf(leader)!.group!.replica;
-    if (replica === undefined || simulator.configOf(leader!).protocolMax < 5 || replica.logReplicas.length === 0)
-      return false;
+    if (replica === undefined || replica.logReplicas.length === 0) return false;
     for (const voter of votersOf(replica.log.config)) {
       if (voter === leader || replica.logReplicas.includes(voter)) continue;
       this.#held.push([leader!, voter]);

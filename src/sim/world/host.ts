@@ -18,12 +18,6 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { NodeView } from "../../core/node.ts";
-import {
-  PROTOCOL_MIN,
-  PROTOCOL_VERSION,
-  type ProtocolRange,
-  reads,
-} from "../../core/dynamo/protocol/protocol-versions.ts";
 import type { EventQueue } from "./event-queue.ts";
 import type { HostOptions, SimulatedNode, SimulatorOptions } from "./simulator-options.ts";
 import type { VirtualNetwork } from "./virtual-network.ts";
@@ -174,11 +168,9 @@ export class Host {
     return WALL_START + Math.floor(this.#world.queue.now * this.#wallRate) + this.wallSkewMs;
   }
 
-  /** What peers learn in the handshake: a guest's pass, and the protocol range of an older build. */
-  get greeting(): { readonly protocol?: ProtocolRange; readonly guest?: GuestPass } {
-    const guest = this.#options.pass === undefined ? {} : { guest: this.#options.pass() };
-    const { protocolMax } = this.#options.config;
-    return protocolMax < PROTOCOL_VERSION ? { ...guest, protocol: { min: PROTOCOL_MIN, max: protocolMax } } : guest;
+  /** What peers learn in the handshake. */
+  get greeting(): { readonly guest?: GuestPass } {
+    return this.#options.pass === undefined ? {} : { guest: this.#options.pass() };
   }
 
   inspect(): NodeView | undefined {
@@ -200,10 +192,8 @@ export class Host {
     const { meta } = this.storage;
     this.#clockOrigin = options.skewedClocks === true ? prng.below(1_000_000) : 0;
     this.#steppedAt = -1;
-    // A build that predates tables does not read the table data.
-    const hasTables = reads(config.protocolMax, "table-message");
-    const savedTables = hasTables ? this.storage.savedTables() : new Map<string, string>();
-    const savedAccess = reads(config.protocolMax, "access-message") ? this.storage.access : undefined;
+    const savedTables = this.storage.savedTables();
+    const savedAccess = this.storage.access;
     const saved = { savedTables, savedAccess, savedUsage: new Map(this.storage.usage) };
     const node = options.makeNode({ id: this.id, config, meta, seed, seeds, ...saved }, light === true);
     this.#node = node;
@@ -231,12 +221,8 @@ export class Host {
     this.#world.queue.after(SEED_REDIAL_MS, () => this.#dialSeeds(node));
   }
 
-  /** Sets the config for the node's next start, for example to simulate another build. */
+  /** Sets the config for the node's next start. */
   reconfigure(config: Config): void {
-    const { name, config: before } = this.#options;
-    const version = Math.min(config.protocolMax, PROTOCOL_VERSION);
-    if (version !== Math.min(before.protocolMax, PROTOCOL_VERSION))
-      this.#emit(`${name} gets a build that reads up to version ${version}`);
     this.#options = { ...this.#options, config };
   }
 
@@ -502,12 +488,8 @@ export class Host {
     const { id, storage } = this;
     const { network, queue } = this.#world;
     switch (effect.kind) {
-      case "send": {
-        // An old build supports only one protocol version, so its effects do not name a version.
-        const protocol = Math.min(effect.protocol ?? PROTOCOL_VERSION, this.#options.config.protocolMax);
-        const said = protocol < PROTOCOL_VERSION ? protocol : undefined;
-        return network.send(id, effect.to, effect.epoch, effect.lane, effect.message, said);
-      }
+      case "send":
+        return network.send(id, effect.to, effect.epoch, effect.lane, effect.message);
       case "connect":
         return network.connect(id, effect.peer);
       case "disconnect":

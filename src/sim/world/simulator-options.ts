@@ -9,7 +9,6 @@ import type { RecordStore, StoredRecord } from "../../core/dynamo/protocol/effec
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Happening, NodeEvent } from "../../core/protocol/event.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Message } from "../../core/dynamo/protocol/message.ts";
 import type { View } from "../../core/dynamo/membership/membership.ts";
 import type { NodeOptions, NodeView } from "../../core/node.ts";
 import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
@@ -93,8 +92,6 @@ export interface Observer {
     before: StoredRecord | null,
     after: StoredRecord | null,
   ): void;
-  /** Called when a message arrives in a format that this node's build cannot read. */
-  unread?(node: NodeId, from: NodeId, kind: Message["kind"]): void;
   /** Called when a node stops. `buffered` are the acknowledged writes that it held only in memory. */
   ended?(node: NodeId, buffered: readonly (readonly [Key, DvvSet])[]): void;
   /** Called with a description of an event in the environment, such as a crash or a network partition. */

@@ -26,7 +26,6 @@ import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../.
 import type { ChangeRefusal, MembershipChange } from "../../core/dynamo/membership/membership-change.ts";
 import type { View } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
-import { reads } from "../../core/dynamo/protocol/protocol-versions.ts";
 import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
 import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";
 import type { Tables } from "../../core/tables/tables.ts";
@@ -77,8 +76,6 @@ export class Simulator extends EventQueue {
           this.#host(node).receive({ kind: "message-received", from, epoch, message });
         },
         progressed: (node, peer, progress) => this.#host(node).receive({ kind: "link-progress", peer, progress }),
-        readsUpTo: (node) => this.configOf(node).protocolMax,
-        unread: (node, from, kind) => options.observer?.unread?.(node, from, kind),
       },
       options.codec,
     );
@@ -212,10 +209,10 @@ export class Simulator extends EventQueue {
     return this.#hosts.get(node)?.node?.tables;
   }
 
-  /** Undefined unless the node is a running member whose build supports guests. */
+  /** Undefined unless the node is a running member. */
   accessListOf(node: NodeId): AccessList | undefined {
     const access = this.#host(node).node?.access;
-    return access !== undefined && "list" in access && this.#supportsGuests(node) ? access.list : undefined;
+    return access !== undefined && "list" in access ? access.list : undefined;
   }
 
   /** What a member knows of a user that is linked to it. */
@@ -503,15 +500,11 @@ export class Simulator extends EventQueue {
   /** As in `WebRtcTransport`, a server has no link limit, and a link to a server is always accepted. */
   #accepts(node: NodeId, peer: NodeId, links: number): boolean {
     // Guests have their own link slots, more than any seed needs.
-    if (isGuestId(peer)) return this.#supportsGuests(node);
+    if (isGuestId(peer)) return true;
     const config = this.configOf(node);
     // For a light client, `linksMax` is the number of links that it opens, not the limit of its transport.
     const limit = this.isLight(node) ? defaultConfig.linksMax : config.linksMax;
     return links < limit || isServer(config) || isServer(this.configOf(peer));
-  }
-
-  #supportsGuests(node: NodeId): boolean {
-    return reads(this.configOf(node).protocolMax, "access-message");
   }
 
   #emit(what: string): void {

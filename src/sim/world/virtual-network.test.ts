@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";
-import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { EventQueue } from "./event-queue.ts";
 import { type FlightId, type LossReason, type NetworkProfile, VirtualNetwork, calmNetwork } from "./virtual-network.ts";
 
@@ -21,8 +20,6 @@ function world(profile: Partial<NetworkProfile> = {}, seed = 1) {
     () => queue.now,
     {
       schedule: (delayMs, run) => queue.after(delayMs, run),
-      readsUpTo: () => PROTOCOL_VERSION,
-      unread: () => undefined,
       isAwake: (node) => !asleep.has(node),
       connected: (node, peer) => log.push(`${node} connected ${peer}`),
       lost: (node, peer) => log.push(`${node} lost ${peer}`),

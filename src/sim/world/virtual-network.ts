@@ -19,7 +19,6 @@ import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import type { Epoch, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type LinkProgress, streamOf } from "../../core/dynamo/protocol/link-progress.ts";
 import type { Message } from "../../core/dynamo/protocol/message.ts";
-import { PROTOCOL_VERSION, formOf } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import { lendMessage } from "../../host/wire/codec.ts";
 import { Lines, OVERHEAD_BYTES, Pipe, type Rate, UNLIMITED } from "./lines.ts";
@@ -77,8 +76,7 @@ export const calmNetwork: NetworkProfile = {
 
 /** Encodes and decodes messages in transit, so that runs also exercise the codec. */
 export interface MessageCodec {
-  /** `protocol`: the newest version that the receiver reads, if that is older than this build's own. */
-  encode(message: Message, epoch: Epoch, protocol: number | undefined, from: NodeId): Uint8Array;
+  encode(message: Message, epoch: Epoch): Uint8Array;
   decode(bytes: Uint8Array, to: NodeId): { readonly message: Message; readonly epoch: Epoch };
 }
 
@@ -93,10 +91,6 @@ export interface NetworkHost {
   lost(node: NodeId, peer: NodeId): void;
   received(node: NodeId, from: NodeId, epoch: Epoch, message: Message): void;
   progressed?(node: NodeId, peer: NodeId, progress: LinkProgress): void;
-  /** The newest version of the protocol that this node reads. */
-  readsUpTo(node: NodeId): number;
-  /** A message arrived in a form that the node's build cannot read, and was dropped. */
-  unread(node: NodeId, from: NodeId, kind: Message["kind"]): void;
 }
 
 /** Identifies a message in flight; each copy has a number of its own. Starts at 1. */
@@ -108,11 +102,10 @@ export type FlightId = number;
  * - cut: a network partition separates the nodes
  * - dead-link: no link is up, or the link on which the message was sent has been replaced
  * - never: the message is a reply from a gray node that answers no requests
- * - unread: the receiver's build cannot read the message
  * - full: too many messages are already queued
  * - dropped: a user or a scenario dropped the message
  */
-export type LossReason = "loss" | "cut" | "dead-link" | "never" | "unread" | "full" | "dropped";
+export type LossReason = "loss" | "cut" | "dead-link" | "never" | "full" | "dropped";
 
 /**
  * Observes every message in flight. Each message is reported by `sent`, then by any number of `waits` and `goesOn`, and
@@ -122,7 +115,7 @@ export type LossReason = "loss" | "cut" | "dead-link" | "never" | "unread" | "fu
 export interface NetworkWatcher {
   /**
    * `arrivesAt` is the expected arrival time if nothing interferes. `copyOf` is the original if this message is a
-   * duplicate. `epoch` and `protocol` are the values used to encode the message.
+   * duplicate. `epoch` is the value used to encode the message.
    */
   sent(
     flight: FlightId,
@@ -132,7 +125,6 @@ export interface NetworkWatcher {
     arrivesAt: Millis,
     copyOf: FlightId | undefined,
     epoch: Epoch,
-    protocol: number | undefined,
   ): void;
   /** The message is held back until it is released or a cut ends. */
   waits(flight: FlightId): void;
@@ -158,10 +150,7 @@ interface Parcel {
   readonly message: Message;
   /** With a codec: the encoded message, which is decoded on arrival and delivered instead of `message`. */
   readonly bytes: Uint8Array | undefined;
-  /** The protocol version of the message's format. */
-  readonly form: number;
   readonly epoch: Epoch;
-  readonly protocol: number | undefined;
   /** 0 if there was no watcher when the message was sent. */
   readonly flight: FlightId;
 }
@@ -286,23 +275,23 @@ export class VirtualNetwork {
     this.#noticeLater(peer, node);
   }
 
-  /** Sends a message. For `protocol`, see the effect `send`. */
-  send(from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message, protocol?: number): void {
+  /** Sends a message. */
+  send(from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message): void {
     const end = this.#ends.get(from)?.get(to);
     if (end === undefined) {
-      this.#reportLost(from, to, message, "dead-link", epoch, protocol);
+      this.#reportLost(from, to, message, "dead-link", epoch);
       return;
     }
-    if (this.#lines === undefined) return this.#launch(end, from, to, epoch, lane, message, protocol);
-    const bytes = lendMessage(message, epoch, protocol).length;
+    if (this.#lines === undefined) return this.#launch(end, from, to, epoch, lane, message);
+    const bytes = lendMessage(message, epoch).length;
     this.meter?.(from, to, message, bytes + OVERHEAD_BYTES);
     this.#lines.send(this.#pipeOf(from, to)!, {
       bytes,
       lane,
       stream: streamOf(message),
       done: (hasLeft) => {
-        if (hasLeft) this.#launch(end, from, to, epoch, lane, message, protocol);
-        else this.#reportLost(from, to, message, "dead-link", epoch, protocol);
+        if (hasLeft) this.#launch(end, from, to, epoch, lane, message);
+        else this.#reportLost(from, to, message, "dead-link", epoch);
       },
     });
   }
@@ -345,29 +334,28 @@ export class VirtualNetwork {
   }
 
   /** Starts the journey of a message whose last byte has left its sender. */
-  #launch(end: End, from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message, protocol?: number): void {
+  #launch(end: End, from: NodeId, to: NodeId, epoch: Epoch, lane: Lane, message: Message): void {
     const { profile } = this;
     const prng = this.#prng;
     if (profile.lossProbability > 0 && prng.chance(profile.lossProbability)) {
-      this.#reportLost(from, to, message, "loss", epoch, protocol);
+      this.#reportLost(from, to, message, "loss", epoch);
       return;
     }
-    const bytes = this.#codec?.encode(message, epoch, protocol, from);
-    const form = formOf(message.kind, protocol ?? PROTOCOL_VERSION) ?? PROTOCOL_VERSION;
+    const bytes = this.#codec?.encode(message, epoch);
     const copies = profile.duplicationProbability > 0 && prng.chance(profile.duplicationProbability) ? 2 : 1;
     let original: FlightId | undefined;
     for (let copy = 0; copy < copies; copy++) {
       const late = profile.lateProbability > 0 && prng.chance(profile.lateProbability);
       const flight = this.#watched === undefined ? 0 : ++this.#flights;
       const { generation } = end;
-      const parcel: Parcel = { from, to, generation, late, message, bytes, form, epoch, protocol, flight };
+      const parcel: Parcel = { from, to, generation, late, message, bytes, epoch, flight };
       let delay =
         profile.drawMs?.(prng) ??
         this.#latencyOf(from, to) + (profile.jitterMs > 0 ? prng.below(profile.jitterMs * 4) / 4 : 0);
       delay += (this.#distance.get(from) ?? 0) + (this.#distance.get(to) ?? 0);
       if (isReplicaReply(message)) delay += this.#grayness.get(from) ?? 0;
       if (delay === Infinity) {
-        this.#watched?.watcher.sent(flight, from, to, message, Infinity, original, epoch, protocol);
+        this.#watched?.watcher.sent(flight, from, to, message, Infinity, original, epoch);
         this.#watched?.watcher.lost(flight, "never");
         return;
       }
@@ -380,7 +368,7 @@ export class VirtualNetwork {
       if (this.#watched !== undefined) {
         const dueAt = this.#now() + delay;
         this.#watched.inFlight.set(flight, { parcel, dueAt });
-        this.#watched.watcher.sent(flight, from, to, message, dueAt, original, epoch, protocol);
+        this.#watched.watcher.sent(flight, from, to, message, dueAt, original, epoch);
         original ??= flight;
       }
       this.#host.schedule(delay, () => this.#arrive(parcel));
@@ -415,8 +403,8 @@ export class VirtualNetwork {
     const parcel = { ...inFlight.parcel, flight: ++this.#flights };
     const dueAt = inFlight.dueAt + DUPLICATE_AFTER_MS;
     this.#watched.inFlight.set(parcel.flight, { parcel, dueAt });
-    const { from, to, message, epoch, protocol } = parcel;
-    this.#watched.watcher.sent(parcel.flight, from, to, message, dueAt, flight, epoch, protocol);
+    const { from, to, message, epoch } = parcel;
+    this.#watched.watcher.sent(parcel.flight, from, to, message, dueAt, flight, epoch);
     this.#host.schedule(dueAt - this.#now(), () => this.#arrive(parcel));
     return true;
   }
@@ -557,17 +545,10 @@ export class VirtualNetwork {
   }
 
   /** Reports a message that was lost before it left the sender. */
-  #reportLost(
-    from: NodeId,
-    to: NodeId,
-    message: Message,
-    reason: LossReason,
-    epoch: Epoch,
-    protocol: number | undefined,
-  ): void {
+  #reportLost(from: NodeId, to: NodeId, message: Message, reason: LossReason, epoch: Epoch): void {
     if (this.#watched === undefined) return;
     const flight = ++this.#flights;
-    this.#watched.watcher.sent(flight, from, to, message, Infinity, undefined, epoch, protocol);
+    this.#watched.watcher.sent(flight, from, to, message, Infinity, undefined, epoch);
     this.#watched.watcher.lost(flight, reason);
   }
 
@@ -626,12 +607,6 @@ export class VirtualNetwork {
     const end = this.#ends.get(to)?.get(from);
     if (end === undefined || (!parcel.late && end.generation !== parcel.generation)) {
       this.#landed(flight, "dead-link");
-      return;
-    }
-    if (parcel.form > this.#host.readsUpTo(to)) {
-      this.#landed(flight, "unread");
-      // A late message may have been meant for a newer build that ran on this host earlier.
-      if (!parcel.late) this.#host.unread(to, from, kind);
       return;
     }
     this.#landed(flight, parcel.late ? "arrived late" : "arrived");

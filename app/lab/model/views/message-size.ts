@@ -7,6 +7,6 @@ import type { Letter } from "../worlds/world.ts";
 const sizes = new WeakMap<Letter, number>();
 
 export function sizeOf(letter: Letter): number {
-  if (!sizes.has(letter)) sizes.set(letter, encodeMessage(letter.message, letter.epoch, letter.protocol).length);
+  if (!sizes.has(letter)) sizes.set(letter, encodeMessage(letter.message, letter.epoch).length);
   return sizes.get(letter)!;
 }

@@ -55,10 +55,10 @@ export class SimulationObserver {
   attach(simulator: Simulator): void {
     this.#simulator = simulator;
     simulator.network.watch({
-      sent: (flight, from, to, message, arrivesAt, copyOf, epoch, protocol) => {
+      sent: (flight, from, to, message, arrivesAt, copyOf, epoch) => {
         const at = arrivesAt - this.#beganAt;
         if (copyOf !== undefined) return this.recorder.doubled(flight, copyOf, at);
-        const sending = { id: flight, from, to, arrivesAt: at, letter: { message, epoch, protocol } };
+        const sending = { id: flight, from, to, arrivesAt: at, letter: { message, epoch } };
         this.#tracer.sent(sending, message, (key) => listIn(simulator.viewOf(from), key));
       },
       waits: (flight) => this.recorder.waits(flight),

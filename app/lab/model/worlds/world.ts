@@ -125,8 +125,6 @@ export interface Letter {
   readonly message: Message;
   /** The receiver's epoch. */
   readonly epoch: Epoch;
-  /** The newest protocol version that the receiver supports, if it is older than the sender's. */
-  readonly protocol: number | undefined;
 }
 
 /** The records of one partition on a disk, and the leaf digests of the partition's Merkle tree. */

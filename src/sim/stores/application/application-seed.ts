@@ -17,14 +17,14 @@ import type { SeedOrder, SeedReport } from "../../seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../swarm.ts";
 import { workloadsOf } from "../../workloads.ts";
 import { ACTIONS, deleteBeforePut } from "./actions.ts";
+import { actors } from "../../../client/bindings/page-actors.ts";
 import type { Application } from "./application.ts";
 import { Browser } from "./browser.ts";
-import { CURRENT, PREVIOUS } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { jumpClock } from "./clock-jump.ts";
 import { Editors } from "./editors.ts";
 import { endSeed, meet } from "./ending.ts";
-import { DEVICE_FAULTS, FAULTS, loseReplies, upgrade } from "./faults.ts";
+import { DEVICE_FAULTS, FAULTS, loseReplies } from "./faults.ts";
 import { checkForgotten, forgetWhileAway, purgeInBackground } from "./forgetting.ts";
 import { History } from "./history.ts";
 import {
@@ -71,8 +71,7 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
 async function runSeed(seed: number, options: SeedOrder["options"]): Promise<SeedOutcome> {
   const workloads = workloadsOf(seed, options.workloads);
   const hasLines = workloads.includes("lines");
-  const { onLine } = options;
-  const without = [...(options.without ?? []), ...(hasLines ? ["upgrade"] : [])];
+  const { onLine, without = [] } = options;
   const prng = Prng.fromNumber(seed);
   const sampled = samplePlan(prng.fork(), Object.keys(FAULTS), without, skewMsOf(seed));
   const usual = workloads.includes("edits") ? { ...sampled, onlyEdits: true, keys: [keyOf("plain", "new")] } : sampled;
@@ -92,7 +91,7 @@ async function runSeed(seed: number, options: SeedOrder["options"]): Promise<See
     setup === "as in application" ? typed : withDevices(prng.fork(), typed, setup === "tabs and server", deviceFaults);
   const plan = isBusy ? withBusyUsers(placed) : placed;
   // The pages of all seeds share this module, and a seed that runs twice generates the same actors again.
-  for (const { actors } of [CURRENT, PREVIOUS]) actors.forget();
+  actors.forget();
   const clock = new SeedClock();
   const history = new History(clock.now, without, onLine);
   const world = new World(plan, clock, history, prng.fork());
@@ -139,7 +138,6 @@ async function run(world: World, editors: Editors, seed: number, without: readon
   });
   const step = (browser: Browser): unknown => {
     const app = prng.pick(browser.apps);
-    if (browser.isOld && prng.chance(0.1)) return upgrade(world, browser);
     if (plan.isBusy === true) return prng.chance(0.06) && loseReplies(world, browser);
     if (prng.chance(0.35)) return prng.pick(faults)?.(world, browser);
     if (plan.hasDevices === true && browser.pages.length === 0 && prng.chance(0.7)) return browser.openMembers();

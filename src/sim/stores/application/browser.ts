@@ -2,12 +2,13 @@
 
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import type { TabringStore } from "../../../client/store/store.ts";
+import { TabringStore } from "../../../client/store/store.ts";
 import { MemoryKeyring } from "../../../client/store/access/keyring.ts";
 import { INTERNALS } from "../../../client/store/internals.ts";
+import { Credentials } from "../../../client/store/access/credentials.ts";
+import { Guest } from "../../../client/store/access/guest.ts";
 import { backupOf } from "../../../client/testing/disk-backup.ts";
 import { Application } from "./application.ts";
-import { CURRENT, PREVIOUS, PREVIOUS_RELEASE } from "./builds.ts";
 import { DiskChecker } from "./checkers/disks.ts";
 import { SAVED_MS, type Subject, type Visit } from "./history.ts";
 import { CLUSTER } from "./kinds.ts";
@@ -48,7 +49,6 @@ export class Browser {
   readonly downloaded = new Set<string>();
   pages: Page[] = [];
   person: string;
-  isOld: boolean;
   wasEvicted = false;
   /** True while the user signs out, and does nothing else. */
   isBusy = false;
@@ -62,7 +62,6 @@ export class Browser {
     this.#world = world;
     this.plan = plan;
     this.person = world.prng.pick(PERSONS[plan.type])!;
-    this.isOld = plan.startsOld;
     world.lines.set(plan.name, this.line);
     if (plan.hasOneLink) this.line.onlyPeer = world.network.seed;
     this.#members = Array.from({ length: plan.type === "member" ? (plan.memberTabs ?? 1) : 0 }, () => ({
@@ -90,21 +89,19 @@ export class Browser {
 
   /** Opens a tab for the current person. Never rejects. */
   open(): Promise<void> {
-    const { plan, person, isOld } = this;
+    const { plan, person } = this;
     const { history, clock } = this.#world;
     const member = this.#closedMember;
     const visit = {
       name: `${plan.name}${++this.#loads}`,
       browser: plan.name,
       person,
-      isOldBuild: isOld,
       aheadMs: plan.aheadMs,
       end: undefined,
     };
     const page: Page = { visit, member, clock: new PageClock(clock, plan.aheadMs), hasCrashed: false };
     const role = member ? "a member" : person === "secret" ? "a light client" : person;
-    history.note(`${visit.name} opens as ${role}${isOld ? ` with ${PREVIOUS_RELEASE}` : ""}`);
-    if (!isOld && this.pages.some((other) => other.visit.isOldBuild)) history.reached("old tab runs beside a new tab");
+    history.note(`${visit.name} opens as ${role}`);
     this.pages.push(page);
     return this.#load(page).catch((error: unknown) => {
       // Without a remembered grant, a login needs the network.
@@ -168,13 +165,12 @@ export class Browser {
   async #load(page: Page): Promise<void> {
     const world = this.#world;
     const { visit, clock, member } = page;
-    const build = visit.isOldBuild ? PREVIOUS : CURRENT;
     const random = world.newRandom();
     const guest =
       visit.person === "secret"
         ? undefined
-        : new build.Guest(
-            await build.Credentials.open({ grant: this.#grantOf(visit), keyring: this.#keyring, cache: true, random }),
+        : new Guest(
+            await Credentials.open({ grant: this.#grantOf(visit), keyring: this.#keyring, cache: true, random }),
           );
     if (visit.end !== undefined) return;
     const link = guest?.newNode(random);
@@ -182,12 +178,11 @@ export class Browser {
     page.transport = new VirtualTransport(world.network, {
       self: node,
       line: this.line,
-      protocol: build.LINK_PROTOCOL,
       grant: link?.guest.grant,
     });
     const storage = new MemoryStorage(member && { disk: member.disk });
     if (member) world.reportCommits(storage, this.plan.name, node);
-    const store = (page.store = new build.TabringStore({
+    const store = (page.store = new TabringStore({
       node,
       cluster: CLUSTER,
       secretBytes: SECRET,

@@ -4,7 +4,6 @@
  */
 
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { type ClockRecord, DAY_MS, GuardedClock } from "../../../host/driver/guarded-clock.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { TabringStore } from "../../../client/store/store.ts";
@@ -120,7 +119,7 @@ async function isServed(world: World, grant: string): Promise<boolean> {
   const guest = new Guest(await Credentials.open({ grant, keyring: new MemoryKeyring(), cache: false, random }));
   const { self, guest: link } = guest.newNode(random);
   const line = Object.assign(new Line(), { onlyPeer: world.network.seed });
-  const transport = new VirtualTransport(world.network, { self, line, protocol: PROTOCOL, grant: link.grant });
+  const transport = new VirtualTransport(world.network, { self, line, grant: link.grant });
   const parts = { node: self, cluster: CLUSTER, secretBytes: new Uint8Array(32), guest, transport, random };
   const clock = new PageClock(world.clock);
   const store = new TabringStore({ ...parts, light: true, storage: new MemoryStorage(), clock, zone: "light" });

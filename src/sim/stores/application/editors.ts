@@ -40,7 +40,7 @@ export class Editors {
     world.history.onRemark = (text) => this.#append({ type: "note", text });
     world.onDiscard = ({ browser, person }) => this.record({ type: "discard", device: `${browser}/${person}` });
     // A page can be told of a conflict as soon as it delivers its outbox.
-    world.onPageOpened = (app) => void (app.visit.isOldBuild || app.isOver || this.#pageOf(app));
+    world.onPageOpened = (app) => void (app.isOver || this.#pageOf(app));
     world.onPageClosed = ({ name }) => this.#append({ type: "closed", page: name });
     world.onCommit = (host, node, name, bytes) => this.#onCommit(host, node, name, bytes);
   }
@@ -148,9 +148,9 @@ export class Editors {
     if (ids.length > 0) this.record({ type: "stored", host, node, key, ids });
   }
 
-  /** Older releases make other promises, and a device that has not met the cluster has no outbox yet. */
+  /** A device that has not met the cluster has no outbox yet. */
   #pagesOf({ apps, isBusy }: Browser): EditingPage[] {
-    const able = apps.filter((app) => !isBusy && !app.isOver && !app.visit.isOldBuild && app.worksOffline);
+    const able = apps.filter((app) => !isBusy && !app.isOver && app.worksOffline);
     return able.map((app) => this.#pageOf(app));
   }
 

@@ -30,12 +30,7 @@ export async function endFaults(world: World, browsers: readonly Browser[]): Pro
     "answered",
     () => "a sign-out does not end",
   );
-  for (const browser of browsers) {
-    browser.isOld = false;
-    // The current build must deliver what the old tabs leave, and the final checks read that build's internals.
-    for (const page of browser.pages) if (page.visit.isOldBuild) browser.close(page, "closed");
-    browser.openMembers();
-  }
+  for (const browser of browsers) browser.openMembers();
   await drain(world, browsers);
 }
 

@@ -110,14 +110,3 @@ function changeRole(world: World, { person }: Browser): unknown {
   history.note(`${person} may write ${denied === undefined ? "everything" : `everything but ${denied}`}`);
   return world.setRole(person, denied);
 }
-
-/** The browser's next pages run the current build. Its open tabs may stay. */
-export function upgrade({ prng, history }: World, browser: Browser): Promise<void> {
-  const rows = [...browser.databases.values()].flatMap(({ values }) => [...values.values()]);
-  if (rows.some((row) => (row as { readonly isStored?: boolean }).isStored === false))
-    history.reached("old outbox has an unsent write");
-  history.note(`${browser.plan.name} is upgraded`);
-  browser.isOld = false;
-  if (prng.chance(0.7)) browser.closeAll("closed");
-  return browser.open();
-}

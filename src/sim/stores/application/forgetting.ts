@@ -33,7 +33,7 @@ const FATES = [
   "restored",
   "restored",
 ] as const;
-const SCRIPT = { type: "light", startsOld: false, hasOneLink: false, hasLocks: false, diskMs: 1, aheadMs: 0 } as const;
+const SCRIPT = { type: "light", hasOneLink: false, hasLocks: false, diskMs: 1, aheadMs: 0 } as const;
 /** More runs than a clock tolerates spare entries. */
 const SCRIPT_RUNS = 19;
 /** Enough to save a write, and for a server to store it. */

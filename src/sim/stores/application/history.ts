@@ -45,7 +45,6 @@ export interface Visit {
   readonly browser: string;
   /** The guest who uses the page, or "secret" for a page that has the cluster's secret. */
   readonly person: string;
-  readonly isOldBuild: boolean;
   /** How far the browser's clock is ahead of the servers'. */
   readonly aheadMs?: Millis;
   end: { readonly at: Millis; readonly how: "closed" | "crashed" } | undefined;

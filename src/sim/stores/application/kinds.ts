@@ -5,8 +5,9 @@ import * as Y from "yjs";
 import type { Bucket, Store } from "../../../client/api.ts";
 import { type Counter, counter } from "../../../crdt.ts";
 import { ValueCipher, isSealed } from "../../../client/store/buckets/value-cipher.ts";
-import type { TabringProvider } from "../../../yjs.ts";
-import { buildOf } from "./builds.ts";
+import * as crdt from "../../../crdt.ts";
+import { files } from "../../../files.ts";
+import { TabringProvider } from "../../../yjs.ts";
 import type { History, KindName, Reading, Token, Tokens, Verb, Write } from "./history.ts";
 
 export const CLUSTER = "application";
@@ -69,7 +70,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
     merges: true,
     verbs: ANY_VERB,
     open: (store, history) =>
-      bucketData(history, store.bucket("record", buildOf(store).crdt.record<Card>()), {
+      bucketData(history, store.bucket("record", crdt.record<Card>()), {
         tokensOf: (card) => [...new Set(tokensIn(JSON.stringify(card)))],
         // The first value is only in `title`, so that a default which hides it is noticed.
         writtenBy: ({ token, visit }) => ({
@@ -85,21 +86,19 @@ export const KINDS: Readonly<Record<KindName, Kind>> = {
     merges: true,
     verbs: ["update"],
     open: (store, history) =>
-      bucketData(history, store.bucket("counter", buildOf(store).crdt.counter()), {
+      bucketData(history, store.bucket("counter", crdt.counter()), {
         tokensOf: (count, key) => tokensOfCounter(history, `counter/${key}`, count),
-        intentOf: ({ index }) => buildOf(store).crdt.add(4 ** index),
+        intentOf: ({ index }) => crdt.add(4 ** index),
       }),
   },
   set: {
     merges: true,
     verbs: ["update", "update", "exclude"],
     open: (store, history) =>
-      bucketData(history, store.bucket("set", buildOf(store).crdt.setOf<string>()), {
+      bucketData(history, store.bucket("set", crdt.setOf<string>()), {
         tokensOf: (items) => tokensIn([...items].join()),
         intentOf: ({ verb, token, replaces }) =>
-          verb === "exclude"
-            ? buildOf(store).crdt.excluding(...[...replaces].map(textOf))
-            : buildOf(store).crdt.including(textOf(token)),
+          verb === "exclude" ? crdt.excluding(...[...replaces].map(textOf)) : crdt.including(textOf(token)),
       }),
   },
   yjs: { merges: true, verbs: ["update"], open: (store, _, newId) => documentData(store, newId) },
@@ -183,7 +182,7 @@ export function quietProvider(store: Store, name: string, client: number): Tabri
   // The timer of an awareness runs in real time.
   clearInterval(awareness._checkInterval as number);
   awareness.setLocalState(null);
-  return new (buildOf(store).TabringProvider)(store, name, doc, { awareness });
+  return new TabringProvider(store, name, doc, { awareness });
 }
 
 function documentData(store: Store, newId: () => number): Data {
@@ -222,7 +221,7 @@ export function blobOf(bytes: Uint8Array, type: string): Blob {
 
 /** A file has its token in its media type. Few files need two chunks when a page with the secret writes them. */
 function fileData(store: Store, history: History): Data {
-  const bucket = buildOf(store).files(store, "file", { autoCollect: false });
+  const bucket = files(store, "file", { autoCollect: false });
   const sizeOf = (token: Token) =>
     history.writes[token]!.subject.bytes ??
     (token % 23 === 0 ? 270_000 : token % 2 === 0 ? 2 * VALUE_BYTES : 100) + token;

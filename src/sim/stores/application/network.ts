@@ -8,7 +8,6 @@ import type { Prng } from "../../../base/prng.ts";
 import { isGuestId, personIn } from "../../../core/dynamo/protocol/person.ts";
 import type { Lane } from "../../../core/dynamo/protocol/effect.ts";
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
-import type { ProtocolRange } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import type { Clock, TransportHandlers } from "../../../host/driver/ports.ts";
 import { Lines, OVERHEAD_BYTES, Pipe, type Rate } from "../../world/lines.ts";
 import type { StoreTransport } from "../../../client/store/parts.ts";
@@ -37,7 +36,6 @@ export class Line {
 export interface Endpoint {
   readonly self: NodeId;
   readonly line: Line;
-  readonly protocol: ProtocolRange;
   readonly grant?: (() => string) | undefined;
 }
 
@@ -140,9 +138,9 @@ export class Network {
         owner.ends.set(end.other.owner.self, end);
       }
       for (const { owner, other } of [far, near]) {
-        const { self, protocol, grant } = other.owner;
+        const { self, grant } = other.owner;
         const guest = grant && passOf(this.#issuer, grant(), personIn(self)!);
-        owner.handlers?.connected(self, { kind: "memory", protocol, ...(guest && { guest }) });
+        owner.handlers?.connected(self, { kind: "memory", ...(guest && { guest }) });
         if (this.signalingNodes.has(self)) owner.handlers?.seedChanged?.();
       }
     });
@@ -243,7 +241,6 @@ export class Network {
 export class VirtualTransport implements StoreTransport, Endpoint {
   readonly self: NodeId;
   readonly line: Line;
-  readonly protocol: ProtocolRange;
   readonly grant: Endpoint["grant"];
   readonly ends = new Map<NodeId, End>();
   handlers: TransportHandlers | undefined;
@@ -254,11 +251,10 @@ export class VirtualTransport implements StoreTransport, Endpoint {
   #inRoom: readonly NodeId[] | undefined;
   #leaveRoom: (() => void) | undefined;
 
-  constructor(network: Network, { self, line, protocol, grant }: Endpoint) {
+  constructor(network: Network, { self, line, grant }: Endpoint) {
     this.#network = network;
     this.self = self;
     this.line = line;
-    this.protocol = protocol;
     this.grant = grant;
   }
 

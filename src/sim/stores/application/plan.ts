@@ -18,7 +18,6 @@ export interface BrowserPlan {
   readonly name: string;
   readonly type: keyof typeof PERSONS;
   /** Whether its first pages run the previous release. */
-  readonly startsOld: boolean;
   /** Whether it can link only to the first server, even after the faults. */
   readonly hasOneLink: boolean;
   readonly hasLocks: boolean;
@@ -70,18 +69,16 @@ export function samplePlan(prng: Prng, allFaults: readonly string[], without: re
   const servers = prng.chance(1 / 3) && isOn("second-server") ? 2 : 1;
   const types = Array.from({ length: prng.between(2, 3) }, () => prng.pick(["login", "link", "light"] as const)!);
   const hasMember = prng.chance(1 / 4) && isOn("member");
-  const hasOld = prng.chance(1 / 4) && isOn("upgrade");
   const browsers = [...types, ...(hasMember ? (["member"] as const) : [])].map((type, i) => ({
     name: "ABCD"[i]!,
     type,
-    startsOld: prng.chance(0.7) && hasOld && type !== "member",
     hasOneLink: prng.chance(1 / 4) && type !== "member",
     hasLocks: prng.chance(3 / 4) || type === "member",
     diskMs: prng.pick([1, 5, 20])!,
     aheadMs: (isOn("clock-skew") && [skewMs, -skewMs][i]) || 0,
   }));
   const drawn = prng.shuffled(SHARED).slice(0, prng.between(1, 3));
-  const kinds = new Set<KindName>([...drawn.filter(isOn), ...(hasOld ? (["plain"] as const) : [])]);
+  const kinds = new Set<KindName>(drawn.filter(isOn));
   const owners = prng.chance(1 / 2) || kinds.size === 0 ? GUESTS : [];
   return {
     servers,
@@ -97,7 +94,7 @@ export function withForgetting(prng: Prng, plan: Plan, without: readonly string[
   const { keys, browsers } = plan;
   const hasMember = browsers.some(({ type }) => type === "member");
   const addsMember = prng.chance(1 / 3) && !hasMember && !without.includes("member");
-  const member = { name: "D", type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
+  const member = { name: "D", type: "member", hasOneLink: false, hasLocks: true } as const;
   return {
     ...plan,
     servers: prng.chance(1 / 4) && !without.includes("second-server") ? 2 : plan.servers,
@@ -110,7 +107,7 @@ export function withForgetting(prng: Prng, plan: Plan, without: readonly string[
 
 /** One server and three or four member tabs, so that some tabs own no copy of a key, and tabs can form a quorum. */
 export function withOnlyMembers(plan: Plan): Plan {
-  const member = { type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
+  const member = { type: "member", hasOneLink: false, hasLocks: true } as const;
   const browsers = plan.browsers.slice(0, 3).map((each, i) => ({ ...each, ...member, memberTabs: i === 0 ? 2 : 1 }));
   return { ...plan, servers: 1, browsers };
 }
@@ -123,7 +120,7 @@ export function editSetupOf(seed: number): "tabs alone" | "tabs and server" | "a
 
 /** Two to four browsers, of which those of members have one to three tabs. Without a server, all are members. */
 export function withDevices(prng: Prng, plan: Plan, hasServer: boolean, faults: readonly string[]): Plan {
-  const member = { type: "member", startsOld: false, hasOneLink: false, hasLocks: true } as const;
+  const member = { type: "member", hasOneLink: false, hasLocks: true } as const;
   const browsers = Array.from({ length: prng.between(2, 4) }, (_, i) => ({
     ...(plan.browsers[i] ?? { ...member, diskMs: 5, aheadMs: 0 }),
     ...((!hasServer || i === 0) && member),
@@ -164,9 +161,9 @@ function keysOf(kind: KindName): KeyPlan[] {
 
 export function describePlan({ servers, browsers, keys, faults, slowestKbit, forgets }: Plan): string {
   const each = browsers.map(
-    ({ name, type, startsOld, hasOneLink, aheadMs, memberTabs = 1 }) =>
+    ({ name, type, hasOneLink, aheadMs, memberTabs = 1 }) =>
       `${name}=${type}${type === "member" && memberTabs > 1 ? `*${memberTabs}` : ""}` +
-      `${startsOld ? ",old" : ""}${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
+      `${hasOneLink ? ",one-link" : ""}${aheadMs ? ",skewed" : ""}`,
   );
   const kinds = [...new Set(keys.map(({ kind }) => kind))];
   const lines = slowestKbit === undefined ? "" : `lines from ${slowestKbit} kbit `;

@@ -6,7 +6,6 @@ import * as keeperCode from "../../../core/keeper-parts.ts";
 import { FORGET_AFTER_MS_MIN } from "../../../core/dynamo/horizon/settings.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { keyOfRecord } from "../../../core/dynamo/ring/address.ts";
 import { type MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import type { Clock, Storage } from "../../../host/driver/ports.ts";
@@ -112,7 +111,7 @@ export class World {
     const [clock, line] = [new PageClock(this.clock), new Line()];
     if (this.plan.onlyEdits === true) this.network.signalingNodes.add(node);
     this.reportCommits(storage, name, node);
-    const transport = new VirtualTransport(this.network, { self: node, line, protocol: PROTOCOL });
+    const transport = new VirtualTransport(this.network, { self: node, line });
     const parts = { node, cluster: CLUSTER, secretBytes: ISSUER.secret, storage, transport, clock: guard(clock) };
     const forgetAfterMs = this.plan.forgets === "age" ? FORGET_AFTER_MS_MIN : undefined;
     const store = new TabringStore({
@@ -127,7 +126,7 @@ export class World {
       void transport.close();
     };
     this.machines[n] = { disk: storage.disk, line, kill };
-    const visit = { name, browser: name, person: "secret", isOldBuild: false, end: undefined };
+    const visit = { name, browser: name, person: "secret", end: undefined };
     const around = { history, clock, newId, worksOffline: () => true, isAllowed: () => true };
     this.servers[n] = new Application(store, visit, around);
     return store;

@@ -205,20 +205,15 @@ export class EditingPage {
 
 /** Returns the function that stops listening. */
 function onConflict(store: Store, bucket: string, listener: (conflict: Conflict) => void): () => void {
-  try {
-    return store.on("conflict", ({ key, value, hidden, own }) => {
-      if (key.startsWith(`${bucket}/`))
-        listener({
-          key: key.slice(bucket.length + 1),
-          value: value as Items | undefined,
-          hidden: hidden as Items[],
-          own,
-        });
-    });
-  } catch {
-    // Releases before 0.6.0 do not know the event, and the judge then finds their conflicts unannounced.
-    return () => undefined;
-  }
+  return store.on("conflict", ({ key, value, hidden, own }) => {
+    if (key.startsWith(`${bucket}/`))
+      listener({
+        key: key.slice(bucket.length + 1),
+        value: value as Items | undefined,
+        hidden: hidden as Items[],
+        own,
+      });
+  });
 }
 
 export async function readFinal(store: Store, key: string, bucket = BUCKET): Promise<FinalValue> {

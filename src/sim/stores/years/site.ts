@@ -4,7 +4,6 @@ import type { Prng } from "../../../base/prng.ts";
 import { actors } from "../../../client/bindings/page-actors.ts";
 import * as keeperCode from "../../../core/keeper-parts.ts";
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import { MemoryDisk, MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { TabringStore } from "../../../client/store/store.ts";
@@ -74,7 +73,7 @@ export class Site {
       cluster: CLUSTER,
       secretBytes: ISSUER.secret,
       storage: new MemoryStorage({ disk: this.disk }),
-      transport: new VirtualTransport(this.network, { self: node, line: new Line(), protocol: PROTOCOL }),
+      transport: new VirtualTransport(this.network, { self: node, line: new Line() }),
       clock,
       random: this.#random,
       zone: `keeper:${node}`,
@@ -117,7 +116,6 @@ export class Site {
     const transport = new VirtualTransport(this.network, {
       self: node,
       line,
-      protocol: PROTOCOL,
       grant: link?.guest.grant,
     });
     const store = new TabringStore({
