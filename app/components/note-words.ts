@@ -25,7 +25,6 @@ const REAP_WORDS: Readonly<Record<Extract<Note, { what: "reap-blocked" }>["why"]
   dormant: "is dormant",
   "not-reaping": "was started without reapAfterMs",
   "too-large": "has too many members for a link to each",
-  older: "runs an older version of this page",
   unknown: "wrote a deleted value, but is not a known member",
 };
 

@@ -22,7 +22,6 @@ import { Fence } from "./extensions/forgetting/fence.ts";
 import type { Generations } from "./extensions/forgetting/generations.ts";
 import { floorOf } from "./dynamo/horizon/horizon.ts";
 import { Judge } from "./extensions/forgetting/judge.ts";
-import { OlderBuilds } from "./extensions/forgetting/older-builds.ts";
 import { Pass } from "./extensions/forgetting/pass.ts";
 import { Standings } from "./extensions/forgetting/standings.ts";
 import { Sweep } from "./extensions/forgetting/sweep.ts";
@@ -96,7 +95,7 @@ import { fitted } from "./dynamo/replica/oversized.ts";
 
 /** After this long without buffered writes, the node records on disk that its write buffer is empty. */
 const BUFFER_ENDED_AFTER_MS = 10_000;
-const FENCE_MECHANISMS = { Judge, OlderBuilds, Pass, Standings };
+const FENCE_MECHANISMS = { Judge, Pass, Standings };
 
 export interface NodeOptions {
   readonly id: NodeId;

@@ -565,7 +565,6 @@ export class MemberNode {
     },
     sync: (origin, completion) => this.#parts.fence.standings.onCompletion(origin, completion),
     judge: (_, completion) => this.#parts.fence.judge?.onCompletion(completion),
-    "older-build": ({ ticket }, completion) => this.#parts.fence.olderBuilds.onCompletion(ticket, completion),
     purge: ({ asked }, completion) => this.#parts.generations?.onMarked(asked, completion),
     nobody: () => undefined,
   };

@@ -27,6 +27,22 @@ describe("a member that returns after the cluster has forgotten", () => {
     expect([world.stored("a", "x/kept"), world.read("a", "x/kept")]).toEqual([["live"], ["live"]]);
   });
 
+  test.each([0, 3])("is judged if its disk is from 0.3.0, after %i more horizons", (horizons) => {
+    const world = afterAnAbsence();
+    for (let i = 0; i < horizons; i++) world.outlast("k");
+    // That release stored neither the state of the fence nor when versions arrived.
+    const disk = world.simulator.diskOf(a);
+    const { meta, shelves, ...rest } = disk.picture();
+    const records = shelves.records.map(([address, { set, minted }]) => [address, { set, minted }] as const);
+    const { fence: _, ...oldMeta } = meta!;
+    disk.goBackTo({ ...rest, meta: oldMeta, shelves: { ...shelves, records } });
+    world.bringBack("a");
+    expect([world.count("a", "fenced"), world.phase("a")]).toEqual([1, "member"]);
+    // Nothing shows that the keeper ever had the value, so it is set aside instead of being dropped.
+    expect([world.anywhere("x/gone"), world.setAside("k")]).toEqual([[], ["x/gone=old"]]);
+    expect([world.stored("a", "x/kept"), world.read("a", "x/kept")]).toEqual([["live"], ["live"]]);
+  });
+
   test("sets nothing aside if it closed right after a keeper acknowledged its write", () => {
     const world = new ForgettingCluster(["k", "a"]);
     world.put("a", "x/gone", "old");

@@ -98,7 +98,7 @@ export const followRequest = message<FollowRequest>("follow-request", {
   isOneKey,
   after: followedTo,
   since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
-  window: fromForm(4, optional("whether there is a window", bounds), undefined),
+  window: bounds,
   known: fromForm(5, optional("whether records are known", known), undefined),
   omitsDeleted: fromForm(5, optional("whether tombstones may be omitted", boolean("whether they are")), undefined),
 });
@@ -126,7 +126,6 @@ export const followPage = message<FollowPage>("follow-page", {
 const omitted = struct<NonNullable<FollowNews["omitted"]>>({ at: uint("a sibling"), checksum: uint32("a checksum") });
 
 export const followNews = message<FollowNews>("follow-news", {
-  prefix,
   key,
   set: dvvSet,
   omitted: fromForm(5, optional("whether a value is omitted", omitted), undefined),

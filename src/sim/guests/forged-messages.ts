@@ -145,7 +145,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
     "archive-page": { ...page, ring, counted: [], damaged: 0, coveredFrom: 0 },
     "follow-request": follow,
     "follow-page": { ...emptyPage(follow, "page"), records },
-    "follow-news": { prefix: key, key, set },
+    "follow-news": { key, set },
     "follow-renew": { request, leases: [{ ...follow, window, log, position: 0 }], values: partitions },
     "follow-renewed": { request, changes: digests, stale: [], serves: partitions, upTo: 1 },
     "follow-version": { key, clock: set.clock },

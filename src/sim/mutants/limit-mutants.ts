@@ -3,7 +3,7 @@
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const by = (scenario: string) => ({ caughtBy: ["scenario"], scenario }) as const;
-const LARGE_KEY = by("key-too-large-for-an-old-tab");
+const LARGE_KEY = by("siblings-merge-beyond-the-limit");
 const COSTS = by("guest-pays-for-its-costs");
 const IMPORTS = by("guest-imports");
 const FORKS = by("guest-forks-in-silence");

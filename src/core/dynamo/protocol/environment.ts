@@ -57,8 +57,6 @@ export type Origin =
   | { readonly kind: "sync"; readonly from: NodeId; readonly request: RequestId }
   /** This node is fenced, and revises a record; see `judge.ts`. */
   | { readonly kind: "judge" }
-  /** An older build has sent a value from before the floor; see `older-builds.ts`. */
-  | { readonly kind: "older-build"; readonly ticket: Ticket }
   /** A record is marked for the purge that was asked for in this generation; see `generations.ts`. */
   | { readonly kind: "purge"; readonly asked: number }
   /** No mechanism waits for the completion. */

@@ -516,8 +516,7 @@ export interface FollowedWindow {
   readonly prefix: string;
   /** Only the key that equals the prefix is needed. */
   readonly isOneKey: boolean;
-  /** Since protocol 4. */
-  readonly window: WindowBounds | undefined;
+  readonly window: WindowBounds;
 }
 /**
  * Requests the receiver's records of these keys, and then each change for 30 seconds. With `since`, only the records
@@ -603,8 +602,6 @@ export interface FollowVersion {
 /** Sends a changed record to a follower. Not answered. */
 export interface FollowNews {
   readonly kind: "follow-news";
-  /** Followers of protocol 3 find their window by this prefix. Later versions use the key. */
-  readonly prefix: string;
   readonly key: Key;
   readonly set: DvvSet;
   /** Since protocol 5: the sibling at this index is sent as a tombstone, because the follower has its value. */

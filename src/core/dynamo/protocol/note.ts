@@ -187,15 +187,7 @@ export type NodePhase = "starting" | "waiting" | "joining" | "member" | "leaving
  *   too-large    the member routes messages, so the proof cannot rule out a message in flight (`overlay.ts`)
  *   unknown      the node wrote a deleted value, but is not a known member
  */
-export type ReapObstacle =
-  | "unreachable"
-  | "dormant"
-  | "silent"
-  | "not-quiet"
-  | "not-reaping"
-  | "older"
-  | "too-large"
-  | "unknown";
+export type ReapObstacle = "unreachable" | "dormant" | "silent" | "not-quiet" | "not-reaping" | "too-large" | "unknown";
 
 /**
  * Why a member keeps a cluster from forgetting (`extensions/forgetting/generations.ts`).

@@ -371,11 +371,10 @@ export class PartitionReader {
 
   /** True if this attempt cannot become complete and there is time for another. */
   #shouldRetry(part: Part): boolean {
-    // Retrying does not help if the history was pruned, or if a member runs a build that cannot serve archives.
+    // Retrying does not help if the history was pruned.
     const unread = this.#unreadNow(part);
-    const unable = [...unread].filter((node) => !this.#env.reads(node, "archive-request"));
     const isFailed = part.stale || this.#covers(part, unread) > this.#demanded(part);
-    const isHopeless = this.#covers(part, new Set(unable)) > this.#demanded(part);
+    const isHopeless = this.#covers(part, new Set()) > this.#demanded(part);
     return isFailed && !isHopeless && this.#env.now < part.deadline;
   }
 
@@ -463,17 +462,11 @@ export class PartitionReader {
     part.asked.set(node, { request, after, askedAt: now });
     this.#bySent.set(request, { part, node });
     if (node === self) this.#server.onRequest(self, asked);
-    else if (!this.#trySend(node, asked)) {
+    else if (!this.#env.send(node, asked, "background")) {
       part.asked.delete(node);
       this.#bySent.delete(request);
       this.#silence(part, node);
     }
-  }
-
-  #trySend(node: NodeId, asked: ArchiveRequest): boolean {
-    if (this.#env.reads(node, "archive-request")) return this.#env.send(node, asked, "background");
-    this.#env.note({ what: "older-peer", peer: node, message: "archive-request" });
-    return false;
   }
 
   #finish(part: Part): void {

@@ -80,7 +80,7 @@ export class ChannelRouter {
     const next = this.#peers
       .peers(to ?? this.#audienceOf(message.channel))
       .flatMap(({ node, reachability }) => (reachability === "up" ? [node] : []))
-      .filter((node) => !before.has(node) && env.reads(node, message.kind));
+      .filter((node) => !before.has(node));
     // A crowd does not fit into the list. Members come first, or they would all forward the message to each other.
     const isCrowd = before.size + next.length > MEMBERS_MAX;
     const listed = isCrowd ? [...next.filter((node) => !this.#peers.isLight(node)), ...before] : [...before, ...next];

@@ -143,7 +143,7 @@ export class DiskWindow implements WindowContent {
   /** The job has its turn. Returns what to read, or undefined if it has been answered without the disk. */
   begin(job: PageJob): PageOrder | undefined {
     const { asked } = job.request;
-    const [own, shared] = [asked.window?.until, job.state.until];
+    const [own, shared] = [asked.window.until, job.state.until];
     const until = own === undefined || isBeyond(this.#wanted, own, shared) ? shared : own;
     const window = { ...windowOf(asked), until };
     const changes = asked.since && this.changes.since(asked.since.position, Infinity, (key) => contains(window, key));

@@ -33,13 +33,13 @@ const WAITING_MAX = 256;
 const TICK_MS: Millis = 500;
 /** After a server has changed its mode, this many windows are reopened at a time, and at most this often. */
 const REOPENING = { count: 16, everyMs: 20 };
-const GATHERING = { complete: false, waits: true, answered: false, older: false };
-const COMPLETE = { complete: true, waits: false, answered: true, older: false };
+const GATHERING = { complete: false, waits: true, answered: false };
+const COMPLETE = { complete: true, waits: false, answered: true };
 
 interface Lease {
   readonly name: string;
   readonly node: NodeId;
-  readonly id: number | undefined;
+  readonly id: number;
   readonly endsAt: Millis;
   /** Where this client's window ends. */
   readonly until: Key | undefined;
@@ -130,7 +130,7 @@ export class FollowRelay {
     this.#update(relayed);
     this.#lease(relayed, to, asked);
     // The client no longer waits for its earlier request, and would discard that page after downloading it.
-    if (asked.window !== undefined) dropWaiting(relayed, leaseName(to, asked));
+    dropWaiting(relayed, leaseName(to, asked));
     relayed.waiting.push(request);
     this.#answer(relayed);
   }
@@ -336,9 +336,9 @@ export class FollowRelay {
     );
   }
 
-  #lease(relayed: Relayed, node: NodeId, asked: FollowedWindow, until = asked.window?.until): void {
+  #lease(relayed: Relayed, node: NodeId, asked: FollowedWindow, until = asked.window.until): void {
     const name = leaseName(node, asked);
-    const lease = { name, node, id: asked.window?.id, endsAt: this.#env.now + LEASE_MS, until };
+    const lease = { name, node, id: asked.window.id, endsAt: this.#env.now + LEASE_MS, until };
     const before = relayed.leases.get(name);
     if (before !== undefined) this.#leases.delete(before);
     relayed.leases.set(name, lease);
@@ -355,16 +355,16 @@ export class FollowRelay {
 
   #push({ wanted, leases, hasAnswered, isRelisting }: Relayed, key: Key, set: DvvSet): void {
     if (!hasAnswered || isRelisting === true) return;
-    const news = { kind: "follow-news", prefix: wanted.prefix, key, set } as const;
+    const news = { kind: "follow-news", key, set } as const;
     const clients = new Set<NodeId>();
     for (const { node, until } of leases.values()) if (!isBeyond(wanted, key, until)) clients.add(node);
     for (const node of clients)
       if (!this.#isRepeat(node, key, set)) this.#node.tell(node, this.#echoes.omit(node, news));
   }
 
-  /** A change reaches all windows that contain its key at once, and since protocol 4 so does one message. */
+  /** A change reaches all windows that contain its key at once, and so does one message. */
   #isRepeat(node: NodeId, key: Key, set: DvvSet): boolean {
-    if (recordBytes(set) <= BULK_ABOVE_BYTES || !this.#env.reads(node, "follow-renewed")) return false;
+    if (recordBytes(set) <= BULK_ABOVE_BYTES) return false;
     const { now } = this.#env;
     const last = this.#lastLarge;
     const told = last?.key === key && last.at === now && equal(last.set, set) ? last.told : new Set<NodeId>();
@@ -406,17 +406,15 @@ export class FollowRelay {
     const { isBehind, isComplete, same, ...content } = page;
     if (relayed.mode !== "memory" && relayed.leases.has(leaseName(to, asked)))
       this.#lease(relayed, to, asked, page.until);
-    // A protocol 3 client checks all partitions, even when it follows a single key.
-    const covered = { ...relayed.wanted, isOneKey: asked.isOneKey && asked.window !== undefined };
+    const covered = { ...relayed.wanted, isOneKey: asked.isOneKey };
     const serves = isComplete && state.complete && page.next === undefined ? this.#partitionsOf(covered) : [];
     const reply = { ...emptyPage(asked, "page"), ...content, ...(same && { same }), serves, log };
     this.#node.reply(to, { ...reply, unreached: state.unreached ?? [] }, epoch);
-    if (isBehind === true) this.#tellStale(to, asked.window?.id);
+    if (isBehind === true) this.#tellStale(to, asked.window.id);
   }
 
-  #tellStale(node: NodeId, id: number | undefined): void {
-    if (id !== undefined && this.#env.reads(node, "follow-renewed"))
-      this.#node.tell(node, { kind: "follow-renewed", request: 0, changes: [], stale: [id], serves: [], upTo: 0 });
+  #tellStale(node: NodeId, id: number): void {
+    this.#node.tell(node, { kind: "follow-renewed", request: 0, changes: [], stale: [id], serves: [], upTo: 0 });
   }
 
   #partitionsOf(wanted: WantedKeys): Partition[] {

@@ -53,7 +53,7 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
     },
   );
   const ask = (asked: Partial<FollowRequest>) => {
-    const usual = { request: 1, prefix: "carts/", isOneKey: false, after: "", since: undefined, window: undefined };
+    const usual = { request: 1, prefix: "carts/", isOneKey: false, after: "", since: undefined, window: WHOLE };
     server.onMessage(nodeNamed(2), { kind: "follow-request", ...usual, ...asked });
     for (const effect of env.effects.splice(0))
       if (effect.kind === "list-keys")
@@ -66,8 +66,10 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
 
 test("expired leases free their slots, even if nothing was written under their prefixes", () => {
   const leases = new Leases(2);
+  const ids = ["0/", "1/", "new/"];
   const renew = (prefix: string, now: number) =>
-    leases.renew(nodeNamed(2), { prefix, isOneKey: false, window: undefined }, now, 0) !== undefined;
+    leases.renew(nodeNamed(2), { prefix, isOneKey: false, window: { ...WHOLE, id: ids.indexOf(prefix) } }, now, 0) !==
+    undefined;
   expect([renew("0/", 0), renew("1/", 0), renew("new/", 1), renew("0/", 1)]).toEqual([true, true, false, true]);
   expect(renew("new/", LEASE_MS)).toBe(true);
   expect(["0/a", "1/a"].map((key) => leases.on(key as Key, LEASE_MS).length)).toEqual([1, 0]);

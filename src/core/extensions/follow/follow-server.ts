@@ -8,7 +8,6 @@
  * Limits: PAGES_MAX concurrent pages, plus `followedMax` for single keys; LEASES_FACTOR × `followedMax` leases.
  */
 
-import { handlesLargeValues } from "../../dynamo/load/silence.ts";
 import type { HintIndex } from "../../dynamo/handoff/hint-index.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Epoch, Key, Millis, NodeId, Partition } from "../../dynamo/protocol/identifiers.ts";
@@ -242,12 +241,10 @@ export class FollowServer {
     // A large value is sent only by the holder that the follower will probably choose. If none does, it is fetched.
     const sendsFirst = (node: NodeId) => isHolder && (!isLarge || this.#isLikelySender(key, node));
     const wantsValue = new Map<NodeId, boolean>();
-    for (const { node, prefix, values } of leases)
-      if (!this.#env.reads(node, "follow-version")) this.#node.tell(node, { kind: "follow-news", prefix, key, set });
-      else
-        wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
+    for (const { node, values } of leases)
+      wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
     for (const [node, isWanted] of wantsValue)
-      if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", prefix: "", key, set });
+      if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", key, set });
       else if (!isLarge) this.#node.announce(node, { kind: "follow-version", key, clock: set.clock });
   }
 
@@ -268,7 +265,7 @@ export class FollowServer {
    * record. Puts that began after the lease do not count, or a steady writer would never send the page.
    */
   #repeatsPut(to: NodeId, asked: FollowRequest, { records }: PageRecords): boolean {
-    if (asked.since !== undefined || asked.after !== "" || !handlesLargeValues(this.#env, to)) return false;
+    if (asked.since !== undefined || asked.after !== "") return false;
     const begunAt = this.#leasesOf(to).begunAt(to, asked);
     return records.some(
       ({ key, set }) => recordBytes(set) > ANNOUNCED_BYTES_MAX && this.#node.isSending(key, to, begunAt),
@@ -280,11 +277,7 @@ export class FollowServer {
     const isRefused = outcome === "failed" || this.#repeatsPut(to, asked, content);
     const page = { ...emptyPage(asked, isRefused ? "refused" : "page"), log: this.#log.id };
     if (isRefused || ring === undefined) return this.#node.reply(to, page, epoch);
-    // A protocol 3 follower checks all partitions, even when it follows a single key.
-    const partitions = partitionsOf(ring, {
-      prefix: asked.prefix,
-      isOneKey: asked.isOneKey && asked.window !== undefined,
-    });
+    const partitions = partitionsOf(ring, windowOf(asked));
     const serves = partitions.filter((partition) => this.#node.answersFor(partition));
     const { records, same } = content;
     this.#node.reply(to, { ...page, records, ...(same && { same }), next, serves, upTo }, epoch);

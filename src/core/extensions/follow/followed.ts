@@ -49,8 +49,6 @@ export interface Followed {
   readonly answered: boolean;
   /** True on a member if only the tabs of its own device have sent everything that they have. */
   readonly lacksOtherDevice?: boolean | undefined;
-  /** True if members needed for a complete result run an older build that does not support following. */
-  readonly older: boolean;
   /** Keys beyond this one are not followed, even if earlier updates had some. Undefined if there is no such bound. */
   readonly until?: Key | undefined;
   /** The holders that have not replied, for the partitions that make the result incomplete. */

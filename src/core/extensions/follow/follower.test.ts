@@ -18,7 +18,7 @@ test("a light client takes updates only from the relay that it currently uses", 
   });
   const tell = (from: NodeId, key: string) => {
     const set = freshWrite(EMPTY, 0, new Uint8Array(1));
-    follower.onMessage(from, { kind: "follow-news", prefix: "carts/", key: key as Key, set });
+    follower.onMessage(from, { kind: "follow-news", key: key as Key, set });
     follower.more(1);
   };
   follower.start(1, { prefix: "carts/", isOneKey: false });

@@ -18,7 +18,7 @@
 
 import { isGuestId } from "../../dynamo/protocol/person.ts";
 import { type Generation, floorOf } from "../../dynamo/horizon/horizon.ts";
-import { isInTransit, handlesLargeValues } from "../../dynamo/load/silence.ts";
+import { isInTransit } from "../../dynamo/load/silence.ts";
 import { presentMembers } from "../../dynamo/membership/membership.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/protocol/identifiers.ts";
@@ -85,7 +85,6 @@ const TOLD_FIELDS = [
   "waits",
   "answered",
   "lacksOtherDevice",
-  "older",
   "limited",
   "until",
   "listing",
@@ -140,7 +139,7 @@ export class Follower {
   /** For `unloads`, see `Following.isUnloaded`. */
   start(request: RequestId, wanted: WantedKeys, cached?: readonly KeyedRecord[], unloads = false): void {
     if (request >= 0 && this.#callers >= this.#env.config.followedMax) {
-      const refused = { complete: false, waits: false, answered: false, older: false, limited: true };
+      const refused = { complete: false, waits: false, answered: false, limited: true };
       return this.#node.followed(request, { records: [], ...refused });
     }
     const following = new Following(wanted, cached);
@@ -218,7 +217,7 @@ export class Follower {
     const relays = new Set(this.#index.containing(key).flatMap(({ sources }) => [...sources.keys()]));
     const version = relays.size === 0 ? undefined : this.#written.add(key, write);
     if (version === undefined) return;
-    for (const node of relays) if (handlesLargeValues(this.#env, node)) this.#env.send(node, version, "foreground");
+    for (const node of relays) this.#env.send(node, version, "foreground");
   }
 
   onPeerUp(peer: NodeId): void {
@@ -338,7 +337,7 @@ export class Follower {
           following.state = undefined;
         }
         if (source.asked !== undefined) continue;
-        const isRenewable = this.#isRenewable(node, source);
+        const isRenewable = this.#isRenewable(source);
         const isOutdated =
           isRenewable &&
           !this.#isLight &&
@@ -446,13 +445,8 @@ export class Follower {
     return canQuery(this.#env, node);
   }
 
-  /** Protocol 3 members support neither renewals nor listing in key order. */
-  #isCurrentBuild(node: NodeId): boolean {
-    return this.#env.reads(node, "follow-renew");
-  }
-
-  #isRenewable(node: NodeId, { log, isStale }: Source): boolean {
-    return log !== undefined && !isStale && this.#isCurrentBuild(node);
+  #isRenewable({ log, isStale }: Source): boolean {
+    return log !== undefined && !isStale;
   }
 
   /**
@@ -474,7 +468,7 @@ export class Follower {
   #refresh(node: NodeId, followings: readonly Following[]): void {
     for (const following of followings) {
       const source = following.sources.get(node);
-      if (source !== undefined && source.asked === undefined && !this.#isRenewable(node, source))
+      if (source !== undefined && source.asked === undefined && !this.#isRenewable(source))
         this.#requestPage(following, node, source);
     }
     this.#renew(node, followings);
@@ -509,7 +503,7 @@ export class Follower {
     if (after !== "") return this.#laterPages.isFull(node);
     const own = sources.get(self);
     const isListing = own?.asked !== undefined && own.log === undefined && now - own.askedAt < OWN_PAGE_MS;
-    return isListing && this.#comparesRanges(node);
+    return isListing && node !== self;
   }
 
   /** A page from `node` has arrived, which other requests may have been waiting for. */
@@ -530,14 +524,9 @@ export class Follower {
     }
   }
 
-  /** Protocol 5 added both `still-working` and known ranges. */
-  #comparesRanges(node: NodeId): boolean {
-    return node !== this.#env.self && handlesLargeValues(this.#env, node);
-  }
-
   /** The records that the source probably has too. A relay has the whole window, and a member its own partitions. */
   #knownAt(following: Following, node: NodeId): KnownRecords | undefined {
-    if (!this.#comparesRanges(node)) return undefined;
+    if (node === this.#env.self) return undefined;
     // An owner that is still joining may have copied the record by the time the request arrives.
     const mayHold = (list: PreferenceList | undefined) => list?.counted.includes(node) || list?.owners.includes(node);
     const records = following.expected().filter(({ key }) => this.#isLight || mayHold(this.#env.listOf(key)));
@@ -550,7 +539,7 @@ export class Follower {
     if (!this.#canQuery(node)) return;
     const ready = followings.flatMap((following) => {
       const source = following.sources.get(node);
-      const isReady = source !== undefined && source.asked === undefined && this.#isRenewable(node, source);
+      const isReady = source !== undefined && source.asked === undefined && this.#isRenewable(source);
       return isReady ? [{ following, source }] : [];
     });
     while (ready.length > 0) {
@@ -581,8 +570,7 @@ export class Follower {
     this.#forgetRequest(source);
     this.#laterPages.dequeue(node, source);
     const { self } = this.#env;
-    if (node === self || ((wasForGuest || isGuestId(self)) && this.#isCurrentBuild(node)))
-      this.#send(node, { kind: "follow-end", id });
+    if (node === self || wasForGuest || isGuestId(self)) this.#send(node, { kind: "follow-end", id });
   }
 
   #forgetRequest(source: Source): void {
@@ -645,7 +633,7 @@ export class Follower {
     if (page.next !== undefined) this.#onProgress(following, source, this.#env.now);
     else if (page.serves.length > 0) source.usefulAt = this.#env.now;
     const here = { log: page.log, position: page.upTo };
-    const isInKeyOrder = source.log === undefined && !this.#isLight && this.#isCurrentBuild(from);
+    const isInKeyOrder = source.log === undefined && !this.#isLight;
     if (source.log !== undefined) source.log = here;
     else source.begunAt ??= here;
     const { next } = page;

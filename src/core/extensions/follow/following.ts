@@ -15,7 +15,7 @@ export interface Source {
   usefulAt: Millis;
   /** Where the next page begins. */
   after: string;
-  /** What this listing may leave out. Undefined if that is nothing, or the source's build always sends everything. */
+  /** What this listing may leave out. Undefined if that is nothing. */
   known: KnownRecords | undefined;
   /** The next page is requested as soon as this node's own listing, or the pages of other windows, allow it. */
   isQueued: boolean;

@@ -18,20 +18,20 @@ export interface Lease extends KeyWindow {
   changes: RecentChanges;
 }
 
-/** The keys that a request or renewal selects. Protocol 3 has no windows. */
+/** The keys that a request or renewal selects. */
 export function windowOf({ prefix, isOneKey, window }: FollowedWindow): KeyWindow {
   return {
     prefix,
     isOneKey,
-    after: window?.after,
-    reverse: window?.reverse,
-    limit: window?.limit,
-    until: window?.until,
+    after: window.after,
+    reverse: window.reverse,
+    limit: window.limit,
+    until: window.until,
   };
 }
 
-export function leaseName(node: NodeId, { prefix, isOneKey, window }: FollowedWindow): string {
-  return window === undefined ? `${node} ${isOneKey} ${prefix}` : `${node} ${window.id}`;
+export function leaseName(node: NodeId, { window }: FollowedWindow): string {
+  return `${node} ${window.id}`;
 }
 
 /** A client cannot renew its lease at a relay while it waits for a page, which may take minutes on a slow line. */

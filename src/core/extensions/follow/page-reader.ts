@@ -82,7 +82,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
       reading: 0,
       read: new Map(),
       missing:
-        client !== undefined && isFirst && asked.window?.until === undefined ? (window.limit ?? Infinity) : Infinity,
+        client !== undefined && isFirst && asked.window.until === undefined ? (window.limit ?? Infinity) : Infinity,
     };
     const ticket = this.#env.nextTicket();
     if (this.pages.size === 0) this.progressAt = this.#env.now;

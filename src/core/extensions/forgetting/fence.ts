@@ -20,14 +20,12 @@ import type { ClientWrite, Message, SyncReply, SyncRequest } from "../../dynamo/
 import { FANOUT, type MerkleForest } from "../../dynamo/repair/merkle-forest.ts";
 import type { TreeExchange } from "../../dynamo/repair/tree-exchange.ts";
 import type { Place, StoredVersions } from "../../dynamo/replica/key-cache.ts";
-import type { ReplicaServer } from "../../dynamo/replica/replica-server.ts";
 import type { Replica } from "../../dynamo/replica/replica.ts";
 import { Arrivals } from "./arrivals.ts";
 import { type Generation, floorOf, horizonOf } from "../../dynamo/horizon/horizon.ts";
 import type { Judge } from "./judge.ts";
 import { recordsOf, voided } from "./message-records.ts";
 import { sinceOf } from "../../dynamo/horizon/old-writes.ts";
-import type { OlderBuilds } from "./older-builds.ts";
 import type { Pass, WorkInFlight } from "./pass.ts";
 import type { SavedFence } from "../../dynamo/horizon/saved-fence.ts";
 import { type Stamp, roleOf, stampOf, stamped, takesStamp } from "./stamp.ts";
@@ -48,14 +46,12 @@ export interface FenceParts {
   readonly forest: MerkleForest;
   readonly exchange: Pick<TreeExchange, "start">;
   readonly replica: Pick<Replica, "read" | "peek" | "merge" | "keepHint" | "revise" | "sizes">;
-  readonly replicaServer: Pick<ReplicaServer, "onPut">;
   readonly membership: Pick<LocalMembership, "durableView" | "durableFence" | "incarnation" | "save" | "leaveQuorum">;
 }
 
 /** The mechanisms that the fence creates when it needs them. */
 export interface FenceMechanisms {
   readonly Judge: typeof Judge;
-  readonly OlderBuilds: typeof OlderBuilds;
   readonly Pass: typeof Pass;
   readonly Standings: typeof Standings;
 }
@@ -80,7 +76,6 @@ export class Fence {
   readonly #isKeeper: boolean;
   readonly #before: SavedFence | undefined;
   readonly standings: Standings;
-  readonly olderBuilds: OlderBuilds;
   /** Both are undefined while the cluster does not forget. */
   #arrivals: Arrivals | undefined;
   pass: Pass | undefined;
@@ -116,11 +111,6 @@ export class Fence {
     this.#before = meta?.fence;
     this.#synced = meta?.fence?.synced ?? 0;
     this.#isNew = meta?.view === undefined;
-    this.olderBuilds = new mechanisms.OlderBuilds(env, parts.replica, {
-      floor: () => this.#floor,
-      pass: (from, put) => (this.isFenced ? this.#refuse(from, put) : parts.replicaServer.onPut(from, put)),
-      refuse: (from, put) => this.#refuse(from, put),
-    });
     this.standings = new mechanisms.Standings(env, parts.replica, {
       begun: () => horizonOf(parts.membership.durableView)?.begun ?? 0,
       witnessed: (keeper) => {
@@ -142,7 +132,7 @@ export class Fence {
 
   /** What the next run needs. */
   get saved(): SavedFence | undefined {
-    if (this.#arrivals === undefined || !this.#mayWrite) return this.#before;
+    if (this.#arrivals === undefined) return this.#before;
     return { synced: this.#synced, ...this.#arrivals.saved };
   }
 
@@ -152,11 +142,11 @@ export class Fence {
       own,
       this.isOn && this.#hasHeard,
       this.#arrivals?.memory,
-      [this.standings, this.olderBuilds, this.pass, this.judge].map((part) => part?.memory),
+      [this.standings, this.pass, this.judge].map((part) => part?.memory),
     ];
   }
 
-  /** Undefined for a member that has not said so on its current link, such as an older build. */
+  /** Undefined for a member that has not said so on its current link. */
   syncedOf(node: NodeId): Generation | undefined {
     return node === this.#env.self ? this.#synced : this.standings.of(node)?.synced;
   }
@@ -168,15 +158,9 @@ export class Fence {
    */
   coordinatorFor(key: Key): NodeId | undefined {
     if (this.#hasHeard || !this.isOn || this.#isKeeper) return undefined;
-    const isFit = (node: NodeId) =>
-      node !== this.#env.self && this.#env.reachable(node) && this.#env.reads(node, "sync-request");
+    const isFit = (node: NodeId) => node !== this.#env.self && this.#env.reachable(node);
     const holders = this.#env.listOf(key)?.counted.filter(isFit) ?? [];
     return holders.find((node) => this.#isKeeperNode(node)) ?? holders[0];
-  }
-
-  /** Records in the new format would make the disk unreadable for the release that an operator may return to. */
-  get #mayWrite(): boolean {
-    return Math.min(this.#env.config.writesProtocol, this.#env.config.protocolMax) >= 5;
   }
 
   get #floor(): Generation {
@@ -188,7 +172,7 @@ export class Fence {
   onRing(): void {
     const { ring } = this.#env;
     const horizon = horizonOf(ring?.view);
-    if (this.#arrivals === undefined && horizon !== undefined && this.#env.config.protocolMax >= 5) {
+    if (this.#arrivals === undefined && horizon !== undefined) {
       const isEmpty = this.#parts.forest.size === 0 && this.#parts.replica.sizes.stores === 0;
       if (this.#isNew) this.#synced = Math.max(horizon.generation, this.#floor);
       this.#begin(new Arrivals(this.#before, this.#node.wall(), { isKeeper: this.#isKeeper, isEmpty }));
@@ -257,7 +241,7 @@ export class Fence {
 
   /** See `Arrivals.tagged`. */
   tagged(key: Key, place: Place, record: StoredRecord, stored: StoredVersions): StoredRecord {
-    if (this.#arrivals === undefined || !this.#mayWrite) return record;
+    if (this.#arrivals === undefined) return record;
     this.#saveSoon();
     if (!this.#isKeeper) this.#wake(CONFIRM_AFTER_MS);
     if (!this.#isOnlyKeeper) return this.#arrivals.tagged(key, place, record, stored);
@@ -272,7 +256,7 @@ export class Fence {
     else this.#wake(this.#saveAt - now);
     this.#evaluate();
     if (this.judge !== undefined) this.#judge(this.judge);
-    else if (this.#mayWrite && this.#parts.membership.durableFence?.alone === undefined) this.pass?.poll();
+    else if (this.#parts.membership.durableFence?.alone === undefined) this.pass?.poll();
     const begun = this.#isKeeper ? horizonOf(this.#parts.membership.durableView)?.begun : 0;
     const isForAll = this.#isKeeper || this.isFenced || this.#arrivals?.alone !== undefined;
     this.standings.tell(`${this.#synced} ${begun} ${this.isFenced}`, isForAll);
@@ -307,7 +291,7 @@ export class Fence {
     const given = stampOf(message);
     const role = roleOf(message.kind);
     const isOwn = to === this.#env.self;
-    const readsStamps = !isOwn && !this.#node.isLight(to) && this.#env.reads(to, "sync-request");
+    const isToMember = !isOwn && !this.#node.isLight(to);
     // A fenced node still relays what valid members reply, and sends the versions that it sets aside.
     const isRelayed = role === "shows" && (message.kind === "coordinate-reply" || this.#node.isLight(to));
     if (this.isFenced && given !== undefined) return message;
@@ -315,10 +299,10 @@ export class Fence {
     // The disk must stop saying that versions have never left before one does.
     const isAlone = (arrivals.alone ?? this.#parts.membership.durableFence?.alone) !== undefined;
     if (isAlone && !isOwn && !this.isFenced && recordsOf(message).length > 0) {
-      if (!readsStamps) this.#endAlone();
+      if (!isToMember) this.#endAlone();
       return voided(message);
     }
-    if (!readsStamps) return message;
+    if (!isToMember) return message;
     if (message.kind === "replica-put" && !this.#isKeeper && this.#isKeeperNode(to))
       arrivals.onSentToKeeper(message.request, message.key, message.set.clock);
     // A record that is passed on as it came keeps the age that it came with.
@@ -343,10 +327,6 @@ export class Fence {
       return this.isFenced && !isRelayed ? this.#refuse(from, message) : message;
     }
     if (this.isFenced && role === "stores") return this.#refuse(from, message);
-    if (!this.#env.reads(from, "sync-request")) {
-      if (role === "stores") this.#accept(message, this.#floor);
-      return this.olderBuilds.incoming(from, message);
-    }
     const { synced, position } = stamp ?? NO_STAMP;
     const isAhead = this.#isKeeper && this.#floor > 0 && synced > horizonOf(this.#env.ring?.view)!.begun;
     if (synced < this.#floor || isAhead) return this.#refuse(from, message);
@@ -501,8 +481,7 @@ export class Fence {
     if (keepers.length > 0) return keepers.find(isValid);
     if (this.#isKeeper) return self;
     // No keeper has the key any longer, so any valid holder is the best witness that is left.
-    const isUnheard = (node: NodeId) => this.#env.reads(node, "sync-request") && isAwaited(node);
-    return holders.find(isValid) ?? (holders.some(isUnheard) ? undefined : self);
+    return holders.find(isValid) ?? (holders.some(isAwaited) ? undefined : self);
   }
 
   #isValid(peer: NodeId): boolean {
@@ -523,7 +502,7 @@ export class Fence {
 
   #save(): void {
     this.#saveAt = Infinity;
-    if (this.#mayWrite) this.#parts.membership.save();
+    this.#parts.membership.save();
   }
 
   #saveSoon(): void {

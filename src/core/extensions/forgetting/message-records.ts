@@ -2,7 +2,7 @@
 
 import type { Key } from "../../dynamo/protocol/identifiers.ts";
 import type { Message } from "../../dynamo/protocol/message.ts";
-import { type DvvSet, EMPTY } from "../../dynamo/replica/dvvset.ts";
+import { type DvvSet } from "../../dynamo/replica/dvvset.ts";
 import { roleOf } from "./stamp.ts";
 
 /** The records in a message. A reply to a get does not name its key. */
@@ -38,24 +38,5 @@ export function voided<M extends Message>(reply: M): M | undefined {
       return { ...reply, result: { outcome: "failed", failure: { code: "not-ready" }, report: undefined } };
     default:
       return undefined;
-  }
-}
-
-/** A reply without the records that must not be believed, as if its sender lacked them. */
-export function without<M extends Message>(reply: M, isDoubtful: (set: DvvSet, key?: Key) => boolean): M | undefined {
-  const message: Message = reply;
-  switch (message.kind) {
-    case "replica-get-reply":
-      return { ...reply, outcome: "missing", set: undefined };
-    case "follow-page":
-    case "archive-page":
-      return { ...reply, records: message.records.filter(({ key, set }) => !isDoubtful(set, key)) };
-    case "fetch-reply":
-      return {
-        ...reply,
-        records: message.records.map(({ key, set }) => ({ key, set: isDoubtful(set, key) ? EMPTY : set })),
-      };
-    default:
-      return voided(reply);
   }
 }

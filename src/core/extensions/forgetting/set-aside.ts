@@ -8,7 +8,7 @@ import { toHex, utf8Encode } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { md5Of } from "../../../base/md5.ts";
 import type { Actor, Key, OperationId } from "../../dynamo/protocol/identifiers.ts";
-import { type DvvSet, type Sibling, sync, update } from "../../dynamo/replica/dvvset.ts";
+import type { DvvSet, Sibling } from "../../dynamo/replica/dvvset.ts";
 
 const BUCKET = "$tabring-set-aside/";
 /** Followed by an id. The value is the version's original key, and the timestamp is that of the version. */
@@ -27,29 +27,6 @@ export function setAsideRecords(key: Key, { operation, at, value }: Sibling): { 
     set: { clock: dots, siblings: [{ dots, operation: id as OperationId, at, value: bytes, checksum: crc32(bytes) }] },
   });
   return [record(SET_ASIDE_VALUES, value!), record(SET_ASIDE_KEYS, utf8Encode(key))];
-}
-
-/**
- * The record without these versions, which have been set aside, but with a clock that still covers them. Every keeper
- * produces the same record.
- *
- * The `live` versions, which that clock would remove, take their place under new dots. If there are none, a tombstone
- * does. Its timestamp is the earliest, so that it never hides a value.
- */
-export function withoutVersions(set: DvvSet, versions: readonly Sibling[], live: readonly Sibling[]): DvvSet {
-  const others = { clock: set.clock, siblings: set.siblings.filter((sibling) => !versions.includes(sibling)) };
-  if (live.length > 0) return live.map(underNewDot).reduce(sync, others);
-  const id = toHex(md5Of(utf8Encode(versions.map(({ operation }) => operation).join())));
-  const tombstone = { operation: id as OperationId, at: 0, value: null, checksum: 0 };
-  return update(others, [], actorOf(id), tombstone).set;
-}
-
-/** The actor keeps its beginning, which names the author. */
-function underNewDot(version: Sibling): DvvSet {
-  const { actor, counter } = version.dots[0]!;
-  const hash = toHex(md5Of(utf8Encode(`${actor} ${counter}`))).slice(0, 16);
-  const dots = [{ actor: (actor.slice(0, -hash.length) + hash) as Actor, counter: 1 }];
-  return { clock: dots, siblings: [{ ...version, dots }] };
 }
 
 /** The leading zeros keep the actor from looking like a marker or a guest. */

@@ -76,7 +76,7 @@ export class Standings {
       const { node } = member;
       if (node === self || !(isForAll || isKeeper(member)) || !this.#env.reachable(node)) continue;
       const told = this.#told.get(node);
-      if (!this.#env.reads(node, "sync-request") || (told?.what === what && told.remembers !== undefined)) continue;
+      if (told?.what === what && told.remembers !== undefined) continue;
       this.#node.wake(AGAIN_MS);
       if (told?.what === what && now - told.at < AGAIN_MS) continue;
       // A repetition keeps its id, so that a reply counts however slow the link is.

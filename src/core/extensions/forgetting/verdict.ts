@@ -41,7 +41,7 @@ export function verdictOn(own: DvvSet, theirs: DvvSet, pastOf: (sibling: Sibling
 }
 
 /** The versions that `own` has replaced, and that `theirs` still has. */
-export function replacedBy(own: DvvSet, theirs: DvvSet): Sibling[] {
+function replacedBy(own: DvvSet, theirs: DvvSet): Sibling[] {
   return theirs.siblings.filter((one) => !has(own, one) && one.dots.every((dot) => covers(own.clock, dot)));
 }
 

@@ -16,7 +16,7 @@ type Peers = ReturnType<FailureDetector["peers"]>;
 /** Runs on a member. Sends nothing in a small ring, where the client is linked to every running member. */
 export function sendAbsentMembers(env: Environment, client: NodeId): void {
   const members = env.ring === undefined ? [] : presentMembers(env.ring.view);
-  if (members.length <= LIGHT_LINKS_MAX || !env.reads(client, "liveness")) return;
+  if (members.length <= LIGHT_LINKS_MAX) return;
   const entries = members.flatMap(({ node }) => (env.reachable(node) ? [] : [{ node, version: 0, epoch: 0 }]));
   env.send(client, { kind: "liveness", entries, digest: undefined }, "foreground");
 }

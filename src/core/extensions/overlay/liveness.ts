@@ -35,7 +35,7 @@ interface Row extends Placed {
 }
 
 export interface LivenessActions {
-  /** Linked members whose build understands liveness messages. */
+  /** The linked members. */
   links(): readonly NodeId[];
   live(node: NodeId): void;
   absent(node: NodeId): void;

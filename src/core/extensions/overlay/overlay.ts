@@ -18,7 +18,7 @@ import type { Lane } from "../../dynamo/protocol/effect.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Epoch, Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { LivenessNews, Message, Routed } from "../../dynamo/protocol/message.ts";
-import { isRoutable, reads } from "../../dynamo/protocol/protocol-versions.ts";
+import { isRoutable } from "../../dynamo/protocol/protocol-versions.ts";
 import type { Ring } from "../../dynamo/ring/ring.ts";
 import type { Liveness, LivenessActions } from "./liveness.ts";
 import { type GraphNeighbours, coOwners, graphNeighbours, linkBudget, placeOf } from "./neighbours.ts";
@@ -118,7 +118,7 @@ export class Overlay {
   /** See `Environment.watches`. */
   watches(node: NodeId): boolean {
     if (!this.#hasLimit() || this.#keptNow().has(node)) return true;
-    return this.#graphNow().covers(placeOf(node)) && this.#env.reads(node, "routed");
+    return this.#graphNow().covers(placeOf(node));
   }
 
   /** The members to which this node wants a permanent link. */
@@ -165,7 +165,7 @@ export class Overlay {
 
   /** Called when the link to a member becomes responsive. */
   onLinkUp(peer: NodeId): void {
-    if (this.#isRouting && this.#env.reads(peer, "liveness")) this.#routes!.liveness.compareWith(peer);
+    if (this.#isRouting) this.#routes!.liveness.compareWith(peer);
   }
 
   /** Called when the link to a peer is lost or suspect. `notify` fails the work that is waiting for the peer. */
@@ -200,8 +200,7 @@ export class Overlay {
       if (this.#isRouting) this.#routes!.router.relay(routed);
       // This node may have stopped routing before the sender did, so forward over a direct link. Skip that if reaping
       // is on, because its proof assumes that a node that is not routing relays nothing.
-      else if (config.reapAfterMs === Infinity && this.#env.reads(to, "routed"))
-        this.#env.send(to, { ...routed, relays: [self] }, routed.lane);
+      else if (config.reapAfterMs === Infinity) this.#env.send(to, { ...routed, relays: [self] }, routed.lane);
       return false;
     }
     // The link may learn of the sender's restart before gossip does, and the reply would be sent over that link.
@@ -264,8 +263,7 @@ export class Overlay {
     const members = this.#members;
     for (let looked = 0, dialled = 0; looked < members.length && dialled < SOUGHT_PER_TICK; looked++) {
       const peer = members[(this.#sought = (this.#sought + 1) % members.length)]!;
-      // Skip older builds: a link to one does not help to find other members.
-      if (liveness.epochOf(peer) > 0 || this.#detector.reachable(peer) || !this.#env.reads(peer, "routed")) continue;
+      if (liveness.epochOf(peer) > 0 || this.#detector.reachable(peer)) continue;
       this.#env.emit({ kind: "connect", peer, ifPresent: true });
       dialled++;
     }
@@ -305,9 +303,6 @@ export class Overlay {
     const needed = new Set([...servers, ...graph.nodes, ...this.#coOwnersNow()]);
     if (needed.size > budget && !this.#isCrowded) this.#env.note({ what: "too-many-neighbours", count: needed.size });
     this.#isCrowded ||= needed.size > budget;
-    // Older builds do not participate in the graph, so only a direct link shows whether they are running.
-    for (const { node, protocolMax } of others)
-      if (!reads(protocolMax, "routed") && graph.covers(placeOf(node))) needed.add(node);
     // If most members are offline, link to all of the few that are running.
     const live = this.live();
     if (3 * live.length <= budget) for (const node of live) needed.add(node);
@@ -329,6 +324,6 @@ export class Overlay {
   }
 
   #links(): NodeId[] {
-    return this.#detector.up().filter((peer) => !this.#spare.isClosing(peer) && this.#env.reads(peer, "routed"));
+    return this.#detector.up().filter((peer) => !this.#spare.isClosing(peer));
   }
 }

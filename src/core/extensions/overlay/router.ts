@@ -21,7 +21,7 @@ import { distance, placeOf } from "./neighbours.ts";
 export const RELAYS_MAX = 24;
 
 export interface RouterActions {
-  /** Linked members whose build understands routed messages. */
+  /** The linked members. */
   links(): readonly NodeId[];
   isServer(node: NodeId): boolean;
 }

@@ -110,8 +110,7 @@ export class SpareLinks {
     const spare = open.filter(([peer]) => !this.#detector.isLight(peer) && isSpare(peer));
     let surplus = open.length - linkBudget(config.linksMax);
     for (const [peer, link] of spare.sort(([, a], [, b]) => a.usedAt - b.usedAt)) {
-      // Do not close an idle link to an older build, which would redial immediately.
-      const isIdle = now - link.usedAt >= IDLE_MS && this.#env.reads(peer, "unlink");
+      const isIdle = now - link.usedAt >= IDLE_MS;
       // `unlink` cannot be sent before the peer's first message. If the link were closed without it, the peer would
       // report this node as absent and redial, possibly forever.
       const canBeAsked = isLive(peer) && this.#detector.reachable(peer);
@@ -192,7 +191,7 @@ export class SpareLinks {
 
   #unlink(peer: NodeId, link: Link, why: "idle" | "full"): void {
     this.#env.note({ what: "unlinked", peer, why });
-    const isAsked = this.#env.reads(peer, "unlink") && this.#env.send(peer, { kind: "unlink" }, "foreground");
+    const isAsked = this.#env.send(peer, { kind: "unlink" }, "foreground");
     link.closingSince = this.#env.now;
     if (!isAsked) this.#close(peer);
   }

@@ -216,16 +216,6 @@ describe("the member that starts a round", () => {
     expect(asker.dropped).toEqual([KEY]);
   });
 
-  test("is blocked by a member that is downgraded between the two phases", () => {
-    const { asker, others, all } = clusterOf([]);
-    const { self: downgraded } = others[0]!.in;
-    asker.scrub();
-    asker.in.olderPeers.set(downgraded, 1);
-    deliver(all);
-    expect(asker.dropped).toEqual([]);
-    expect(asker.reaping.view.blockedBy).toEqual([{ node: downgraded, why: "older" }]);
-  });
-
   test("retries an unresponsive member three times", () => {
     const { asker, others } = clusterOf([]);
     asker.scrub();
@@ -285,14 +275,10 @@ describe("a record that has a value", () => {
     expect(longClocks(afterStarts(100), { history: { notes: { keepMs: 1 } } })).toBe(1);
   });
 
-  test("goes through the same round, but not while a member has an older build", () => {
+  test("goes through the same round", () => {
     const set = afterStarts(100);
     const { asker, all } = clusterOf([set, set, set]);
-    asker.in.protocol = 2;
     asker.scrub();
-    expect(asker.sent).toEqual([]);
-    asker.in.protocol = 3;
-    asker.pass(1_000);
     deliver(all);
     for (const node of all.values()) expect(node.dropped).toEqual([KEY]);
   });

@@ -31,7 +31,6 @@ import type {
   ReapedRecord,
 } from "../../dynamo/protocol/message.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
-import { reads } from "../../dynamo/protocol/protocol-versions.ts";
 
 const CANDIDATES_MAX = 4_096;
 export const REAPED_RECORDS_MAX = 64;
@@ -39,8 +38,6 @@ const KEY_CHARACTERS_MAX = 8_192;
 const RESEND_MS = 1_000;
 const TRIES = 3;
 const NODE_ID_CHARACTERS = 32;
-/** The protocol version that introduced shortened clocks. */
-const CLOCKS_SINCE = 3;
 const AGAIN_MS = 1_000;
 const AGAIN_MS_MAX = 30_000;
 
@@ -244,13 +241,8 @@ export class Reaping {
     let characters = 0;
     this.#blockedBy.clear();
     for (const [key, candidate] of this.#candidates) {
-      const { digest, isTombstone, writers, dueAt } = candidate;
+      const { digest, writers, dueAt } = candidate;
       if (dueAt > now) continue;
-      // A member running an older build would keep the longer clock and spread it back to the others.
-      if (!isTombstone && this.#env.protocol < CLOCKS_SINCE) {
-        this.#again(candidate);
-        continue;
-      }
       if (!this.#isInCharge(key)) {
         this.#candidates.delete(key);
         continue;
@@ -287,9 +279,7 @@ export class Reaping {
     const dormant = new Set(remaining.filter(isDormant).map((member) => member.node));
     for (const node of members)
       if (dormant.has(node)) this.#stop(node, "dormant");
-      else if (!this.#env.reads(node, "reap-watch-request")) this.#stop(node, "older");
       else if (!this.#env.reachable(node)) this.#stop(node, "unreachable");
-    if (this.#round === round && !reads(this.#env.protocol, "reap-watch-request")) this.#stop(this.#env.self, "older");
     for (const node of members) this.#ask(round, node);
   }
 
@@ -298,8 +288,6 @@ export class Reaping {
     if (this.#round !== round) return;
     if (phase === "watching")
       this.#node.ask(node, { kind: "reap-watch-request", request, members: round.membersDigest, records });
-    // A member may have restarted with an older build since it began to watch.
-    else if (!this.#env.reads(node, "reap-proof-request")) this.#stop(node, "older");
     else if (node !== this.#env.self || missing.size === 1)
       this.#node.ask(node, { kind: "reap-proof-request", request, watch: round.watches.get(node) ?? "" });
   }

@@ -585,7 +585,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     prefix: fc.constantFrom("", "carts/", "ä/"),
     after: address,
     since: maybe(record({ log: logId, position: uint })),
-    window: maybe(windowBounds),
+    window: windowBounds,
     omitsDeleted: maybe(fc.boolean()),
     known: maybe(
       record({ ranges: fc.array(record({ key, digest: fc.nat() }), { maxLength: 3 }), isAll: fc.boolean() }),
@@ -621,7 +621,6 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
   }),
   "follow-version": record({ key, clock }),
   "follow-news": record({
-    prefix: fc.constantFrom("", "carts/", "ä/"),
     key,
     set: dvvSet,
     omitted: maybe(record({ at: uint, checksum: fc.nat() })),
