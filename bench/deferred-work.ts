@@ -21,8 +21,8 @@ export async function journalRow(which: "oldest" | "newest"): Promise<number> {
     try {
       if (!database.objectStoreNames.contains("journal")) continue;
       const rows = database.transaction("journal").objectStore("journal");
-      // Skip entry 0, which only reserves space, and entry 1, which is the marker of the key index.
-      const cursor = await resultOf(rows.openKeyCursor(rowRange(2, Infinity), which === "oldest" ? "next" : "prev"));
+      // Skip entry 0, which only reserves space.
+      const cursor = await resultOf(rows.openKeyCursor(rowRange(1, Infinity), which === "oldest" ? "next" : "prev"));
       return Number(cursor?.key ?? 0);
     } finally {
       database.close();

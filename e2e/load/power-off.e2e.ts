@@ -82,8 +82,8 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
     for (const { name = "" } of await indexedDB.databases()) {
       if (!/\/\d+$/.test(name)) continue;
       const database = await done(indexedDB.open(name));
-      // Start at journal entry 2, to skip the sentinels and the marker of the key index.
-      const range = IDBKeyRange.lowerBound(2 * 65_536);
+      // Skip the sentinels and the entry that reserves space.
+      const range = IDBKeyRange.lowerBound(65_536);
       for (const store of ["records", "journal"] as const)
         counts[store] += await done(database.transaction(store).objectStore(store).count(range));
       database.close();

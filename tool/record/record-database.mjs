@@ -55,8 +55,8 @@ await folding.bucket("folded").put("kept", "from a fold");
 await folding.bucket("folded").put("replaced", "from a fold");
 await folding.bucket("folded").put("deleted", "from a fold");
 const database = await openDB(databaseName);
-// Wait for the checkpoint, which removes every journal entry except the sentinel and the key index's marker.
-while ((await database.count("journal")) > 2) await pause(100);
+// Wait for the checkpoint, which removes every journal entry except the sentinel.
+while ((await database.count("journal")) > 1) await pause(100);
 await folding.close();
 
 const store = await open(JOURNAL_LIMITS);

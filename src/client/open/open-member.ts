@@ -7,7 +7,7 @@ import type { OpenStoreOptions } from "../api.ts";
 import { cacheLimits } from "../../host/browser/cache-limits.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";
-import { IndexedDbStorage, SCHEMA_BEFORE } from "../../host/browser/indexeddb-storage.ts";
+import { IndexedDbStorage } from "../../host/browser/indexeddb-storage.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
 import { roomLockName } from "../../host/browser/signaling.ts";
 import { profileZone } from "../../host/browser/slots.ts";
@@ -40,13 +40,11 @@ export async function memberOpening(
   before: NodeId | undefined,
   spare?: Identity,
 ): Promise<Opening> {
-  // Builds before protocol version 3 cannot open a database with a journal.
-  const version = (options.writesProtocol ?? Infinity) < 3 ? SCHEMA_BEFORE : undefined;
   const mayClaim = (node: NodeId): boolean => cutKeeperOf(options)?.mayClaim(node, false) ?? true;
   // The zone is in another database, which opens meanwhile. An error is thrown below, and releases the identity.
   const zone = Promise.resolve(options.zone ?? profileZone());
   zone.catch(() => undefined);
-  const identity = spare ?? (await claimIdentity({ cluster: namespace, version, mayClaim }));
+  const identity = spare ?? (await claimIdentity({ cluster: namespace, mayClaim }));
   // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
   const openSpare = (slot: Identity) =>
     PageStore.open(
@@ -74,7 +72,6 @@ export async function memberOpening(
       databaseName: identity.databaseName,
       storeId: identity.storeId,
       fence: identity.fence,
-      version,
       onClosed: (why) =>
         closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
       onWiped: () =>

@@ -3,7 +3,6 @@
  */
 
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { claimFounding } from "../../host/browser/identity.ts";
 import { deleteSlots } from "../../host/browser/slots.ts";
 import type { OpenStoreOptions } from "../api.ts";
 import { inviteLink, parseInvite } from "./invite.ts";
@@ -162,44 +161,6 @@ test.each([
   const persist = vi.spyOn(navigator.storage, "persist").mockReturnValue(new Promise(() => {}));
   await (await openStore({ ...options, seeds: ["same-browser"], ...more })).close();
   expect(persist).toHaveBeenCalledTimes(times);
-});
-
-describe("the database of a build without a journal", () => {
-  const open = async (more: Partial<OpenStoreOptions> = {}) => {
-    const store = await openStore({ ...options, seeds: ["same-browser"], quorum: { n: 1, r: 1, w: 1 }, ...more });
-    await store.ready();
-    return store;
-  };
-  const versions = async () =>
-    (await indexedDB.databases()).flatMap(({ name, version }) =>
-      name?.endsWith(`${options.cluster}/0`) ? [version] : [],
-    );
-
-  test("keeps its schema under writesProtocol, and keeps its data when the option is unset and set again", async () => {
-    const steps = [
-      [{ writesProtocol: 2 }, 3],
-      [{}, 5],
-      [{ writesProtocol: 2 }, 5],
-    ] as const;
-    for (const [step, [more, version]] of steps.entries()) {
-      const store = await open(more);
-      await store.put(`key-${step}`, Uint8Array.of(step));
-      for (let i = 0; i <= step; i++) expect((await store.get(`key-${i}`)).values).toEqual([Uint8Array.of(i)]);
-      await store.close();
-      expect(await versions()).toEqual([version]);
-    }
-    await expectNothingLeft();
-  });
-
-  test("is not upgraded by another tab that asks whether it may create the cluster", async () => {
-    const older = await open({ writesProtocol: 2 });
-    expect(await claimFounding(options.cluster, { databaseName: "another" })).toBeUndefined();
-    await older.put("key", Uint8Array.of(1));
-    await older.close();
-    expect(await claimFounding(options.cluster, { databaseName: "another" })).toBeUndefined();
-    expect(await versions()).toEqual([3]);
-    await expectNothingLeft();
-  });
 });
 
 test("an ICE address that browsers refuse is rejected before anything is opened", async () => {

@@ -15,7 +15,6 @@ import { pageClock as clock } from "../../host/browser/page-clock.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { JOURNAL_LIMITS, Journal } from "../../host/driver/journal.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
-import { STORAGE_ROW } from "../../host/driver/ports.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { NO_DISK } from "../open/light-parts.ts";
 import {
@@ -91,7 +90,7 @@ async function expectAllBuckets(store: TabringStore): Promise<void> {
 
 async function rowsInJournal(): Promise<number> {
   const database = await openDB(databaseName);
-  return database.count("journal", rowRange(STORAGE_ROW + 1, Infinity)).finally(() => database.close());
+  return database.count("journal", rowRange(1, Infinity)).finally(() => database.close());
 }
 
 test.each([3, 4, 5, 6, 6.1])(

@@ -3,6 +3,9 @@
  * the browser share. It needs no Web Lock, so it also works on pages served over plain HTTP. Each guest has its
  * own database, `tabring/<cluster>/device/<person>`.
  *
+ * Open tabs of 0.6.0 save their unsent writes here too. An upgrade would take the database from them, so its version
+ * and the format of its entries are those of that release.
+ *
  * A page can lose IndexedDB for good, as in Safari after its network process has ended. The database counts as lost
  * while it does not answer, or a new connection rejects even an empty write. It is then checked every few seconds.
  */
@@ -167,7 +170,8 @@ export class DeviceDatabase implements DeviceDisk {
         (error: unknown) => {
           const { name } = error as Error;
           // A browser that blocks storage has never opened the database, and a reload would not change that.
-          const isBroken = this.#hasOpened || name === "UnknownError" || error instanceof LostDatabaseError;
+          const isBroken =
+            this.#hasOpened || name === "UnknownError" || name === "VersionError" || error instanceof LostDatabaseError;
           this.#setLoss(isBroken && name !== "QuotaExceededError" ? messageOf(error as Error) : undefined);
         },
       )
@@ -200,11 +204,16 @@ export class DeviceDatabase implements DeviceDisk {
         this.#onDeleted();
       },
       // After an upgrade by a newer page, reopening fails, and the database counts as lost.
-      blocking: (_, newVersion) => (newVersion === null ? this.#onDeleted() : this.#checkLater()),
+      blocking: (_, newVersion) => {
+        if (newVersion === null) return this.#onDeleted();
+        this.#checkLater();
+        this.#listener?.outdated?.();
+      },
       terminated: () => this.#opening === opening && this.#checkLater(),
     }));
     const database = await opening.catch((error: unknown) => {
       if (this.#opening === opening) this.#opening = undefined;
+      if ((error as Error).name === "VersionError") this.#listener?.outdated?.();
       throw error;
     });
     this.#hasOpened = true;

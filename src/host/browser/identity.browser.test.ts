@@ -13,6 +13,7 @@ import { encodeMeta } from "../wire/record.ts";
 import { heldHere } from "./held-locks.ts";
 import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./identity.ts";
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
+import { SCHEMA_VERSION } from "./node-database-upgrade.ts";
 import { usable } from "./page-checks.ts";
 import { claimSlot } from "./slot-takeover.ts";
 import { deleteSlots, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
@@ -59,13 +60,13 @@ async function remember(identity: Identity, value: Uint8Array): Promise<void> {
   await storage.close();
 }
 
-async function idInOlderBuilds({ publicKey }: CryptoKeyPair): Promise<string> {
+async function idOf({ publicKey }: CryptoKeyPair): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", await crypto.subtle.exportKey("raw", publicKey));
   return toHex(new Uint8Array(hash, 0, 16));
 }
 
 describe("claimIdentity", () => {
-  test("the first claim needs no Ed25519, and older builds derive the same id from its database", async () => {
+  test("the first claim needs no Ed25519", async () => {
     const generateKey = crypto.subtle.generateKey.bind(crypto.subtle);
     vi.spyOn(crypto.subtle, "generateKey").mockImplementation((algorithm, ...rest) =>
       JSON.stringify(algorithm).includes("Ed25519")
@@ -74,19 +75,15 @@ describe("claimIdentity", () => {
     );
     const identity = await claim(freshCluster());
     expect(identity).toMatchObject({ slot: 0, origin: "new" });
-    const database = await openDB(identity.databaseName);
-    const stored = (await database.get("identity", "node")) as CryptoKeyPair;
-    database.close();
-    expect(identity.node).toBe(await idInOlderBuilds(stored));
   });
 
-  test("an Ed25519 identity of an older build keeps its id", async () => {
+  test("a stored Ed25519 identity keeps its id", async () => {
     const cluster = freshCluster();
     const pair = await crypto.subtle.generateKey({ name: "Ed25519" }, false, ["sign", "verify"]);
     const { database } = await openNodeDatabase(slotDatabaseName(cluster, 0), {});
     await database.put("identity", pair, "node");
     database.close();
-    expect(await claim(cluster)).toMatchObject({ slot: 0, origin: "taken-up", node: await idInOlderBuilds(pair) });
+    expect(await claim(cluster)).toMatchObject({ slot: 0, origin: "taken-up", node: await idOf(pair) });
   });
 
   test("claims at the same moment get different slots and ids", async () => {
@@ -256,6 +253,14 @@ describe("claimIdentity", () => {
     const storage = new IndexedDbStorage({ ...identity, onWiped: () => wiped++ });
     await expect(storage.open()).rejects.toThrow(/no longer exists/);
     expect(wiped).toBe(1);
+  });
+
+  test("a database of a later release is left alone, and no empty node starts beside it", async () => {
+    const cluster = freshCluster();
+    const first = await claim(cluster);
+    await first.release();
+    (await openDB(first.databaseName, SCHEMA_VERSION + 1)).close();
+    await expect(claim(cluster)).rejects.toMatchObject({ name: "NewerDatabaseError" });
   });
 
   test("one corrupt database does not prevent a tab from starting", async () => {

@@ -21,7 +21,7 @@ import { decodeMeta } from "../wire/record.ts";
 import { inTime, retried } from "./database-calls.ts";
 import {
   MissingDatabaseError,
-  SCHEMA_BEFORE,
+  NewerDatabaseError,
   foreignDatabase,
   isForeign,
   openNodeDatabase,
@@ -29,6 +29,7 @@ import {
   storageErrorOf,
 } from "./indexeddb-storage.ts";
 import { clusterOf } from "./namespaces.ts";
+import { convertKey } from "./node-database-upgrade.ts";
 import { type Host, type IdentityHost, assertCluster, usable } from "./page-checks.ts";
 import { type SlotClaim, claimSlot, takeOverSlot } from "./slot-takeover.ts";
 import { PREFIX, SLOTS_MAX, clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
@@ -57,17 +58,16 @@ export interface Identity extends SlotClaim {
  *  3. taken-up: the slot of a frozen tab, unless a running tab has data; see `slot-takeover.ts`.
  *
  * Failing that, it takes the first free slot whose node has not met its cluster, or else creates a new slot. Nodes with
- * data come first because, after all tabs were closed, a node without data would wait for them forever. This is the
- * only place where a database is upgraded to the schema `version`, and it happens under the slot's lock.
+ * data come first because, after all tabs were closed, a node without data would wait for them forever.
  *
  * Rejects with an `InsecureContextError`, an `InvalidClusterError` or a `StorageError`. It rejects rather than start an
- * empty node if a database that may have the browser's only replica cannot be read.
+ * empty node if a database that may have the browser's only replica cannot be read. If a later release has
+ * upgraded that database, the error is a `NewerDatabaseError`.
  */
 export async function claimIdentity(
   options: {
     /** The cluster's namespace in this browser; see `namespaces.ts`. */
     readonly cluster: string;
-    readonly version?: number | undefined;
     /** Excludes existing nodes. */
     readonly mayClaim?: (node: NodeId) => boolean;
   } & IdentityHost,
@@ -89,7 +89,7 @@ export async function claimIdentity(
   async function withData(slot: number, claim: SlotClaim): Promise<Identity | undefined> {
     const databaseName = nameOf(slot);
     try {
-      const { identity, fresh, hasData } = await readIdentity(host, databaseName, options.version);
+      const { identity, fresh, hasData } = await readIdentity(host, databaseName);
       const origin = fresh ? "new" : isRemembered(slot) ? "resumed" : "taken-up";
       const claimed: Identity = { ...identity, ...claim, slot, databaseName, origin };
       const isAllowed = fresh || options.mayClaim?.(identity.node) !== false;
@@ -99,7 +99,8 @@ export async function claimIdentity(
     } catch (error) {
       await claim.release();
       if (!(error instanceof StorageError) || !existing.includes(slot)) throw error;
-      if (!isForeign(error)) unreadable ??= error;
+      if (error instanceof NewerDatabaseError) unreadable = error;
+      else if (!isForeign(error)) unreadable ??= error;
     }
     return undefined;
   }
@@ -112,6 +113,7 @@ export async function claimIdentity(
       const found = claim && (await withData(slot, claim));
       if (found !== undefined) return found;
     }
+    if (unreadable instanceof NewerDatabaseError) throw unreadable;
     const taken = await takeOverSlot(host, held.map(nameOf), isMember);
     if (typeof taken === "object") {
       const slot = held.find((each) => nameOf(each) === taken.name)!;
@@ -181,8 +183,7 @@ export async function isMember(databaseName: string): Promise<boolean> {
 /** Reads a node's view of its cluster. The caller need not hold the slot. */
 export function storedView(databaseName: string): Promise<NodeMeta["view"]> {
   return retried(async () => {
-    // Do not upgrade the schema: that would close an older tab that may be using this database.
-    const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
+    const { database } = await openNodeDatabase(databaseName, { mustExist: true, keepsSchema: true });
     return (await inTime(metaOf(database)).finally(() => database.close()))?.view;
   });
 }
@@ -238,17 +239,16 @@ function rememberSlot(host: Host, cluster: string, slot: number): void {
 
 type NodeIdentity = Pick<Identity, "node" | "nodeKey" | "storeId">;
 
-/** Opens the slot's database under its lock and reads the identity, or creates one. */
+/** Upgrades the slot's database, and reads the identity or creates one. The caller must hold the slot's lock. */
 export function readIdentity(
   host: Host,
   databaseName: string,
-  version: number | undefined,
 ): Promise<{ identity: NodeIdentity; fresh: boolean; hasData: boolean }> {
   return retried(async () => {
-    const { database, storeId } = await openNodeDatabase(databaseName, { version });
+    const { database, storeId } = await openNodeDatabase(databaseName);
     try {
       const stored = await inTime(readKey(host, database));
-      const key = stored ?? (await inTime(makeKey(host, database)));
+      const key = stored ?? (await inTime(makeKey(database)));
       const node = toHex(new Uint8Array(await host.subtle.digest("SHA-256", key), 0, 16)) as NodeId;
       const hasData = await inTime(hasDataOf(database, node));
       return { identity: { node, nodeKey: toHex(key), storeId }, fresh: stored === undefined, hasData };
@@ -264,30 +264,21 @@ export function readIdentity(
 async function readKey(host: Host, database: NodeDatabase): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const key = await database.get("identity", "key");
   if (typeof key === "string") return Uint8Array.from(fromHex(key)!);
-  const older = await database.get("identity", "node");
-  if (older === undefined) return undefined;
-  if (typeof older === "string") throw foreignDatabase(database.name);
-  // WebKit reads null if it cannot unwrap a stored CryptoKey. Only a node that has met its cluster needs its id back.
-  if (!older?.publicKey && (await metaOf(database))?.view === undefined) return undefined;
-  if (!older?.publicKey) throw new DOMException("The browser cannot read the node's key.", "DataError");
-  const raw = new Uint8Array(await host.subtle.exportKey("raw", older.publicKey));
-  // The CryptoKey may become unreadable later. A full disk must not keep the node from starting.
-  await database.put("identity", toHex(raw), "key").catch(() => undefined);
-  return raw;
+  const stored = await database.get("identity", "node");
+  if (stored === undefined) return undefined;
+  if (typeof stored === "string") throw foreignDatabase(database.name);
+  const converted = await convertKey(host.subtle, stored, (bytes) => database.put("identity", toHex(bytes), "key"));
+  // Only a node that has met its cluster needs its id back.
+  if (converted === undefined && (await metaOf(database))?.view !== undefined)
+    throw new DOMException("The browser cannot read the node's key.", "DataError");
+  return converted;
 }
 
 /** Nothing is ever signed, so the id needs only random bytes. Some iPhones cannot store a CryptoKey. */
-async function makeKey(host: Host, database: NodeDatabase): Promise<Uint8Array<ArrayBuffer>> {
+async function makeKey(database: NodeDatabase): Promise<Uint8Array<ArrayBuffer>> {
   const key = crypto.getRandomValues(new Uint8Array(KEY_BYTES));
   // Other nodes will know this node by its id, so the id must be as durable as the writes that it acknowledges.
   const transaction = database.transaction("identity", "readwrite", { durability: "strict" });
   await Promise.all([transaction.store.add(toHex(key), "key"), transaction.done]);
-  try {
-    // After a rollback, an earlier release would give this node's data another id unless it finds the key like this.
-    const publicKey = await host.subtle.importKey("raw", key, { name: "HMAC", hash: "SHA-256" }, true, ["verify"]);
-    await database.put("identity", { publicKey }, "node");
-  } catch {
-    // Those releases do not work in this browser anyway.
-  }
   return key;
 }

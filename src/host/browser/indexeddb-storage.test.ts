@@ -4,6 +4,7 @@
  */
 
 import "fake-indexeddb/auto";
+import { openDB } from "idb";
 import { describe, expect, test, vi } from "vitest";
 import { StorageError } from "../../base/errors.ts";
 import { GroupCommit } from "../driver/group-commit.ts";
@@ -13,6 +14,7 @@ import type { StorageWrite } from "../driver/ports.ts";
 import { describeStorageContract } from "../driver/testing/storage-contract.ts";
 import { LATE_AFTER_MS } from "../wire/link.ts";
 import { IndexedDbStorage, openNodeDatabase, type ClosedReason } from "./indexeddb-storage.ts";
+import { SCHEMA_VERSION } from "./node-database-upgrade.ts";
 import { pageClock } from "./page-clock.ts";
 
 let disks = 0;
@@ -223,13 +225,12 @@ describe("IndexedDbStorage, with other tabs", () => {
     const old = new IndexedDbStorage({ databaseName, onClosed: (reason) => reasons.push(reason) });
     await old.open();
     const last = old.commit(put("a", 1), "relaxed");
-    const upgraded = new IndexedDbStorage({ databaseName, version: 6 });
-    await upgraded.open();
+    const upgraded = await openDB(databaseName, SCHEMA_VERSION + 1);
     await last;
     expect(reasons).toEqual(["upgraded"]);
     await expect(old.commit(put("a", 2), "relaxed")).rejects.toThrow(/[Rr]eload this page/);
-    expect(await upgraded.read(get("a"))).toEqual([Uint8Array.of(1)]);
-    await upgraded.close();
+    expect(await upgraded.get("records", "a")).toEqual(Uint8Array.of(1));
+    upgraded.close();
     await old.close();
     const late = new IndexedDbStorage({ databaseName });
     await expect(late.open()).rejects.toThrow(/newer version of this page/);
@@ -254,10 +255,8 @@ describe("IndexedDbStorage, with other tabs", () => {
 
   test("reports an upgrade that another tab blocks, and does not hang", async () => {
     const databaseName = freshName();
-    const { database } = await openNodeDatabase(databaseName);
-    database.close();
     const stubborn = await whole(indexedDB.open(databaseName));
-    const storage = new IndexedDbStorage({ databaseName, version: 6 });
+    const storage = new IndexedDbStorage({ databaseName });
     await expect(storage.open()).rejects.toThrow(/Close or reload the other tabs/);
     stubborn.close();
     // The rejected open request succeeded later and closed its connection, so it blocks nothing.
@@ -334,7 +333,7 @@ describe("the sentinels", () => {
     puts.mockRestore();
     const { database } = await openNodeDatabase(databaseName);
     // The record has an entry in the key index, and the index has its marker.
-    const others: Record<string, unknown[]> = { records: ["a"], meta: [[""]], journal: [65_536] };
+    const others: Record<string, unknown[]> = { records: ["a"], meta: [[""]] };
     for (const store of [...STORE_NAMES, "journal", "bodies"] as const)
       expect(await database.getAllKeys(store), store).toEqual([-1, ...(others[store] ?? [])]);
     database.close();

@@ -20,7 +20,6 @@ import {
   type Durability,
   type NumberedRow,
   type RowStorage,
-  STORAGE_ROW,
   type ScanPage,
   type ScanRange,
   type StorageRead,
@@ -31,23 +30,16 @@ import { asError } from "../driver/request-errors.ts";
 import { inTime, retried } from "./database-calls.ts";
 import { IndexedRecords } from "./indexed-records.ts";
 import { KeyFilter } from "./key-filter.ts";
-import { type IndexedDatabase, KeyIndex, isMarker, writeEntry } from "./key-index.ts";
+import { type IndexedDatabase, KeyIndex, writeEntry } from "./key-index.ts";
+import { ROW_STORES, SCHEMA_VERSION, type StoredCryptoKey, upgradeSchema } from "./node-database-upgrade.ts";
 import { deadline, pageClock } from "./page-clock.ts";
 
-const SCHEMA_VERSION = 5;
-/**
- * The last schema without a journal. Builds of protocol version 2 refuse any later schema, so they cannot overlook
- * journal entries.
- */
-export const SCHEMA_BEFORE = 3;
 /**
  * Journal entries (rows) are split into pieces, stored under `number * PIECES_MAX + piece`. Chromium moves a value of
  * 64 KiB or more into its own file, which is slow and can be lost independently of the database.
  */
 const PIECE_BYTES = 64_000;
 const PIECES_MAX = 65_536;
-/** The object stores for the headers and the payloads (bodies) of journal entries. */
-const ROW_STORES = ["journal", "bodies"] as const;
 /**
  * The key of an empty entry that always sorts first in each store. In Chromium's LevelDB, a delete or scan reads on
  * until the first entry of the next store. Without a sentinel there, it has to skip every recently deleted entry.
@@ -65,20 +57,14 @@ const CALLS_MAX = 1_024;
 const SCAN_PAGE_FIRST = 8;
 const SCAN_PAGE_MAX = 256;
 
-/** The source of the node id as release 0.6.0 and earlier store it. */
-interface StoredIdentity {
-  /** An HMAC key, or the public half of an Ed25519 pair. */
-  readonly publicKey: CryptoKey;
-}
-
 /** The object stores of a node's database. The stores of the `Storage` port hold bytes under out-of-line keys. */
 interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: Uint8Array }> {
   /**
    * Not accessible through the `Storage` port. `storeId` is a random id assigned when the database is created, `key`
-   * (in hexadecimal) or else `node` is the source of the node id, and `flush` is a dummy value for flushes that have
-   * nothing else to write.
+   * (in hexadecimal) is the source of the node id, `keyIndex` is the progress of the key index, and `flush` is a dummy
+   * value for flushes that have nothing else to write. For `node`, see `node-database-upgrade.ts`.
    */
-  identity: { key: "storeId" | "key" | "node" | "flush"; value: string | StoredIdentity | null };
+  identity: { key: "storeId" | "key" | "keyIndex" | "flush" | "node"; value: string | StoredCryptoKey | null };
   journal: { key: number; value: Uint8Array };
   bodies: { key: number; value: Uint8Array };
 }
@@ -93,8 +79,8 @@ interface OpenNodeDatabaseOptions {
   readonly onTerminated?: () => void;
   /** If the database is missing, rejects with a {@link MissingDatabaseError} instead of creating it. */
   readonly mustExist?: boolean;
-  /** The schema version to upgrade to. With `SCHEMA_BEFORE`, a database that already has a journal also opens. */
-  readonly version?: number | undefined;
+  /** Opens the database with the schema that it has. An upgrade would close it for the tab that holds its slot. */
+  readonly keepsSchema?: boolean;
   readonly timeoutMs?: number | undefined;
 }
 
@@ -105,6 +91,17 @@ export class MissingDatabaseError extends StorageError {
       `The browser's database ${databaseName} no longer exists. ` +
         "This node's data and identity are lost; copies on other nodes are not affected. " +
         "Reload the page to start as a new node.",
+    );
+  }
+}
+
+/** A later release has upgraded the database, so this page is outdated. */
+export class NewerDatabaseError extends StorageError {
+  override readonly name: string = "NewerDatabaseError";
+  constructor(what: string) {
+    super(
+      `The database was created by a newer version of this page (${what}). It was left unchanged. ` +
+        "Reload the page to get that version.",
     );
   }
 }
@@ -121,33 +118,29 @@ export function foreignDatabase(databaseName: string): StorageError {
 export const isForeign = (error: unknown): boolean => error instanceof StorageError && "isForeign" in error;
 
 /**
- * Opens a node's database, creating its stores if it is new. Rejects with a `StorageError`. Never waits indefinitely
- * for another tab.
+ * Opens a node's database, and creates or upgrades its stores. Rejects with a `StorageError`, which is a
+ * `NewerDatabaseError` if a later release has upgraded the database. Never waits indefinitely for another tab.
  */
 export async function openNodeDatabase(
   databaseName: string,
   options: OpenNodeDatabaseOptions = {},
 ): Promise<{ database: NodeDatabase; storeId: string }> {
-  const { version = SCHEMA_VERSION } = options;
+  const version = options.keepsSchema === true ? undefined : SCHEMA_VERSION;
   let missing = false;
   let stopTimer = (): void => {};
   let opening: Promise<NodeDatabase> | undefined;
   try {
     const database = await new Promise<NodeDatabase>((resolve, reject) => {
       opening = openDB<NodeSchema>(databaseName, version, {
-        upgrade(upgraded, oldVersion, _newVersion, transaction) {
+        upgrade(_database, oldVersion, _newVersion, transaction) {
+          // The open request reports an abort.
+          transaction.done.catch(() => {});
           if (oldVersion === 0 && options.mustExist === true) {
             missing = true;
-            transaction.done.catch(() => {});
             transaction.abort();
             return;
           }
-          // A later schema may only add stores, so that data of older builds stays readable.
-          for (const store of version > SCHEMA_BEFORE ? [...STORE_NAMES, ...ROW_STORES] : STORE_NAMES)
-            if (!upgraded.objectStoreNames.contains(store)) upgraded.createObjectStore(store);
-          if (oldVersion >= 1) return;
-          void upgraded.createObjectStore("identity");
-          void transaction.objectStore("identity").add(crypto.randomUUID(), "storeId");
+          upgradeSchema(unwrap(transaction), oldVersion);
         },
         blocked() {
           reject(
@@ -176,6 +169,7 @@ export async function openNodeDatabase(
         );
       });
     });
+    if (database.version > SCHEMA_VERSION) throw new NewerDatabaseError(`opening the database ${databaseName}`);
     const storeId = database.objectStoreNames.contains("identity") && (await database.get("identity", "storeId"));
     if (typeof storeId !== "string") throw foreignDatabase(databaseName);
     return { database, storeId };
@@ -185,8 +179,6 @@ export async function openNodeDatabase(
       (late) => late.close(),
       () => {},
     );
-    if (version === SCHEMA_BEFORE && asError(error).name === "VersionError")
-      return openNodeDatabase(databaseName, { ...options, version: SCHEMA_VERSION });
     throw missing
       ? new MissingDatabaseError(databaseName)
       : storageErrorOf(error, `opening the database ${databaseName}`);
@@ -204,11 +196,7 @@ export function storageErrorOf(error: unknown, what: string): StorageError {
         "It is not known whether the write was stored; earlier acknowledged writes are safe, and reads still work. " +
         "Free disk space, clear this site's other data, or grant it persistent storage.",
     );
-  if (name === "VersionError")
-    return new StorageError(
-      `The database was created by a newer version of this page (${what}). It was left unchanged. ` +
-        "Reload the page to get that version.",
-    );
+  if (name === "VersionError") return new NewerDatabaseError(what);
   const failure = new StorageError(
     `The browser's database failed while ${what} (${name}: ${message}). ` +
       "It is not known whether a write was stored; earlier acknowledged writes are safe. " +
@@ -240,7 +228,7 @@ async function resultsOf<Results extends unknown[]>(
 
 /** Resolves once all writes of the storages with these fences fail. It lifts all other fences. */
 export async function raiseFences(databaseName: string, fences: readonly number[]): Promise<void> {
-  const { database } = await openNodeDatabase(databaseName, { mustExist: true, version: SCHEMA_BEFORE });
+  const { database } = await openNodeDatabase(databaseName, { mustExist: true, keepsSchema: true });
   try {
     const stores = [...database.objectStoreNames];
     const transaction = unwrap(database).transaction(stores, "readwrite");
@@ -277,7 +265,7 @@ export function rowsOf(keys: readonly number[], pieces: readonly Uint8Array[]): 
   let start = 0;
   for (const [i, number] of numbers.entries())
     if (number !== numbers[i + 1]) rows.push([number, joined(pieces.slice(start, (start = i + 1)))]);
-  return rows.filter(([number, head]) => number !== STORAGE_ROW || !isMarker(head));
+  return rows;
 }
 
 /** The pieces that a span overlaps, with each piece's offset relative to the start of the span. */
@@ -327,8 +315,6 @@ export interface IndexedDbStorageOptions {
   readonly onWiped?: () => void;
   readonly openTimeoutMs?: number;
   readonly transactionTimeoutMs?: number;
-  /** The schema to upgrade to; the newest by default. */
-  readonly version?: number | undefined;
   /** Makes every write fail once another tab has taken over the slot; see `slot-takeover.ts`. */
   readonly fence?: number | undefined;
 }
@@ -346,7 +332,6 @@ const REOPEN_TRIES_MAX = 20;
 const REOPEN_AGAIN_MS = 250;
 
 export class IndexedDbStorage implements RowStorage {
-  hasRows = false;
   readonly #options: IndexedDbStorageOptions;
   #storeId: string | undefined;
   #slicesPerSecond = (): number => Infinity;
@@ -373,7 +358,6 @@ export class IndexedDbStorage implements RowStorage {
       return (await resultsOf<[string[]]>(transaction, [request]))[0];
     }),
   );
-  /** Undefined if the database has no journal, because the index's marker is stored there. */
   #index: KeyIndex | undefined;
   readonly #indexed = new IndexedRecords();
 
@@ -389,9 +373,7 @@ export class IndexedDbStorage implements RowStorage {
     if (this.#state === "new") await retried(() => this.#connect());
     // The storage may have been closed while it opened.
     if (this.#database === undefined) throw this.#refusal;
-    this.hasRows = this.#database.version > SCHEMA_BEFORE;
     this.#state = "open";
-    if (!this.hasRows) return;
     this.#index = this.#keyIndex();
     try {
       await this.#index.open(() => this.#slicesPerSecond());
@@ -434,7 +416,7 @@ export class IndexedDbStorage implements RowStorage {
           return keys;
         }),
     };
-    return new KeyIndex(database, STORAGE_ROW * PIECES_MAX);
+    return new KeyIndex(database);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
@@ -500,23 +482,11 @@ export class IndexedDbStorage implements RowStorage {
 
   async removeRows(first: number, last: number): Promise<void> {
     const scope: Scope = { stores: ROW_STORES, mode: "readwrite", durability: "relaxed" };
-    const hasStorageRow = first <= STORAGE_ROW && STORAGE_ROW <= last;
-    const freesRow = hasStorageRow && this.#index?.isRowTaken === true;
-    // Keep the key index's marker.
-    const spans =
-      hasStorageRow && !freesRow
-        ? [
-            [first, STORAGE_ROW - 1],
-            [STORAGE_ROW + 1, last],
-          ]
-        : [[first, last]];
     await this.#perform("writing", scope, (transaction) => {
-      for (const [from = 0, to = 0] of spans)
-        if (from <= to) for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(from, to));
+      for (const store of ROW_STORES) transaction.objectStore(store).delete(rowRange(first, last));
       transaction.commit();
       return completed(transaction);
     });
-    if (freesRow) this.#index?.onRowFreed();
     if (this.#hasSentinels) return;
     this.#hasSentinels = true;
     // Sentinels are only an optimization, so a failure on a full disk is ignored. They are not written during the
@@ -537,7 +507,7 @@ export class IndexedDbStorage implements RowStorage {
   ): Promise<void> {
     for (const { store, key } of writes) if (store === "records") this.#records.add(key);
     const learn = this.#indexed.learner();
-    const entries = this.hasRows ? this.#indexed.changedBy(writes) : [];
+    const entries = this.#indexed.changedBy(writes);
     this.#isFlushed = durability === "strict";
     // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
     const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);
@@ -713,7 +683,7 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   async #connect(): Promise<void> {
-    const { databaseName, openTimeoutMs, version } = this.#options;
+    const { databaseName, openTimeoutMs } = this.#options;
     try {
       let mine: NodeDatabase | undefined = undefined;
       const { database, storeId } = await openNodeDatabase(databaseName, {
@@ -721,7 +691,6 @@ export class IndexedDbStorage implements RowStorage {
         onVersionChange: (deleted) => this.#displaced(deleted),
         onTerminated: () => this.#onConnectionLost(mine),
         timeoutMs: openTimeoutMs,
-        version,
       });
       mine = database;
       // A different store id means that this node's data is gone. Under its old id the node would reuse dots, and
@@ -737,6 +706,8 @@ export class IndexedDbStorage implements RowStorage {
         this.#refuseFromNow("refusing", error);
         this.#options.onWiped?.();
       }
+      // The upgrade happened while this storage had no connection, so it got no `versionchange` event.
+      if (error instanceof NewerDatabaseError && this.#state === "open") this.#displaced(false);
       throw error;
     }
   }

@@ -4,16 +4,13 @@ import "fake-indexeddb/auto";
 import { deleteDB, openDB } from "idb";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { JOURNAL_LIMITS, Journal } from "../driver/journal.ts";
-import { decodeRow, encodeRow } from "../driver/journal-row.ts";
 import { KeyListing } from "../driver/key-listing.ts";
-import { STORAGE_ROW } from "../driver/ports.ts";
-import { IndexedDbStorage, type NodeDatabase, openNodeDatabase, rowRange } from "./indexeddb-storage.ts";
+import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
 import { BUILD_PAGE_KEYS } from "./key-index.ts";
 import { pageClock } from "./page-clock.ts";
 
 const ALL = { from: "", before: "~", reverse: false, countMax: 10_000 };
 const VALUE = Uint8Array.of(1);
-const MARKER_KEY = rowRange(STORAGE_ROW, STORAGE_ROW).lower as number;
 const PATIENT = { timeout: 30_000 };
 /** Addresses sort in a different order from their keys. */
 const addressOf = (key: string) => [...key.padStart(8, "0")].reverse().join("") + key;
@@ -21,20 +18,13 @@ const keysUpTo = (count: number) => Array.from({ length: count }, (_, i) => Stri
 
 let databases = 0;
 
-/** Modifies the database the way a build without the index would. */
-async function asOlderBuild(name: string, change: (database: NodeDatabase) => Promise<unknown>): Promise<void> {
-  const { database } = await openNodeDatabase(name);
-  await change(database).finally(() => database.close());
-}
-
-async function olderDatabase(keys: readonly string[]): Promise<string> {
+async function unindexedDatabase(keys: readonly string[]): Promise<string> {
   const name = `tabring/index/${databases++}`;
   onTestFinished(() => deleteDB(name));
-  await asOlderBuild(name, (database) => {
-    const { store, done } = database.transaction("records", "readwrite");
-    for (const key of keys) void store.put(VALUE, addressOf(key));
-    return done;
-  });
+  const { database } = await openNodeDatabase(name);
+  const { store, done } = database.transaction("records", "readwrite");
+  for (const key of keys) void store.put(VALUE, addressOf(key));
+  await done.finally(() => database.close());
   return name;
 }
 
@@ -57,7 +47,7 @@ async function journalKeys(name: string): Promise<unknown[]> {
 
 test("each open resumes an interrupted index build, and lists stay complete meanwhile", async () => {
   const keys = new Set(keysUpTo(2.5 * BUILD_PAGE_KEYS));
-  const name = await olderDatabase([...keys]);
+  const name = await unindexedDatabase([...keys]);
   const isIndexed: boolean[] = [];
   for (let start = 0; start < 3; start++) {
     const { storage, listed, write } = await open(name, 0.001);
@@ -65,7 +55,7 @@ test("each open resumes an interrupted index build, and lists stay complete mean
     // One address sorts before the build's current position, and one after it.
     for (const key of [`new${start}0`, `new${start}9`]) await write(key, VALUE).then(() => keys.add(key));
     await write(`100${start}`, null).then(() => keys.delete(`100${start}`));
-    await expect.poll(() => journalKeys(name), PATIENT).toEqual([MARKER_KEY]);
+    await expect.poll(() => journalKeys(name), PATIENT).toEqual([]);
     expect(await listed()).toEqual([...keys].sort());
     await storage.close();
   }
@@ -76,7 +66,7 @@ test.for([1, BUILD_PAGE_KEYS + 1, BUILD_PAGE_KEYS + 2, BUILD_PAGE_KEYS + 5])(
   "an index build whose disk fills up at write %i leaves no gap in the index",
   async (failing) => {
     const keys = keysUpTo(BUILD_PAGE_KEYS + 3);
-    const name = await olderDatabase(keys);
+    const name = await unindexedDatabase(keys);
     const { put } = Object.getOwnPropertyDescriptors(IDBObjectStore.prototype);
     let count = 0;
     const puts = vi.spyOn(IDBObjectStore.prototype, "put").mockImplementation(function (this: unknown, ...given) {
@@ -94,41 +84,8 @@ test.for([1, BUILD_PAGE_KEYS + 1, BUILD_PAGE_KEYS + 2, BUILD_PAGE_KEYS + 5])(
   },
 );
 
-test("the index is rebuilt after an older build has checkpointed, and is trusted on the next open", async () => {
-  const name = await olderDatabase(["kept", "removed"]);
-  const first = await open(name);
-  expect(await first.storage.listKeys(ALL)).toEqual(["kept", "removed"]);
-  await first.storage.close();
-
-  await asOlderBuild(name, async (database) => {
-    // The older build sees the marker as an empty journal entry, and restarts numbering at 1 once the journal is empty.
-    expect(decodeRow(STORAGE_ROW, (await database.get("journal", MARKER_KEY))!).entries).toEqual([]);
-    await database.put("records", VALUE, addressOf("folded"));
-    await database.delete("records", addressOf("removed"));
-    const row = encodeRow(1, [{ store: "records", key: addressOf("in a row"), value: VALUE }], Infinity);
-    await database.put("journal", row.head, MARKER_KEY);
-  });
-  const second = await open(name);
-  expect(await second.storage.listKeys(ALL)).toEqual(["folded", "in a row", "kept"]);
-  const marker = async () => {
-    const database = await openDB(name);
-    return new TextDecoder().decode(
-      (await database.get("journal", MARKER_KEY).finally(() => database.close())) as Uint8Array,
-    );
-  };
-  await expect.poll(marker, PATIENT).toMatch(/^tabring key index/);
-  await second.storage.close();
-
-  const puts = vi.spyOn(IDBObjectStore.prototype, "put");
-  const third = await open(name);
-  expect(await third.storage.listKeys(ALL)).toEqual(["folded", "in a row", "kept"]);
-  expect(puts).not.toHaveBeenCalled();
-  puts.mockRestore();
-  await third.storage.close();
-});
-
 test("overwriting a record writes no new index entry, unless the record was removed in between", async () => {
-  const storage = new IndexedDbStorage({ databaseName: await olderDatabase(["read"]) });
+  const storage = new IndexedDbStorage({ databaseName: await unindexedDatabase(["read"]) });
   await storage.open();
   await storage.listKeys(ALL);
   const write = (key: string, value: Uint8Array | null) =>

@@ -1,7 +1,6 @@
 /**
  * A signaling room lists only ids, and may contain one member among dozens of light clients. Light client ids therefore
- * have a fixed suffix, so that a new node can tell which peers are worth connecting to. Light clients of older builds
- * lack the suffix.
+ * have a fixed suffix, so that a new node can tell which peers are worth connecting to.
  */
 
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";

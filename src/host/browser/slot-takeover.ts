@@ -96,7 +96,7 @@ async function heldLocks(host: Host): Promise<LockInfo[]> {
   return (await host.locks.query()).held ?? [];
 }
 
-/** Undefined if the slot's holder has no fence, because it is still opening or is of release 0.6.0 or earlier. */
+/** Undefined if the slot's holder has no fence, as while it is opening. Such a slot is never taken over. */
 function fenceLockOf(locks: readonly LockInfo[], databaseName: string): string | undefined {
   const holder = locks.find(({ name }) => name === databaseName)?.clientId;
   return locks.find(({ name, clientId }) => clientId === holder && name?.startsWith(fencePrefix(databaseName)))?.name;

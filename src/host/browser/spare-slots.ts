@@ -2,7 +2,6 @@
 
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Identity, readIdentity } from "./identity.ts";
-import { SCHEMA_BEFORE } from "./indexeddb-storage.ts";
 import { usable } from "./page-checks.ts";
 import { claimSlot } from "./slot-takeover.ts";
 import { clusterSlots, slotDatabaseName } from "./slots.ts";
@@ -14,8 +13,8 @@ export async function claimSlotOf(cluster: string, nodes: readonly NodeId[] | "a
     const databaseName = slotDatabaseName(cluster, slot);
     const claim = await claimSlot(host, databaseName, 0).catch(() => undefined);
     if (claim === undefined) continue;
-    // Probe without upgrading the schema. Skip a corrupt database and keep searching.
-    const read = await readIdentity(host, databaseName, SCHEMA_BEFORE).catch(() => undefined);
+    // Skip a corrupt database and keep searching.
+    const read = await readIdentity(host, databaseName).catch(() => undefined);
     if (read?.hasData === true && (nodes === "any" || nodes.includes(read.identity.node)))
       return { ...read.identity, ...claim, slot, databaseName, origin: "taken-up" };
     await claim.release();

@@ -43,6 +43,8 @@ export interface DeviceListener {
   forgotten(): void;
   /** The browser's database has stopped working for this page, or works again. */
   lost?(isLost: boolean): void;
+  /** A later release has upgraded the database, so this page cannot use it any more. May be called repeatedly. */
+  outdated?(): void;
 }
 
 export interface DeviceDisk {

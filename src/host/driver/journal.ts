@@ -2,8 +2,7 @@
  * A journal in front of a storage that has a high cost per record, such as IndexedDB. Each commit appends one packed
  * journal entry (`Row`, see `journal-row.ts`). Reads consult the journal before the stores. All entry headers and the
  * most recent payloads are kept in memory. Writes to `meta` bypass the journal, within the same transaction, because
- * other tabs read that store. The rows of tables must bypass it too: version 0.2.0 writes them directly, so after a
- * rollback its checkpoint would replace a newer log entry with an older one from the journal.
+ * other tabs read that store. The rows of tables are stored there too.
  *
  * A checkpoint takes the oldest entries, stores those of their writes that no later entry has replaced, flushes, and
  * then removes the entries. It can be interrupted at any point and safely repeated. A frequently written key is rarely
@@ -25,7 +24,6 @@ import {
   type Clock,
   type Durability,
   type RowStorage,
-  STORAGE_ROW,
   type ScanPage,
   type ScanRange,
   type Storage,
@@ -117,7 +115,7 @@ export class Journal implements Storage {
   async open(slicesPerSecond?: () => number): Promise<void> {
     this.#slicesPerSecond = slicesPerSecond ?? this.#slicesPerSecond;
     await this.#storage.open(slicesPerSecond);
-    if (this.#isActive || !this.#storage.hasRows) return;
+    if (this.#isActive) return;
     this.#isActive = true;
     try {
       // Checkpoint these entries soon, so that they do not accumulate over many short page visits.
@@ -128,7 +126,7 @@ export class Journal implements Storage {
       await this.close();
       throw error;
     }
-    this.#begun = this.#ended = this.#known = Math.max(this.#known, STORAGE_ROW);
+    this.#begun = this.#ended = this.#known;
     this.#schedule();
   }
 

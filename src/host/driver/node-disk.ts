@@ -22,7 +22,7 @@ import { asError } from "./request-errors.ts";
 
 /** The key of the node's own state in the store `meta`. */
 export const META_KEY = "node";
-/** The key of the access list in the store `meta`. Older builds leave it alone. */
+/** The key of the access list in the store `meta`. */
 export const ACCESS_KEY = "access";
 
 const TABLE_PAGE_BYTES = 8 * 1_048_576;
@@ -77,8 +77,8 @@ export class NodeDisk {
   }
 
   /**
-   * Returns a page of table rows. They are stored in `meta`, where older builds do not look. The upper bound works
-   * because "0" is the character after "/".
+   * Returns a page of table rows. They are stored in `meta`. The upper bound works because
+   * "0" is the character after "/".
    */
   tableRows(countMax: number, after = "table/"): Promise<ScanPage> {
     return this.#storage.scan("meta", { after, before: "table0", countMax, bytesMax: TABLE_PAGE_BYTES });

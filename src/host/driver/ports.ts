@@ -95,9 +95,6 @@ export interface Storage {
   close(): Promise<void>;
 }
 
-/** Journal entries have numbers above this one, which is reserved for the storage's own use (`key-index.ts`). */
-export const STORAGE_ROW = 1;
-
 /** A journal entry: its number, header and payload (`journal-row.ts`). */
 export type NumberedRow = readonly [number: number, head: Uint8Array, body?: Uint8Array | undefined];
 
@@ -110,8 +107,6 @@ export interface BodySpan {
 
 /** A storage that can also hold journal entries ("rows"). Calls that touch the same data take effect in call order. */
 export interface RowStorage extends Storage {
-  /** Valid after `open`. If false, the journal forwards all calls directly to this storage. */
-  readonly hasRows: boolean;
   /** Like `commit`, but also adds a journal entry in the same transaction. Appends take effect in call order. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
   /** Returns the entries in order, without payloads. Both bounds are inclusive, here and in `removeRows`. */

@@ -63,7 +63,6 @@ export class CrashingDisk {
     };
     const { stores } = this.behind;
     return {
-      hasRows: true,
       open: async () => void (isOpen = true),
       close: async () => void (isOpen = false),
       read: (reads) => call("read", "stores", () => reads.map(({ store, key }) => stores[store].get(key)?.slice())),
