@@ -42,13 +42,9 @@ export function recordStore(
 
   /** The node takes no step for a write while it is offline, so only the outbox knows of it. */
   const readOutbox = (): { key: string; refusal?: string | undefined }[] => {
-    // A page may run an older release, which has no such property.
-    const outbox = (Reflect.get(store, Symbol.for("tabring.internals")) as StoreInternals | undefined)?.[1].outbox;
-    if (outbox === undefined) return [];
+    const [, { outbox }] = Reflect.get(store, Symbol.for("tabring.internals")) as StoreInternals;
     const refused = [...outbox.refused].map(({ key, refusal }) => ({ key, refusal: refusal?.message }));
-    // The entries of 0.4.0 have a flag instead of a state.
-    const isUnsent = (row: { state?: string; isStored?: boolean }) =>
-      row.isStored === false || row.state === "draft" || row.state === "queued";
+    const isUnsent = ({ state }: { state: string }) => state === "draft" || state === "queued";
     const unsent = [...outbox.keys()].filter((key) => outbox.rowsOf(key).some(isUnsent));
     return [...refused, ...unsent.map((key) => ({ key }))].slice(0, OUTBOX_KEYS_MAX);
   };

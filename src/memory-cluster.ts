@@ -2,7 +2,6 @@
 
 import type { GuestInvite, Login } from "./client/api.ts";
 import { type ClusterParameters, type Config, defaultParameters } from "./core/dynamo/protocol/config.ts";
-import { PROTOCOL } from "./core/dynamo/protocol/protocol-versions.ts";
 import { LeapingClock } from "./host/driver/leaping-clock.ts";
 import type { TabringStore } from "./client/store/store.ts";
 import type { Guest } from "./client/store/access/guest.ts";
@@ -39,9 +38,8 @@ export class MemoryCluster extends MemoryNodes {
     return cluster;
   }
 
-  /** With an older `protocol`, the other nodes treat this node as an older build. */
-  async open(n: number, light = false, protocol = PROTOCOL): Promise<TabringStore> {
-    const store = await this.start(n, light, protocol);
+  async open(n: number, light = false): Promise<TabringStore> {
+    const store = await this.start(n, light);
     await this.clock.pass(5_000);
     return store;
   }
@@ -51,19 +49,18 @@ export class MemoryCluster extends MemoryNodes {
     const grant = typeof given === "object" ? given.grant : given;
     const guest = await this.clock.during(this.logIn(browser, grant, true, randomBytes(browser)));
     this.shareDevice(n, browser, guest);
-    const store = await this.start(n, true, PROTOCOL, guest);
+    const store = await this.start(n, true, guest);
     await this.clock.pass(5_000);
     return store;
   }
 
   /** Like `open`, but no time passes. */
-  async start(n: number, light = false, protocol = PROTOCOL, guest?: Guest): Promise<TabringStore> {
+  async start(n: number, light = false, guest?: Guest): Promise<TabringStore> {
     // A reopened node must not generate its old operation ids again.
     const random = randomBytes(this.disks.has(n) ? n + this.clock.time : n);
     const options = {
       random,
       light,
-      protocol,
       guest,
       cache: !light || guest !== undefined,
       present: () => [nodeId(1)],

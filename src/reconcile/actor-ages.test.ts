@@ -131,7 +131,7 @@ test("the line is drawn only a horizon after its notice, and only by a writer th
   expect([eraOf(13, true), eraOf(14), eraOf(14, true)].map(lineAfter)).toEqual([0, 0, 10]);
 });
 
-test("removed items that an older build has merged back in are dropped again", () => {
+test("removed items that a stored value has merged back in are dropped again", () => {
   const { add, old, noticed } = crowdedSet();
   const aged = add(noticed, 21, eraOf(14, true));
   const union = { seen: new Map([...old.seen, ...aged.seen]), items: new Map([...old.items, ...aged.items]) };

@@ -10,7 +10,7 @@
  * One writer leaves a notice of the floor. A whole horizon later, when writes that lagging nodes admitted have arrived
  * too, a writer that has just read from a keeping server makes that floor the line.
  *
- * The line and the notices are ordinary entries, which older builds keep and merge. Their own actors have no birth,
+ * The line and the notices are ordinary entries of the stored value. Their own actors have no birth,
  * and are never dropped.
  */
 
@@ -109,8 +109,8 @@ export function agedSeen(seen: Seen, era: Era | undefined, needed: () => Iterabl
 }
 
 /**
- * Removes the old actors that the value did not keep when it drew its line. They come from an old sibling. An older
- * build merges their steps too, which would bring back what was removed.
+ * Removes the old actors that the value did not keep when it drew its line. They come from an old sibling. Merging
+ * their steps would bring back what was removed.
  */
 export function withoutStale(seen: Seen): Seen {
   const line = lineOf(seen);

@@ -1,10 +1,9 @@
-/** Pins what each release has published as `tabring/src/memory-cluster`, and the names of `tabring/testing`. */
+/** Tests the in-memory cluster, and the names of `tabring/testing`. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryStorage } from "../host/driver/memory-storage.ts";
 import * as published from "../memory-cluster.ts";
 import * as testing from "../testing.ts";
-import { version3 } from "../client/testing/recorded-store.ts";
 
 const { MemoryCluster, nodeId } = published;
 
@@ -22,7 +21,7 @@ test("both entry points export the released names", async () => {
   expect(Object.keys(cluster).sort()).toEqual([...released, "throttle"]);
 });
 
-test("since 0.1.0, nodes have fixed ids and zones, keep their disks, and stay cut until the hub heals", async () => {
+test("nodes have fixed ids and zones, keep their disks, and stay cut until the hub heals", async () => {
   const cluster = await open(3, "shop", { w: 3 });
   const { clock, hub, stores, disks } = cluster;
   expect([clock.time, nodeId(26)]).toEqual([36_000, `${"0".repeat(30)}1a`]);
@@ -44,7 +43,7 @@ test("since 0.1.0, nodes have fixed ids and zones, keep their disks, and stay cu
   expect(stores.map(({ status }) => status.state)).toEqual(Array(4).fill("closed"));
 });
 
-test("since 0.1.0, the clock moves only when told, orders timers, and rejects with a timer's error", async () => {
+test("the clock moves only when told, orders timers, and rejects with a timer's error", async () => {
   const { clock } = new MemoryCluster("test");
   const ran: string[] = [];
   for (const [name, ms] of Object.entries({ c: 20, a: 10, b: 10 })) clock.after(ms, () => ran.push(name + clock.now()));
@@ -58,7 +57,7 @@ test("since 0.1.0, the clock moves only when told, orders timers, and rejects wi
   await expect(clock.pass(1)).rejects.toThrow("from a timer");
 });
 
-test("since 0.2.0, a test can start a light client, set a node's protocol, and replace its parts", async () => {
+test("a test can start a light client, and replace a node's parts", async () => {
   const cluster = await open(1);
   const storage = new MemoryStorage();
   const opened = vi.spyOn(storage, "open");
@@ -70,10 +69,9 @@ test("since 0.2.0, a test can start a light client, set a node's protocol, and r
   cluster.storageOf = undefined;
   expect((await cluster.open(3, true)).status.role).toBe("light");
   expect(cluster.stores[0]!.nodes()[1]).toMatchObject({ node: nodeId(2), zone: "rack-2" });
-  expect((await cluster.open(4, false, { min: 99, max: 99 })).status.state).toBe("waiting");
 });
 
-test("since 0.3.0, guests of one browser share their device, and a node can run another build", async () => {
+test("guests of one browser share their device", async () => {
   const cluster = await open(1);
   const [member] = cluster.stores;
   await cluster.clock.during(member!.setRole("reader", { read: ["/"] }));
@@ -86,6 +84,4 @@ test("since 0.3.0, guests of one browser share their device, and a node can run 
   expect(guests.map(({ status }) => status.guest?.access)).toEqual(Array(3).fill("admitted"));
   const devices = [2, 3, 4].map((n) => cluster.devices.get(n));
   expect(devices.map((device) => devices.indexOf(device))).toEqual([0, 0, 2]);
-  cluster.buildOf = () => version3;
-  expect(await cluster.open(5)).toBeInstanceOf(version3.TabringStore);
 });

@@ -7,7 +7,6 @@ import type { Login, Store } from "../client/api.ts";
 import { Prng } from "../base/prng.ts";
 import * as keeperCode from "../core/keeper-parts.ts";
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL, type ProtocolRange } from "../core/dynamo/protocol/protocol-versions.ts";
 import { MemoryDevice } from "../host/driver/device-disk.ts";
 import type { LeapingClock } from "../host/driver/leaping-clock.ts";
 import * as memberCode from "../host/driver/member-start.ts";
@@ -22,17 +21,10 @@ import { TabringStore } from "../client/store/store.ts";
 
 type Random = (count: number) => Uint8Array;
 
-interface Build {
-  readonly TabringStore: typeof TabringStore;
-  readonly MemoryTransport: typeof MemoryTransport;
-  readonly LINK_PROTOCOL: ProtocolRange;
-}
-
 interface NodeOptions extends Partial<StoreParts> {
   readonly random: Random;
   readonly guest?: Guest | undefined;
   readonly cache: boolean;
-  readonly protocol?: ProtocolRange;
   /** The members that a server would list to a guest. */
   readonly present: () => NodeId[];
   readonly setCut?: StoreTransport["setCut"];
@@ -65,8 +57,6 @@ export abstract class MemoryNodes {
   storageOf: ((n: number) => Storage) | undefined;
   /** Overrides other parts of a node, such as its zone. */
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
-  /** Runs a node with the classes of a recorded build. Return undefined to use the current build. */
-  buildOf: ((n: number) => Build | undefined) | undefined;
   readonly #members = new Set<NodeId>();
   readonly #keyrings = new Map<number, MemoryKeyring>();
   readonly #browserDevices = new Map<string, MemoryDevice>();
@@ -88,26 +78,26 @@ export abstract class MemoryNodes {
 
   /** Assembles the store of node `n`. The caller opens the store and connects its transport. */
   protected assemble(n: number, cluster: string, options: NodeOptions) {
-    const { node = nodeId(n), cache, protocol = PROTOCOL, present, setCut = () => undefined, ...parts } = options;
+    const { node = nodeId(n), cache, present, setCut = () => undefined, ...parts } = options;
     const { guest, random } = options;
     const { clock } = this;
     const secret = new Uint8Array(32);
     const link = guest?.newNode(random) ?? { self: node, secret };
-    const build = this.buildOf?.(n) ?? { TabringStore, MemoryTransport, LINK_PROTOCOL: protocol };
-    const transport = Object.assign(
-      new build.MemoryTransport(this.hub, { ...link, cluster, clock, random, protocol: build.LINK_PROTOCOL }),
-      { setCut, setServerCut: () => undefined, seedState: "none" as const },
-    );
+    const transport = Object.assign(new MemoryTransport(this.hub, { ...link, cluster, clock, random }), {
+      setCut,
+      setServerCut: () => undefined,
+      seedState: "none" as const,
+    });
     if (guest !== undefined) Object.defineProperty(transport, "present", { get: present });
     if (parts.light !== true) this.#members.add(link.self);
     const running = () => [...this.#members].filter((member) => this.hub.transports.has(member));
     Object.defineProperty(transport, "running", { get: running });
     const disk = entryOf(this.disks, n, MemoryDisk);
     const device = entryOf(this.devices, n, MemoryDevice);
-    const store = new build.TabringStore({
+    const store = new TabringStore({
       node: link.self,
-      // A recorded build would accept this code too, and would then run the current node instead of its own.
-      ...(build.TabringStore === TabringStore && { memberCode, keeperCode }),
+      memberCode,
+      keeperCode,
       secretBytes: secret,
       cluster,
       storage: this.storageOf?.(n) ?? new MemoryStorage({ disk }),

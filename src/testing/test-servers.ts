@@ -18,7 +18,7 @@ const CROWD = { lightPeersMax: 8_000, followedMax: 128_000, viewsPerSecond: 1_00
 const LACKING = `acceptClock address capacity connectionsMax dataBytesMax dataFolder dormantAfterMs dynamodb
   enforceCapacity host http https iceServers invite keep label leave listBytesMax merges metrics newSecret onFailure
   onNotice ownClusterOnly peerAddress port quorum reactions reapAfterMs removeAfterMs replaces salvage shareTurn spa
-  staticFolder tableLogOnly tableVotes writesProtocol`.split(/\s+/);
+  staticFolder tableLogOnly tableVotes`.split(/\s+/);
 
 const NO_HISTORY: JobResult = {
   reason: "no-server",

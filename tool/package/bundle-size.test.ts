@@ -225,7 +225,7 @@ test("the starter's service worker stores a guest's chunks and no others", async
   const chunks = await storeChunks();
   const patterns = readFileSync(join(ROOT, "starter/vite.config.ts"), "utf8").matchAll(/^ +"\{(.*)\}(.*)",$/gm);
   const ignored = [...patterns].flatMap(([, names, suffix]) => names!.split(",").map((name) => name + suffix!));
-  const later = ["bucket-names", "file-sending", "prefix-reader", "reviews", "value-cipher"];
+  const later = ["bucket-names", "file-sending", "reviews", "value-cipher"];
   const needed = loadedWith(chunks, ...ROLES.guest, ...CLIENT_TABLES, ...later.map((name) => `${name}.lazy.js`));
   const others = chunks.filter((chunk) => !needed.includes(chunk)).map(({ name }) => name);
   expect(ignored.sort()).toEqual(others.sort());

@@ -57,7 +57,7 @@ export function accessCallsOf(store: Store): AccessCalls {
 /** Repeating a call at another member is safe: changes are idempotent, and a grant whose reply was lost is unused. */
 async function relay<Result>(store: Store, call: Call, args: readonly unknown[]): Promise<Result> {
   const members = store.nodes().filter(({ self, reachability }) => !self && reachability === "up");
-  // Servers come first, because a tab may be throttled or run an older build.
+  // Servers come first, because a tab may be throttled.
   members.sort((a, b) => Number(b.link === "websocket") - Number(a.link === "websocket"));
   let failure =
     "This page needs the server, or a tab at localhost or on HTTPS, to change who has access. None replied, so the " +

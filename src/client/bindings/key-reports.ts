@@ -3,7 +3,7 @@
  * draw that. Reports travel over the cluster's own links, so a partition stops them. They contain no values.
  *
  * A request, `{ key }`, gets a report at once, and further ones when the key changes. Reports may be lost, so a page
- * repeats its request. Nodes of 0.4.0 and earlier report only their hints.
+ * repeats its request.
  *
  * Limits: a node reports to the last WATCHERS_MAX pages that asked, and a page asks the first ASKED_MAX nodes that it
  * reaches in the key's preference list.

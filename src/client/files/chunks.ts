@@ -69,7 +69,7 @@ export class Chunks {
     return found(this.#values.fail.get(keyOf(upload, index), options));
   }
 
-  /** Tabring 0.3.0 put the chunks of an offline file into the outbox. */
+  /** An outbox that 0.3.0 has stored may contain the chunks of an offline file. */
   isInOutbox(upload: Upload, index: number): boolean {
     const { host, name } = this.#bucket;
     return host.files().device.outbox.rowsOf(`${name}/${keyOf(upload, index)}` as Key).length > 0;

@@ -336,7 +336,7 @@ test("another tab shows an unsent file, and sends it when the writer has closed"
   await at(WRITER).put("x", NEW);
   await cluster.stores[WRITER]!.close();
   await expectFile(at(3).get("x"), NEW);
-  // Tabs of 0.3.0 send every entry with this prefix at once.
+  // A manifest is stored under a prefix of its own.
   expect(await diskOf(cluster.stores[3]!).read("outbox/")).toEqual([]);
   await goOnline();
   await expectFile(at(0).get("x"), NEW);

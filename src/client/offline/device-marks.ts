@@ -1,7 +1,7 @@
 /**
  * What the tabs of a device share so that they can announce conflicts: **marks**, which are strings that outlast a
  * reload, and notices of keys that may have a conflict. A mark is saved in the device's next transaction, so it costs
- * none of its own. Older builds ignore both.
+ * none of its own.
  *
  * Limit: the MARKS_MAX marks that were added last.
  */

@@ -96,7 +96,9 @@ export class Device {
   readonly stamps: WriteStamps;
   /** Why this page has lost the device's disk, and what the user can do. Undefined while the disk works. */
   loss: string | undefined;
-  /** Called when `loss` has changed. */
+  /** Whether a later release has upgraded the device's database. */
+  isOutdated = false;
+  /** Called when `loss` or `isOutdated` has changed. */
   onLoss: (() => void) | undefined;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
@@ -208,6 +210,11 @@ export class Device {
         this.#disk = undefined;
         this.cache.clear();
         this.#setLoss(DELETED);
+      },
+      outdated: () => {
+        if (this.isOutdated) return;
+        this.isOutdated = true;
+        this.onLoss?.();
       },
       lost: (isLost) => {
         this.#setLoss(isLost ? LOST : undefined);

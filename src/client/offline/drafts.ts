@@ -29,7 +29,6 @@ import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import { type Base, type Doubt, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
-import { HELD_MS_MAX } from "./holds.ts";
 import {
   CLEARS_NOTHING,
   type Conditions,
@@ -254,8 +253,8 @@ export class Drafts {
     const { outbox } = this.#device;
     const former = draft.row;
     const row = { ...doubt.row, order: draft.order };
-    if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued", heldUntil: undefined });
-    else outbox.hold({ ...row, state: "draft", heldUntil: this.#host.wall() + HELD_MS_MAX }, former);
+    if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued" });
+    else outbox.hold({ ...row, state: "draft" }, former);
     draft.failure?.uncount();
     draft.failure = undefined;
     draft.plan = doubt.plan;
@@ -377,7 +376,7 @@ export class Drafts {
     if (twin !== undefined) outbox.remove(twin);
     if (former?.state !== "queued") outbox.hold(row, former);
     else {
-      outbox.amend(former, { ...row, state: "queued", heldUntil: undefined, since: UNSENT, madeAt: draft.at });
+      outbox.amend(former, { ...row, state: "queued", since: UNSENT, madeAt: draft.at });
       if (isSameValue(former.write!.value, write.value)) terms.saw?.(row.clock);
     }
     draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
@@ -433,7 +432,6 @@ export class Drafts {
       // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
       since: isLinked ? this.#device.stamps.generation : UNSENT,
       holder: this.#device.outbox.holds.name,
-      heldUntil: this.#host.wall() + HELD_MS_MAX,
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };

@@ -16,7 +16,8 @@ import { nodeId } from "../../memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { CACHED } from "./record-cache.ts";
-import { ROW, type Row, type SavedRow, nameOf } from "./outbox-row.ts";
+import { ROW, type Row, nameOf } from "./outbox-row.ts";
+import type { SavedRow } from "./saved-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");

@@ -19,7 +19,7 @@ import type { Row } from "./outbox-row.ts";
 export const HELD_MS_MAX: Millis = 5_000;
 const RENEW_MS: Millis = 2_000;
 export const LEASE = "lease/";
-/** Announced like the end of a lease, so that older tabs ignore it. */
+/** Announced, but never stored. It asks every holder to announce its lease. */
 const ROLL_CALL = `${LEASE}roll-call`;
 const ROLL_CALL_MS: Millis = 500;
 
@@ -66,12 +66,11 @@ export class Holds {
 
   /** How much longer another tab holds the entry. */
   heldElsewhereMs(row: Row): Millis {
-    if (this.#own.has(row)) return 0;
-    // Entries of 0.3.0 have a time of their own instead of a lease.
-    const until = row.holder === undefined ? row.heldUntil : this.#leases.get(row.holder);
+    if (this.#own.has(row) || row.holder === undefined) return 0;
+    const until = this.#leases.get(row.holder);
     const wall = this.#host.wall();
     const mayBeHidden = until !== undefined && until <= wall && row.state === "queued" && row.spared !== undefined;
-    const leftMs = (mayBeHidden ? this.#ask(row.holder!) : (until ?? 0)) - wall;
+    const leftMs = (mayBeHidden ? this.#ask(row.holder) : (until ?? 0)) - wall;
     return leftMs > HELD_MS_MAX ? 0 : Math.max(0, leftMs);
   }
 

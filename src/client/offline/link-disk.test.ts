@@ -10,8 +10,8 @@ import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
 import { MemoryKeyring } from "../store/access/keyring.ts";
 import { randomBytes } from "../../testing/memory-nodes.ts";
-import { version4 } from "../testing/recorded-release.ts";
 import { issueGrant } from "../../host/wire/grant.ts";
+import { LINK } from "./link-disk.ts";
 import { TabringProvider } from "../../yjs.ts";
 
 const grades = (store: Store) => store.bucket<string>("grades");
@@ -26,18 +26,15 @@ async function school(user?: string) {
   await run(server.setRole("teacher", { write: ["grades/", "class/"] }));
   await run(server.setRole("pupil", { write: ["class/"] }));
   await run(grades(server).put("ada", "D"));
-  const [keyring, device, old] = [new MemoryKeyring(), new MemoryDevice(), new Set<number>()];
-  cluster.buildOf = (n) => (old.has(n) ? version4 : undefined);
+  const [keyring, device] = [new MemoryKeyring(), new MemoryDevice()];
   let isOnline = true;
   const applyCut = (store: Store) => (isOnline ? undefined : cluster.hub.cut(server.status.node, store.status.node));
   /** Opens a tab of the browser. No time passes. */
-  const start = async ({ grant }: Pick<Grant, "grant">, build: "old" | "new" = "new") => {
+  const start = async ({ grant }: Pick<Grant, "grant">) => {
     const n = cluster.stores.length + 1;
-    const code = build === "old" ? version4 : { Credentials, Guest };
-    const guest = new code.Guest(await code.Credentials.open({ grant, keyring, cache: true, random: randomBytes(n) }));
-    if (build === "old") old.add(n);
+    const guest = new Guest(await Credentials.open({ grant, keyring, cache: true, random: randomBytes(n) }));
     cluster.devices.set(n, device);
-    const starting = cluster.start(n, true, undefined, guest);
+    const starting = cluster.start(n, true, guest);
     applyCut(cluster.stores.at(-1)!);
     return starting;
   };
@@ -47,6 +44,14 @@ async function school(user?: string) {
     run,
     link,
     start,
+    /** Takes the links' prefixes off all names on the disk, which is how 0.3.0 stored them. */
+    storeAsOld: (): void => {
+      for (const [name, value] of [...device.values]) {
+        if (!name.startsWith(LINK)) continue;
+        device.values.delete(name);
+        device.values.set(name.slice(name.indexOf("\0") + 1), value);
+      }
+    },
     teacher: await link("teacher"),
     pupil: await link("pupil"),
     pass: (ms = 3_000) => clock.pass(ms),
@@ -67,10 +72,11 @@ const CASES = [
 ] as const;
 
 test.each(CASES)("a first visit neither reads nor changes what another link left (%o)", async ({ build, user }) => {
-  const { teacher, pupil, open, start, run, pass, grade, setOnline } = await school(user);
-  const first = await open(teacher, build);
+  const { teacher, pupil, open, start, run, pass, grade, setOnline, storeAsOld } = await school(user);
+  const first = await open(teacher);
   await run(grades(first).list());
   await run(first.close());
+  if (build === "old") storeAsOld();
 
   setOnline(false);
   const altered = issueGrant(
@@ -117,12 +123,13 @@ test("a link whose role has lost a right gets nothing from a link that has it", 
 });
 
 test("each link opens the cache and sends the writes that it left in 0.3.0", async () => {
-  const { server, teacher, pupil, open, run, grade, setOnline } = await school();
-  const tabs = [await open(teacher, "old"), await open(pupil, "old")];
+  const { server, teacher, pupil, open, run, grade, setOnline, storeAsOld } = await school();
+  const tabs = [await open(teacher), await open(pupil)];
   await run(grades(tabs[0]!).get("ada"));
   setOnline(false);
   for (const [i, tab] of tabs.entries()) await run(tab.bucket("class").put(`${i}`, "mine"));
   for (const tab of tabs) await run(tab.close());
+  storeAsOld();
 
   const [first, second] = [await open(teacher), await open(pupil)];
   expect((await run(grades(first).get("ada"))).value).toBe("D");
@@ -131,18 +138,20 @@ test("each link opens the cache and sends the writes that it left in 0.3.0", asy
   await run(second.signOut({ discardUnsent: true }));
   expect([first.unspread.current, (await open(teacher)).unspread.current]).toEqual([2, 2]);
   setOnline(true);
-  const last = [await open(teacher), await open(pupil), await open(teacher, "old")];
-  expect(last.map(({ unspread }) => unspread.current)).toEqual([0, 0, 0]);
+  const last = [await open(teacher), await open(pupil)];
+  expect(last.map(({ unspread }) => unspread.current)).toEqual([0, 0]);
   expect([await grade(), await run(server.bucket("class").list())]).toMatchObject([["B"], [{ key: "0" }]]);
 });
 
-test.each([undefined, "one"])("a write that 0.3.0 took beyond a link's rights is not sent (user %s)", async (user) => {
-  const { teacher, pupil, open, run, pass, grade, setOnline } = await school(user);
-  await run((await open(teacher, "old")).close());
+test("a write that 0.3.0 took beyond a link's rights is not sent", async () => {
+  const { server, teacher, pupil, open, run, pass, grade, setOnline, storeAsOld } = await school();
+  await run(server.setRole("pupil", { write: ["grades/"] }));
+  const tab = await open(pupil);
   setOnline(false);
-  const tab = await open(pupil, "old");
   await run(grades(tab).put("ada", "A"));
   await run(tab.close());
+  await run(server.setRole("pupil", {}));
+  storeAsOld();
   setOnline(true);
   await open(teacher);
   await pass(40_000);
@@ -152,17 +161,30 @@ test.each([undefined, "one"])("a write that 0.3.0 took beyond a link's rights is
   expect(refusedWrites.current).toMatchObject([{ value: "A" }]);
 });
 
-test("a new tab shows and sends what a tab of 0.3.0 with the same link writes beside it", async () => {
-  const { teacher, open, run, grade, setOnline } = await school();
-  const [older, newer] = [await open(teacher, "old"), await open(teacher)];
-  await run(grades(older).get("ada"));
-  setOnline(false);
-  await run(grades(older).put("ada", "B"));
-  expect(newer.unspread.current).toBe(1);
-  await run(older.close());
-  setOnline(true);
-  await open(teacher);
-  expect([await grade(), newer.unspread.current]).toEqual([["B"], 0]);
+test("a write of 0.3.0 arrives once, whichever transaction of its delivery is the page's last", async () => {
+  for (let allowed = 0, isInterrupted = true; isInterrupted; allowed++) {
+    const { teacher, device, open, run, grade, setOnline, storeAsOld } = await school();
+    const tab = await open(teacher);
+    await run(grades(tab).get("ada"));
+    setOnline(false);
+    await run(grades(tab).put("ada", "B"));
+    await run(tab.close());
+    storeAsOld();
+    setOnline(true);
+
+    const disk = device.disk();
+    let count = 0;
+    const write: typeof disk.write = (...given) =>
+      count++ < allowed ? disk.write(...given) : Promise.reject(new Error("The page is gone."));
+    vi.spyOn(device, "disk").mockReturnValueOnce({ ...disk, write });
+    await run((await open(teacher)).close());
+    isInterrupted = count > allowed;
+    expect(isInterrupted || allowed > 0).toBe(true);
+
+    const { unspread } = await open(teacher);
+    const left = [...device.values.keys()].filter((name) => name.includes("outbox"));
+    expect([await grade(), unspread.current, left]).toEqual([["B"], 0, []]);
+  }
 });
 
 test("after signOut, the disk has nothing of the link", async () => {

@@ -2,9 +2,9 @@
  * Gives each shared link its own cache and outbox. All links of a browser are one person and share that person's disk,
  * although different people may open them. So the names of a link's entries get a prefix with its role and scopes.
  *
- * Tabring 0.3.0 stored the entries of all links without a prefix, and its tabs still do. A link also sees those that
- * are its own: the writes made with its role and scopes, and the cached records that it may read. When it changes such
- * an entry, the entry moves below the prefix.
+ * Tabring 0.3.0 stored the entries of all links without a prefix. They are converted here: a link loads those that
+ * are its own, which are the writes made with its role and scopes, and the cached records that it may read. When it
+ * changes such an entry, one transaction moves the entry below the prefix, so an interruption cannot lose or double it.
  */
 
 import type { DeviceDisk, DeviceEntry } from "../../host/driver/device-disk.ts";
@@ -28,7 +28,6 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
 
   const adopts = ([name, value]: DeviceEntry): boolean => {
     if (name === MET) return true;
-    if (value === undefined) return adopted.has(name);
     const { origin } = value as Row;
     const isOwn = name.startsWith(ROW)
       ? terms === (origin?.grant === undefined ? undefined : origin.terms)
@@ -36,40 +35,31 @@ export function linkDisk(disk: DeviceDisk, terms: string | undefined, mayRead: (
     if (isOwn) adopted.add(name);
     return isOwn;
   };
-  /** An entry below the prefix takes precedence over an older one of the same name. */
-  const visible = (entries: readonly DeviceEntry[]): DeviceEntry[] => [
-    ...new Map([
-      ...entries.filter((entry) => !entry[0].startsWith(LINK) && adopts(entry)),
-      ...entries.flatMap(([name, value]): DeviceEntry[] =>
-        name.startsWith(own) ? [[name.slice(own.length), value]] : [],
-      ),
-    ]),
-  ];
-  const stored = (entries: readonly DeviceEntry[], unprefixed: readonly DeviceEntry[]): DeviceEntry[] => [
-    ...unprefixed.flatMap(([name]): DeviceEntry[] => (adopted.has(name) ? [[name, undefined]] : [])),
-    ...entries.map(([name, value]): DeviceEntry => [placed(name), value]),
-  ];
+  const ownOf = (entries: readonly DeviceEntry[]): DeviceEntry[] =>
+    entries.flatMap(([name, value]): DeviceEntry[] => (name.startsWith(own) ? [[name.slice(own.length), value]] : []));
+  const prefixed = (entries: readonly DeviceEntry[]) =>
+    entries.map(([name, value]): DeviceEntry => [placed(name), value]);
 
   return {
-    open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(visible(entries)) }),
+    open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(ownOf(entries)) }),
     async read(prefix, lazyPrefix) {
       if (prefix.startsWith(UNLISTED)) {
         const entries = await disk.read(placed(prefix), lazyPrefix && placed(lazyPrefix));
         return entries.map(([name, value]) => [name.slice((UNLISTED + own).length), value]);
       }
-      // The older names are read first, so that an entry that another tab moves in between is not missed.
-      const older = (prefix === "" ? [CACHED, ROW, MET] : [prefix]).map((each) => disk.read(each));
-      return visible((await Promise.all([...older, disk.read(own + prefix, lazyPrefix && own + lazyPrefix)])).flat());
+      // The names without a prefix are read first, so that an entry that another tab moves in between is not missed.
+      const [unprefixed, entries] = await Promise.all([
+        Promise.all((prefix === "" ? [CACHED, ROW, MET] : [prefix]).map((each) => disk.read(each))),
+        disk.read(own + prefix, lazyPrefix && own + lazyPrefix),
+      ]);
+      // An entry below the prefix takes precedence.
+      return [...new Map([...unprefixed.flat().filter(adopts), ...ownOf(entries)])];
     },
-    write: (entries, isStrict) => disk.write(stored(entries, entries), isStrict),
-    // A tab of 0.3.0 keeps counting an entry that has only moved.
-    announce: (entries) =>
-      disk.announce(
-        stored(
-          entries,
-          entries.filter(([, value]) => value === undefined),
-        ),
-      ),
+    write(entries, isStrict) {
+      const moved = entries.flatMap(([name]): DeviceEntry[] => (adopted.has(name) ? [[name, undefined]] : []));
+      return disk.write([...moved, ...prefixed(entries)], isStrict);
+    },
+    announce: (entries) => disk.announce(prefixed(entries)),
     close: () => disk.close(),
   };
 }

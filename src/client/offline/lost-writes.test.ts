@@ -195,16 +195,6 @@ test("a sealed file that bypassed the outbox is listed, but a sealed value under
   ]);
 });
 
-test("writes return to a snapshot whose server holds the protocol back", async () => {
-  const { at, backUp, restart } = await serverWithDevices("guest", { writesProtocol: 4 });
-  await notes(at(0)).put("old", "text");
-  const backup = backUp();
-  await notes(at(ADA)).put("new", "text");
-  await notes(at(BOB)).delete("old");
-  await restart(backup, { startsFrom: "backup" });
-  expect(await keysOf(at(0))).toEqual(["new"]);
-});
-
 test.each(["a purge", "reaping", "a rewind"])("a restart after %s brings nothing back", async (how) => {
   const parts = {
     reaping: { reapAfterMs: 60_000, forgetAfterMs: Infinity },

@@ -97,8 +97,6 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   behindMs?: Millis | undefined;
   /** The page that may still replace or withdraw the entry; see `holds.ts`. */
   readonly holder?: string | undefined;
-  /** Tabs of 0.3.0 know no leases, and do not send a draft before this time. */
-  readonly heldUntil?: Millis | undefined;
   /**
    * Set if a member that reaps tombstones wrote the entry. This long after `sentAt`, the write may have been deleted
    * without a trace, so sending it again could resurrect it.
@@ -106,7 +104,7 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly reapAfterMs?: Millis;
   readonly sentAt?: Millis;
   /**
-   * The write's stamp (`write-stamps.ts`), or UNSENT. Entries of 0.3.0 have none, and may have been sent. It is changed
+   * The write's stamp (`write-stamps.ts`), or UNSENT. An entry without one may have been sent. It is changed
    * in place, like `steps`, because calls and deliveries recognize an entry by its identity.
    */
   since?: Generation | undefined;
@@ -228,7 +226,7 @@ export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): 
 
 /** The entry once any tab may send it. */
 export function released(row: Row): Row {
-  return { ...row, state: "queued", holder: undefined, heldUntil: undefined };
+  return { ...row, state: "queued", holder: undefined };
 }
 
 /** Whether the key has to be read before the entry is sent. */
@@ -246,33 +244,9 @@ export const isConditional = (row: Row): boolean =>
 export const includes = (later: Pick<Row, "clock">, earlier: Pick<Row, "clock">): boolean =>
   descends(later.clock, earlier.clock);
 
-/** An entry on disk. Released builds share it, so its state is spelled with their flags. */
-export interface SavedRow extends Omit<Row, "state" | "order"> {
-  readonly order?: number;
-  readonly isStored: boolean;
-  readonly isOnServer?: boolean;
-  readonly guessedAt?: Millis;
-}
-
-export function toDisk(row: Row): SavedRow {
-  const { state, ...fields } = row;
-  const saved = { ...fields, isStored: isStored(row), ...(state === "kept" && { isOnServer: true }) };
-  // A tab of 0.3.0 sends a guess without reading the key. Dated 0, the guess then ranks below the value of a `create`,
-  // which has a common operation id too.
-  return row.guess !== undefined && needsRead(row) ? { ...saved, at: 0, guessedAt: row.at } : saved;
-}
-
-export function fromDisk({ guessedAt, isStored, isOnServer, ...row }: SavedRow): Row {
-  const at = isStored ? row.at : (guessedAt ?? row.at);
-  const fields = { ...row, at, order: row.order ?? row.madeAt ?? at };
-  if (row.refusal !== undefined) return { ...fields, state: "refused" };
-  if (isStored) return { ...fields, state: isOnServer === true ? "kept" : "stored", spared: undefined };
-  return { ...fields, state: row.heldUntil === undefined ? "queued" : "draft" };
-}
-
 /** The common prefix of the names of a key's entries on the device's disk. */
 export const rowsPrefix = (key: Key): string => `${ROW}/${key}\0`;
-/** Tabs of 0.3.0 do not load these names. They would send a manifest without its chunks. */
+/** The same for the manifests of files. Both prefixes are a stored format. */
 export const fileRowsPrefix = (key: Key): string => `${ROW}-file/${key}\0`;
 export const nameOf = ({ key, operation, file }: Pick<Row, "key" | "operation" | "file">): string =>
   (file ? fileRowsPrefix : rowsPrefix)(key) + operation;

@@ -27,13 +27,11 @@ import {
   NEXT_STATES,
   ROW,
   type Row,
-  type SavedRow,
   UNSENT,
   asStored,
   belowRival,
   datedAsFirstGuess,
   fileRowsPrefix,
-  fromDisk,
   includes,
   isConditional,
   isStored,
@@ -41,8 +39,8 @@ import {
   nameOf,
   recordOf,
   released,
-  toDisk,
 } from "./outbox-row.ts";
+import { type SavedRow, fromDisk, toDisk } from "./saved-row.ts";
 
 export { type Origin, ROW, type Row } from "./outbox-row.ts";
 
@@ -172,7 +170,7 @@ export class Outbox {
     const { key } = row;
     if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
       throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
-    // Older members do not tell a guest which buckets have a check, which may need the writes one by one.
+    // A check may need a guest's writes one by one, and a role can gain a check while the guest is offline.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
     const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
     const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));

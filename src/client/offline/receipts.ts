@@ -22,7 +22,7 @@ import { type Row, includes } from "./outbox-row.ts";
 
 const BOTH = `${UNLISTED}receipt`;
 export const RECEIPT = `${BOTH}/`;
-/** Steps have their own names, because a tab of 0.5.0 would take one that outlives its receipt for the last write. */
+/** Steps have their own names, so that one that outlives its receipt is not taken for the last write. */
 export const STEP = `${BOTH}-step/`;
 const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";

@@ -6,10 +6,7 @@ import { GuestRequests } from "../../core/extensions/access/guest-requests.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
 import type { Clock } from "../../host/driver/ports.ts";
 import { files } from "../../files.ts";
-import * as version6 from "../../sim/older-builds/version-6.js";
-import { MemoryKeyring } from "../store/access/keyring.ts";
 import { quietProvider } from "../../sim/stores/application/kinds.ts";
-import type { version4 } from "../testing/recorded-release.ts";
 import { LostWrites } from "./lost-writes.ts";
 import {
   NOT_OPEN,
@@ -89,33 +86,6 @@ test.each([
     for (const key of TEN) expect((await issues(at(0)).get(key)).values).toMatchObject([{ ...change, revision: 2 }]);
   }
   expect([[...refused], at(ADA).unspread.current]).toEqual([[], 0]);
-});
-
-test.each(["before", "after"])("comments of a 0.5.0 page return if it is upgraded %s the restore", async (when) => {
-  const { at, backUp, restart, reload, pass, nodes } = await issueTracker(["comments"]);
-  const backup = backUp();
-  // The recorded builds have the same classes, which only the type of 0.3.0 declares.
-  const old = version6 as unknown as typeof version4;
-  const logIn = async (_: number, grant: string, cache: boolean, random: (bytes: number) => Uint8Array) =>
-    new old.Guest(await old.Credentials.open({ grant, keyring: new MemoryKeyring(), cache, random }));
-  Object.assign(nodes, { logIn, buildOf: (n: number) => (n === 0 ? undefined : old) });
-  await reload(ADA);
-  for (const key of TEN) {
-    await revise(at(ADA), key);
-    await comments(at(ADA)).put(key, key);
-    await revise(at(ADA), key, { title: "Renamed" });
-  }
-  const upgrade = () => {
-    for (const name of ["logIn", "buildOf"]) Reflect.deleteProperty(nodes, name);
-    return reload(ADA);
-  };
-  if (when === "before") await upgrade();
-  const refused = watchRefusals(at(ADA));
-  await restart(backup);
-  if (when === "after") await upgrade();
-  await pass(MINUTE_MS);
-  expect([await keysIn(at(0), "comments"), refusedOf(at(ADA))]).toEqual([TEN, []]);
-  expect(refused.size).toBe(when === "before" ? 0 : TEN.length);
 });
 
 test("a rule about `previous` gets the steps of several visits and devices, whichever returns first", async () => {

@@ -1,13 +1,12 @@
-/** Tests updates of tabs that share an outbox with a hidden, a busy or an older tab. */
+/** Tests updates of tabs that share an outbox with a hidden or a busy tab. */
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
-import * as version6 from "../../sim/older-builds/version-6.js";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
 
 /** Nodes 1 and 2 are the tabs of a laptop, and 3 and 4 are other devices. */
-async function laptopAndOthers(old: readonly number[] = []) {
+async function laptopAndOthers() {
   const [cluster, device, timers] = [new MemoryCluster("test"), new MemoryDevice(), { isThrottled: false }];
   onTestFinished(() => cluster.close());
   const { clock, hub } = cluster;
@@ -15,7 +14,6 @@ async function laptopAndOthers(old: readonly number[] = []) {
     ...{ now: () => clock.now(), wall: () => clock.wall() },
     after: (ms: number, work: () => void) => clock.after(timers.isThrottled && ms >= 2_000 ? 60_000 : ms, work),
   };
-  cluster.buildOf = (n) => (old.includes(n) ? (version6 as never) : undefined);
   cluster.partsOf = (n) =>
     n > 2 ? {} : { zone: "laptop", device: device.disk(), clock: n === 2 ? hiddenClock : clock };
   for (const n of [1, 2, 3, 4]) await cluster.open(n);
@@ -46,16 +44,6 @@ test("a hidden tab whose timers are too late to renew its lease still runs its u
   await cut([]);
   await clock.pass(60_000);
   expect(await stored()).toEqual([["start", "bob", "ada"]]);
-});
-
-test.each([[[3, 4]], [[1, 3]]])("an offline update runs again if the nodes %j are of 0.5.0", async (old) => {
-  const { add, cut, stored } = await laptopAndOthers(old);
-  await add(2, "online");
-  await cut([1, 2]);
-  await add(3, "bob");
-  await add(2, "ada");
-  await cut([]);
-  expect(await stored()).toEqual([["start", "online", "bob", "ada"]]);
 });
 
 test("a put keeps all updates of another tab that its live value has hidden", async () => {

@@ -4,7 +4,7 @@
  * nothing and ranks below the key's value.
  *
  * A guess is the result of an `update` or `create` that found nothing on the device. It has a common operation id
- * (`OperationIds.common`) from the start, so every other write outranks it even if an older build sends it.
+ * (`OperationIds.common`) from the start, so every other write outranks it.
  *
  * A delete of an unknown key cannot tell the versions that were written before it from later ones, because the clocks
  * of devices can be hours apart. Once its call has resolved it therefore removes nothing, and is reported. Only a call

@@ -5,7 +5,8 @@
 
 import { DeviceDatabase, forgetDevice } from "../../host/browser/device-database.ts";
 import type { Person } from "../../core/dynamo/protocol/person.ts";
-import { ROW, type SavedRow } from "../offline/outbox-row.ts";
+import { ROW } from "../offline/outbox-row.ts";
+import type { SavedRow } from "../offline/saved-row.ts";
 import { parseGrant } from "../store/access/credentials.ts";
 import { updateKeyring } from "./guest-database.ts";
 

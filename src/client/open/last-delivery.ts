@@ -7,7 +7,8 @@ import { pageClock } from "../../host/browser/page-clock.ts";
 import { pause } from "../offline/kept-requests.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { LINK, isLinkRow } from "../offline/link-disk.ts";
-import { ROW, type SavedRow } from "../offline/outbox-row.ts";
+import { ROW } from "../offline/outbox-row.ts";
+import type { SavedRow } from "../offline/saved-row.ts";
 import type { Courier } from "./couriers.ts";
 
 /** The limits on silence for reaching a member (REACH_MS) and for delivering the outbox (DELIVERY_MS). */

@@ -3,8 +3,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, expectTypeOf, test } from "vitest";
-import type { OpenStoreOptions } from "../api.ts";
+import { expect, test } from "vitest";
 import { LeapingClock } from "../../host/driver/leaping-clock.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
@@ -30,12 +29,7 @@ test("openStore is refused on a server, for members and light clients, and the p
     expect(refusal).toMatch(/^InsecureContextError A store opens only in a browser page.* Nothing was stored/);
 });
 
-test("programs that are typed against 0.1.0 compile, and seeds without a secret are rejected", async () => {
-  type Released = { readonly secret: string; readonly seeds: readonly string[] };
-  expectTypeOf<OpenStoreOptions>().toExtend<Released>();
-  expectTypeOf<Parameters<typeof openStore>[0]>().toExtend<Released>();
-  expectTypeOf<"open" | "closeBecause" | "setHidden">().toExtend<keyof Awaited<ReturnType<typeof openStore>>>();
-  expectTypeOf<() => Promise<readonly RTCIceServer[]>>().toExtend<OpenStoreOptions["iceServers"]>();
+test("seeds without a secret are rejected", async () => {
   await expect(openStore({ cluster: "a", seeds: [] } as never)).rejects.toMatchObject({ code: "wrong-secret" });
 });
 

@@ -195,7 +195,7 @@ export class StoreChannels {
   onHeard(channel: string, author: NodeId, text: string): void {
     if (channel === LOST_LINKS) return this.#links.tell("doubted", text);
     if (this.#host.driver().linkOf(author) !== undefined) this.#senders.add(author);
-    // A name is sent as it was typed and composed on arrival, because older tabs compare it exactly.
+    // A name is sent as it was typed, so its spellings are unified on arrival.
     this.#messages.tell(composed(channel), { text, author });
   }
 

@@ -49,7 +49,7 @@ test("bytes that look like a deadline come back unchanged", async () => {
   await expect(store.put("a", bytes, { expiresMs: NaN })).rejects.toThrow(/`expiresMs` of put is NaN/);
 });
 
-test("an older build reads the JSON in front of a deadline", () => {
+test("a JSON value with a deadline is still valid JSON", () => {
   const stored = withDeadline(utf8Encode("[1]"), 1_800_000_000_000);
   expect([JSON.parse(new TextDecoder().decode(stored)), deadlineOf(stored)]).toEqual([[1], 1_800_000_000_000]);
 });

@@ -7,8 +7,6 @@ import type { StoreParts } from "./parts.ts";
 import { decodeRecord } from "../../host/wire/record.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
-import { idOf } from "../../sim/scenarios/scenario-words.ts";
-import { ForgettingCluster } from "../../sim/testing/forgetting-cluster.ts";
 import { horizonOf } from "../../core/dynamo/horizon/horizon.ts";
 import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
 
@@ -111,21 +109,6 @@ test("nothing is forgotten while a second server is down, and the status names i
   await clock.pass(HORIZON_MS + SLACK_MS);
   expect([disk(1), disk(2)]).toEqual([{}, {}]);
   expect(server.status.forgetting.blockedBy).toEqual([]);
-});
-
-test("a member of an older release stops the floor while it is in use, even with pauses", () => {
-  const old = new ForgettingCluster(["k"]);
-  old.add("a", { protocolMax: 4 }, "k");
-  const floor = () => horizonOf(old.simulator.viewOf(idOf("k")))!.floor;
-  for (let visit = 0; visit < 3; visit++) {
-    old.close("a");
-    old.wait(20_000);
-    old.bringBack("a");
-  }
-  expect(floor()).toBe(0);
-  expect(old.simulator.inspect(idOf("k"))?.forgettingBlockedBy).toEqual([{ node: idOf("a"), why: "older" }]);
-  old.close("a");
-  old.until("the floor rises", () => floor() > 0);
 });
 
 test.each([

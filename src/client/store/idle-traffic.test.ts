@@ -3,7 +3,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
 import { MemoryCluster } from "../../memory-cluster.ts";
-import { version4 } from "../testing/recorded-release.ts";
 
 /** IP and TCP, which is also the size of an acknowledgement. */
 const PACKET_BYTES = 52;
@@ -148,26 +147,6 @@ test.for([0, 7_000, 14_000])("an idle guest's status shows an injected cut withi
   guest.faults.cutOff();
   await cluster.clock.pass(4_000);
   expect(guest.status.reachable).toBe(0);
-});
-
-test("a member of 0.3.0 keeps its links to quiet nodes, and a quiet client's list stays live through it", async () => {
-  const cluster = new MemoryCluster("mixed");
-  onTestFinished(() => cluster.close());
-  cluster.partsOf = () => ({ quietAfterMs: undefined });
-  cluster.buildOf = (n) => (n === 1 ? version4 : undefined);
-  const [old, member, light] = [await cluster.open(1), await cluster.open(2), await cluster.open(3, true)];
-  await cluster.clock.pass(20_000);
-  cluster.hub.cut(light.status.node, member.status.node);
-  await cluster.clock.pass(30_000);
-  const list = light.bucket<string>("notes").live();
-  onTestFinished(list.subscribe(() => undefined));
-  const seen = new Set<string>();
-  for (const store of [old, member]) store.on("status", ({ state, reachable }) => seen.add(`${state} ${reachable}`));
-  await cluster.clock.pass(95_000);
-  await cluster.clock.during(old.bucket<string>("notes").put("late", "hello"));
-  await cluster.clock.pass(100);
-  expect(JSON.stringify(list.current)).toContain("hello");
-  expect([...seen].filter((each) => each !== `${old.status.state} 2`)).toEqual([]);
 });
 
 test("an idle member with a live list wakes less than once a second, and shows the next change", async () => {

@@ -3,8 +3,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../api.ts";
 import { testCluster } from "../../testing.ts";
-import { version4 } from "../testing/recorded-release.ts";
-import { TableCluster } from "./tables/testing/table-cluster.ts";
 
 const MIB = 1_048_576;
 
@@ -63,47 +61,3 @@ test("a key merged to over 16 MiB is repaired, read, listed, exported, transferr
   await added.put("big/key", Uint8Array.of(2), { context });
   expect((await b.get("big/key", { r: 3 })).siblings.length).toBe(1);
 });
-
-test("a key too large for 0.3.0 is named, blocks no other key there, and can be deleted there @long", async () => {
-  const cluster = await TableCluster.bare(3);
-  const named = new Set<string>();
-  for (const store of cluster.stores) store.on("warning", ({ key }) => named.add(key));
-  const keys = Array.from({ length: 100 }, (_, i) => `small${i}`);
-  await cluster.run(Promise.all(keys.map((key) => cluster.at(1).put(`big/${key}`, Uint8Array.of(1)))));
-  for (const n of [1, 2]) cluster.cutOff(n);
-  await cluster.clock.pass(20_000);
-  for (const store of cluster.stores) expect(await cluster.run(pile(store, 6))).toEqual([]);
-  cluster.hub.heal();
-  await cluster.clock.pass(60_000);
-
-  cluster.buildOf = () => version4;
-  const old = await cluster.start(4, false);
-  const light = await cluster.start(5, true);
-  await cluster.clock.pass(10_000);
-  void cluster
-    .at(1)
-    .leave()
-    .catch(() => undefined);
-  await cluster.clock.pass(20_000);
-  expect(old.nodes().find(({ node }) => node === old.status.node)?.state).toBe("active");
-  expect([...named]).toEqual(["big/key"]);
-
-  const codec = { encode: () => Uint8Array.of(1), decode: (bytes: Uint8Array) => bytes.length };
-  const bucketOf = (store: Store) => store.bucket("big", { codec, reconcile: () => 0 });
-  for (const store of [old, light]) expect(await cluster.run(bucketOf(store).list())).toHaveLength(101);
-  const exported = async (): Promise<number> => {
-    let bytes = 0;
-    // 0.3.0 reads an incomplete partition again every second until this timeout, at 27 MB each time.
-    for await (const chunk of old.export({ partTimeoutMs: 500 })) bytes += chunk.length;
-    return bytes;
-  };
-  // It could not tell that it has only a part of the key, so its export must fail.
-  await expect(cluster.run(exported())).rejects.toMatchObject({ name: "IncompleteGatheringError" });
-  expect((await cluster.run(cluster.at(2).get("big/key"))).siblings).toHaveLength(18);
-
-  // A delete removes the siblings that its read has shown.
-  await cluster.run(bucketOf(light).delete("key"));
-  await cluster.run(bucketOf(light).delete("key"));
-  expect((await cluster.run(cluster.at(2).get("big/key"))).values).toEqual([]);
-  // It encrypts hundreds of megabytes in JavaScript, which takes minutes on a busy machine.
-}, 400_000);

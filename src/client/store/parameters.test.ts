@@ -5,7 +5,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { type ClusterParameters, parametersFrom } from "../../core/dynamo/protocol/config.ts";
 import { ParametersDifferError } from "../../base/errors.ts";
-import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
@@ -48,18 +47,6 @@ test.each([1, 2, 3] as const)("with placement %i the store shows tokens and firs
   expect(second.ring().owners).toEqual(owners);
   expect(second.status).toMatchObject({ state: "online", partitionsOwned: 32, partitionsHeld: 32 });
 });
-
-test.each([1, 3, 4])(
-  "with writesProtocol %i, the status shows it and nodes() shows what each build reads",
-  async (version) => {
-    const { openNode } = world();
-    const first = await openNode(1);
-    const held = await openNode(2, { writesProtocol: version });
-    expect(first.status.protocol).toBe(PROTOCOL_VERSION);
-    expect(held.status.protocol).toBe(version);
-    expect(first.nodes().map((node) => node.protocol)).toEqual([PROTOCOL_VERSION, PROTOCOL_VERSION]);
-  },
-);
 
 test("a new node does not join a cluster with unexpected parameters, and reports why", async () => {
   const { clock, openNode } = world({ n: 3 });

@@ -80,7 +80,7 @@ function unfinished(timeoutMs: Millis, hasBegun: boolean, isFull: boolean): Erro
   const advice = isFull
     ? "A server is full, and frees its space in rounds. Purge again to continue."
     : hasBegun
-      ? "It goes on by itself. It waits for every server that keeps data, and for members of an older release; " +
+      ? "It goes on by itself. It waits for every server that keeps data; " +
         "the servers' output names them. Purge again to be sure that the bytes have left the disks."
       : "No member has confirmed the request. Retry when a server is reachable.";
   return new NotReadyError(`The purge has not finished after ${timeoutMs} ms. Nothing was lost. ${advice}`);

@@ -9,7 +9,6 @@ import { PIECES } from "../bindings/yjs/pieces.ts";
 import { storedText, type } from "../bindings/yjs/testing/editors.ts";
 import { nodeId } from "../../memory-cluster.ts";
 import { backupOf } from "../testing/disk-backup.ts";
-import { version4 } from "../testing/recorded-release.ts";
 import { TabringProvider } from "../../yjs.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 
@@ -136,25 +135,6 @@ test.each(TABLES)("after restarts, every call reports one version for an item of
   expect((await cluster.run(sell(server(), 1, "bob"))).version).toBeGreaterThan(version);
 });
 
-test.each([true, false])("a member of 0.3.0 writes with the version in its copy (joins first: %s)", async (isFirst) => {
-  const { cluster, server, restart } = await theatre(false);
-  const key = { show: "a", seat: 1 };
-  cluster.buildOf = (n) => (n === 3 ? version4 : undefined);
-  if (isFirst) await cluster.open(3);
-  await restart("kept", () => Promise.resolve());
-  if (!isFirst) await cluster.open(3);
-  const sold = await cluster.run(sell(server(), 1, "ada"));
-  await cluster.clock.pass(20_000);
-  const older = seatsOf(cluster.at(3));
-  const { version, report } = await cluster.run(older.get(key, { reads: "eventual" }));
-  expect([report.by, version === sold.version]).toEqual([nodeId(3), isFirst]);
-  const next = await cluster.run(older.put({ ...key, owner: "bob" }, { version }));
-  expect([next.written, (await cluster.run(older.delete(key, { version: next.version }))).written]).toEqual([
-    true,
-    true,
-  ]);
-});
-
 test("an update under a schema is evaluated again if the item that it has read is lost", async () => {
   const { cluster, server, page, backUp, restart } = await theatre(false);
   let onRead = (): void => undefined;
@@ -173,20 +153,6 @@ test("an update under a schema is evaluated again if the item that it has read i
   await cluster.run(restored);
   await restart("restored", () => seatsOf(server()).put({ show: "a", seat: 1, owner: "bob", paid: 10 } as Seat));
   expect((await cluster.run(update)).item).toMatchObject({ owner: "bob", paid: 15 });
-});
-
-test.each(TABLES)("a tab of 0.3.0 continues from a newer tab's cursor of %s", async (_, settings) => {
-  const { cluster, server, page, backUp, restart } = await theatre(false, settings);
-  cluster.buildOf = (n) => (n === 1 ? undefined : version4);
-  const older = await cluster.open(3, true);
-  const next = (store: Store, since: string) => seatsOf(store).changes({ since })[Symbol.asyncIterator]().next();
-  await backUp();
-  await restart("kept", () => sell(server(), 1, "ada"));
-  const { cursor } = await cluster.run(seatsOf(page).scan());
-  await cluster.run(sell(server(), 2, "ada"));
-  expect((await cluster.run(next(older, cursor))).value).toMatchObject({ key: { seat: 2 } });
-  await restart("restored", () => sellMany(server()));
-  expect((await cluster.failure(next(older, cursor))).name).toBe("ChangesGoneError");
 });
 
 test.each([true, false])("live lists and values drop the lost writes (guest: %s)", async (isGuest) => {

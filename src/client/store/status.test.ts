@@ -1,10 +1,9 @@
 /** The status that a store reports in different situations. */
 
-import { afterEach, expect, onTestFinished, test } from "vitest";
+import { afterEach, expect, test } from "vitest";
 import type { StoreStatus } from "../api.ts";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
-import { testCluster } from "../../testing.ts";
 import { FIRST_LINK_MS } from "./expected-links.ts";
 
 let cluster: MemoryCluster | undefined;
@@ -160,11 +159,4 @@ test("the status of a closed light client does not mention data", async () => {
   const light = await cluster!.open(9, true);
   await light.close();
   expect(light.status.reason).toBe("This node is stopped: it was closed by the page.");
-});
-
-test("a light client reports the protocol that the members share", async () => {
-  const own = await testCluster(1, { servers: 1 });
-  onTestFinished(() => own.close());
-  const client = await own.add({ light: true });
-  expect(client.status.protocol).toBe(own.stores[0]!.status.protocol);
 });

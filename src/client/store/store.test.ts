@@ -5,10 +5,9 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { InvalidKeyError, NotReadyError, TooManySiblingsError, WrongSecretError } from "../../base/errors.ts";
-import { PROTOCOL } from "../../core/dynamo/protocol/protocol-versions.ts";
-import { type MemoryHub, MemoryTransport, type MemoryTransportOptions } from "../../host/driver/memory-transport.ts";
+import { randomBytes } from "../../testing/memory-nodes.ts";
+import { MemoryTransport } from "../../host/driver/memory-transport.ts";
 import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
-import { TabringStore } from "./store.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 
 const bytes = (n: number) => new Uint8Array([n]);
@@ -205,13 +204,13 @@ test("a light client survives a lost member, reports when none is reachable, and
 
 test("no member accepts a light client with a wrong secret", async () => {
   const world = await worldOf(2);
-  class WrongSecret extends MemoryTransport {
-    constructor(hub: MemoryHub, options: MemoryTransportOptions) {
-      super(hub, { ...options, secret: new Uint8Array(32).fill(7) });
-    }
-  }
-  world.buildOf = () => ({ TabringStore, MemoryTransport: WrongSecret, LINK_PROTOCOL: PROTOCOL });
-  const stranger = await world.open(9, true);
+  const link = { self: id(9), cluster: "test", secret: new Uint8Array(32).fill(7) };
+  const links = new MemoryTransport(world.hub, { ...link, clock: world.clock, random: randomBytes(9) });
+  const transport = Object.assign(links, { setCut() {}, setServerCut() {}, seedState: "none" as const });
+  world.partsOf = () => ({ transport });
+  const stranger = await world.start(9, true);
+  links.connect(id(1));
+  await world.clock.pass(5_000);
   await expect(world.clock.during(stranger.ready())).rejects.toThrow(WrongSecretError);
   expect(stranger.status).toMatchObject({ role: "light", state: "waiting", members: 0 });
   expect(stranger.nodes()).toEqual([]);

@@ -24,6 +24,27 @@ async function members(size = 2) {
   return { cluster, a: cluster.stores[0]!, b: cluster.stores.at(-1)! };
 }
 
+test("what was stored under both spellings of a bucket stays readable under each", async () => {
+  const { a: store } = await members(1);
+  const codec = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+  // The store's own `put` keeps the spelling of a key, as the buckets of 0.3.0 did.
+  for (const [i, name] of [NFC, NFD].entries()) {
+    await files(store, `files${i}`).put("a", new Blob([String(i)]));
+    for (const { key, value } of await store.bucket(`files${i}`, { codec }).list())
+      await store.put(`${name} files/${key}`, value);
+    await store.put(`${name}/a`, new TextEncoder().encode(String(i)));
+  }
+  for (const [i, name] of [NFC, NFD].entries()) {
+    expect((await store.bucket(name).get("a")).value).toBe(i);
+    const own = files(store, `${name} files`, { autoCollect: false });
+    expect(await (await own.get("a"))?.text()).toBe(String(i));
+    expect(await own.collect({ retainMs: 0, abandonedAfterMs: 0 })).toMatchObject({ collected: 0 });
+    const { version } = await own.put("a", new Blob(["new"]));
+    expect(await own.list()).toMatchObject([{ version }]);
+    await own.collect({ retainMs: 0 });
+  }
+});
+
 describe.each(ORDERS)("%j and %j", (one, other) => {
   test("are one scope, whichever spelling a key is stored under", async () => {
     const { cluster, member, issue } = await guestRoom({ write: ["teams/{scope}/", `${one}/`] });

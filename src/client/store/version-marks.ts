@@ -1,7 +1,7 @@
 /**
  * Tells a schema's version from an application's own field of that name. A writer whose schema fixes the version marks
  * the stored value with the names of the fields that its upgrade converts (`schema-conversion.ts`). In a table or a
- * bucket of JSON the mark is white space after the text, which every build's JSON parser skips. A record has it in its
+ * bucket of JSON the mark is white space after the text, which a JSON parser skips. A record has it in its
  * history (`client/bindings/records/record-schema.ts`). Other codecs have none.
  */
 

@@ -4,7 +4,7 @@
 
 import { COMMON, halfId } from "./version-order.ts";
 
-/** In an update's id, this marker precedes six digits that identify the change function. Older builds omit both. */
+/** In an update's id, this marker precedes six digits that identify the change function. Stored ids may lack both. */
 const INTENT_MARK = "c4a9";
 
 export interface OperationIds {
@@ -17,7 +17,7 @@ export interface OperationIds {
   common(...facts: readonly unknown[]): string;
   /** The prefix of the ids under which `update` stores the attempts of a caller's operation. */
   family(operation: string): string;
-  /** Follows the family in the id of an attempt, unless an older build made the attempt. */
+  /** Follows the family in the id of an attempt, although a stored id may lack it. */
   readonly intentMark: string;
   /** The length of each of the two hashes that end the id of an attempt. */
   readonly hashDigits: number;

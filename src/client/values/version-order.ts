@@ -41,7 +41,7 @@ export function isExpiry({ value, expiresAt, operation }: Version): boolean {
 
 /**
  * Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then solitary
- * updates, then the rest. Builds before 0.6.0 count solitary updates among the rest.
+ * updates, then the rest. The rank is part of the operation id, which is a stored format.
  */
 export function compareAge(a: Version, b: Version): number {
   const rank = (one: Version) => (isCommon(one) ? (one.value === null ? 0 : 1) : isSolitary(one) ? 2 : 3);

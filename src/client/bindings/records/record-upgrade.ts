@@ -6,7 +6,7 @@
  * upgrade is an opaque function, so the sources of a field are found by running it on variants of the record. A source
  * that this misses causes a conflict, never a lost value.
  *
- * The ids are ordinary actors in the stored history, which older builds keep and merge.
+ * The ids are ordinary actors in the stored history.
  */
 
 import {
@@ -90,7 +90,7 @@ export function mergeUpgraded(siblings: readonly FieldRecord[]): FieldRecord {
   const actors = new Set(siblings.flatMap(({ seen }) => [...seen.keys()]));
   const converted = [...actors].filter((actor) => actor.startsWith(CONVERTED)).sort((a, b) => a.length - b.length);
   if (converted.length === 0) return siblings.reduce(mergeRecords);
-  // A sibling that has seen a write also accounts for its conversion, even if an older build has upgraded it.
+  // A sibling that has seen a write also accounts for its conversion, even if it was stored without these ids.
   const informed = siblings.map((sibling): FieldRecord => {
     const seen = new Map(sibling.seen);
     for (const actor of converted) raise(seen, [actor, seen.get(actor.slice(CONVERTED.length)) ?? 0]);

@@ -44,7 +44,7 @@ test.each(["member", "guest"] as const)("a silent %s stays, however much time Da
     await cluster.pass(20_000);
   }
   expect(ada.changes).toEqual([[1]]);
-  // Tabs of earlier releases drop a client whose clock stands still for 30 seconds.
+  // Other providers drop a client whose clock stands still for 30 seconds.
   expect(ada.awareness.meta.get(awareness.clientID)!.clock - clock).toBeGreaterThanOrEqual(4);
 });
 

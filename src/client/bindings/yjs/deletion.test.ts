@@ -57,7 +57,7 @@ test("a deletion removes all pieces of that document only, and its name can be u
     for (const provider of [ada, bob]) provider.destroy();
     await ada.flush();
     expect([await storedText(b), await storedText(b, "notes 2")]).toEqual(["ab", "kept"]);
-    // Version 0.2.0 loads and compacts the keys that match this pattern.
+    // This pattern matches the keys of the first generation.
     expect((await storedKeys(a)).filter((key) => /^"notes".*\/0\/\d{1,4}$/.test(key))).toEqual([]);
   }
 });

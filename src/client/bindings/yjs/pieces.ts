@@ -3,7 +3,7 @@
  * into parts, whose keys have the form `$yjs/"name"/id/part/parts`.
  *
  * Each deletion of the document starts a new generation, and the keys of every generation but the first end in
- * `@generation`. Version 0.2.0 ignores such keys, so it cannot compact a new document into a deleted one.
+ * `@generation`. These keys are a stored format.
  */
 
 import * as Y from "yjs";

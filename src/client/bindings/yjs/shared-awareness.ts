@@ -26,7 +26,7 @@ import { type AwarenessEntry, decodeEntry, encodeEntry } from "./awareness-entry
 /** Yjs generates 32-bit client ids. */
 const FIRST_SUBSTITUTE = 2 ** 32;
 
-/** Earlier releases and other providers drop a state after 30 seconds, unless its clock has advanced. */
+/** Other providers drop a state after 30 seconds, unless its clock has advanced. */
 const RENEW_MS: Millis = 15_000;
 
 interface Claim extends AwarenessEntry {

@@ -43,7 +43,7 @@ import { partsOfDocument } from "./spelled-parts.ts";
 const PART_BYTES = 262_144;
 /** For a guest that has not learned its role yet. */
 const CAUTIOUS_PART_BYTES = 8_192;
-/** Readers, including released builds, accept part counts of up to four digits. */
+/** Readers accept part counts of up to four digits. */
 const PARTS_MAX = 9_999;
 const COMPACT_FROM_PIECES = 32;
 /** A compaction deletes many pieces, which are then compared with the remaining ones only once. */

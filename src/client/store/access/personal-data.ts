@@ -21,7 +21,8 @@ import {
 import { UNLISTED, namesOfFiles } from "../../offline/device-files.ts";
 import type { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
-import { ROW, type SavedRow } from "../../offline/outbox-row.ts";
+import { ROW } from "../../offline/outbox-row.ts";
+import type { SavedRow } from "../../offline/saved-row.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import { TIMED_AND_STOPPABLE } from "../call-options.ts";
 import { InvalidClusterOptionsError } from "../open-options.ts";

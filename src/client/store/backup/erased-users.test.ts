@@ -37,7 +37,7 @@ async function withUsers() {
     const grant = () => server.grant({ role: "user", expiresMs: DAY_MS, user });
     const random = (bytes: number) => new Uint8Array(randomBytes(bytes));
     const credentials = await run(Credentials.open({ grant, keyring: new MemoryKeyring(), cache: false, random }));
-    const page = await cluster.start(cluster.stores.length + 1, true, undefined, new Guest(credentials));
+    const page = await cluster.start(cluster.stores.length + 1, true, new Guest(credentials));
     await cluster.clock.pass(5_000);
     return page;
   };

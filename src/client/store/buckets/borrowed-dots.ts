@@ -11,7 +11,6 @@
 
 import { LatestMap } from "../../../base/bounded-map.ts";
 import type { Actor, Key, OperationId } from "../../../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL_VERSION, sharedVersion } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import type { Clock, Dot } from "../../../core/dynamo/replica/dvvset.ts";
 import { LOANS_MAX, SPARE_ENTRIES_MAX } from "../../../core/dynamo/replica/operation-dots.ts";
 import { loanIn } from "../../../host/driver/request-errors.ts";
@@ -22,7 +21,6 @@ import type { WriteOptions } from "../../offline/request-host.ts";
 const KEYS_MAX = 4_096;
 /** A value with fewer writers gets a new entry, which costs no round trip. */
 const WRITERS_MIN = 16;
-const LENDS_SINCE = 5;
 
 const loansOf = new WeakMap<BucketHost, LatestMap<Key, number>>();
 
@@ -37,9 +35,8 @@ export async function borrowDot(
   writers: number,
   options: WriteOptions,
 ): Promise<Dot | undefined> {
-  const { view } = host.device.contact;
   if (writers < WRITERS_MIN || host.device.serves(key, options)) return undefined;
-  if (view === undefined || sharedVersion(view, PROTOCOL_VERSION) < LENDS_SINCE) return undefined;
+  if (host.device.contact.view === undefined) return undefined;
   const loans = loansOf.get(host) ?? new LatestMap(KEYS_MAX);
   const count = loans.get(key) ?? 0;
   if (count >= LOANS_MAX && writers < SPARE_ENTRIES_MAX) return undefined;

@@ -4,7 +4,6 @@ import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { bucketSpelled } from "../../../core/dynamo/membership/buckets.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { onDemand } from "../../../host/driver/on-demand.ts";
 import { type Deadline, wholeMs, within } from "../../../host/driver/time-limit.ts";
 import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceReads } from "../../offline/device-reads.ts";
@@ -34,8 +33,6 @@ import type { RequestHost } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { taskGate } from "./task-gate.ts";
 import { type MergeRules, VersionReader } from "./versions.ts";
-
-const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
 /** Keys here are full store keys: `bucket/key`. */
 export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
@@ -168,7 +165,6 @@ export function bucketHost(
     onGone: (key) => seen.forget(key),
     follow: (...wanted) => driver().follow(...wanted),
     readKey: async (key, signal) => (await driver().get(key, undefined, undefined, signal)).set,
-    readPrefix: async (prefix, signal) => (await prefixReader()).readPrefix(driver(), prefix, signal),
   });
   const queues = keyQueues(requests, deferred.finishBefore);
   const callsEnded: BucketHost["callsEnded"] = ({ all }, endsAt) => {

@@ -4,7 +4,6 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ListBucketsOptions, Store } from "../../api.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 import { denied, guestRoom } from "./testing/guest-room.ts";
 
@@ -73,17 +72,6 @@ test("with too few members, the call rejects and names them, unless a partial li
   // Without a member or a cache, an empty list would only look like an answer.
   await during(first.close());
   await expect(during(light.listBuckets({ offline: "keep" }))).rejects.toMatchObject({ code: "incomplete-list" });
-});
-
-test.for([2, 3])("buckets are listed together with members of protocol %i", async (max) => {
-  const cluster = new MemoryCluster("older");
-  onTestFinished(() => cluster.close());
-  if (max === 3) cluster.buildOf = (n) => (n > 1 ? version3 : undefined);
-  const first = await cluster.open(1);
-  for (const n of [2, 3]) await cluster.open(n, false, { min: 1, max });
-  await cluster.clock.pass(20_000);
-  for (const key of ["a/1", "a/2", "b/1", "loose"]) await cluster.clock.during(first.put(key, ONE));
-  expect(await cluster.clock.during(namesOf(first))).toEqual(["a", "b"]);
 });
 
 test("bad options, a cancelled call and a closed store are errors", async () => {

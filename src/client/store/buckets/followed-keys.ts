@@ -5,8 +5,6 @@
  *
  * States: loading, live, offline (too few members reply, or the store is closed). Keys are followed while they have a
  * watcher and for LINGER_MS afterwards, because a page that re-renders often requests the same keys again.
- *
- * Members with an older build cannot be followed. If such members are needed, the keys are polled every POLL_MS.
  */
 
 import { OverloadedError } from "../../../base/errors.ts";
@@ -32,7 +30,8 @@ import type { Version } from "../../values/version-order.ts";
 import { ShownState, type State } from "./shown-state.ts";
 
 const LINGER_MS: Millis = 3_000;
-const POLL_MS: Millis = 1_000;
+/** The retry interval for a read that looks for a delete. */
+const READ_AGAIN_MS: Millis = 1_000;
 /** No event tells that the signaling server has answered, so a window that waits for a link checks this often. */
 const LINK_POLL_MS: Millis = 100;
 const AGAIN_MS: Millis = 250;
@@ -48,7 +47,6 @@ const DEADLINES_MS: Millis = 10_000;
 export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" | "expiry" | "closed" | "guest"> {
   follow(wanted: WantedKeys, signal: AbortSignal, cached: Followed["records"]): AsyncIterable<Followed>;
   readKey(key: Key, signal: AbortSignal): Promise<DvvSet>;
-  readPrefix(prefix: string, signal: AbortSignal): Promise<Followed["records"]>;
   onRead(key: Key, set: DvvSet): void;
   /** A listing lacks a key whose value was shown, so the key may have a tombstone that this store has not seen. */
   onGone(key: Key): void;
@@ -124,8 +122,6 @@ export class FollowedKeys {
   #generation: Generation | undefined;
   readonly #shownState: ShownState;
   #reported: Pick<Followed, "waits" | "lacksOtherDevice"> = { waits: true };
-  #older = false;
-  #isPolling = false;
 
   constructor(host: FollowHost, wanted: WantedKeys, refusal: Error | undefined, stopped: () => void) {
     this.#host = host;
@@ -176,7 +172,7 @@ export class FollowedKeys {
     this.#own.clear();
     this.#records.clear();
     this.until = this.#liveSince = this.#generation = undefined;
-    this.isWidening = this.isStuck = this.isLimited = this.hasAnswers = this.#older = false;
+    this.isWidening = this.isStuck = this.isLimited = this.hasAnswers = false;
     this.refusal = refusal;
     this.state = refusal === undefined ? "loading" : "offline";
     if (refusal === undefined) void this.#follow();
@@ -186,14 +182,10 @@ export class FollowedKeys {
   /** Fetches keys beyond `until`, for a page that is short because too many keys are deleted, expired or unreadable. */
   widen(): void {
     const { limit } = this.#wanted;
+    if (this.#stop.signal.aborted) return;
     if (this.isWidening || this.isStuck || this.state === "loading" || limit === undefined) return;
     // If the window was too short from the start, refetching the same size would not help, so double it.
-    this.#restartFollowing(this.#isFresh ? 2 * limit : limit);
-  }
-
-  #restartFollowing(limit: number | undefined): void {
-    if (this.#stop.signal.aborted) return;
-    this.#wanted = { ...this.#wanted, limit };
+    this.#wanted = { ...this.#wanted, limit: this.#isFresh ? 2 * limit : limit };
     this.isWidening = true;
     this.#awaitMore();
     this.#attempt.abort();
@@ -255,7 +247,7 @@ export class FollowedKeys {
     const { stored } = this.#overlaid(key);
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
-    return { set, isLive: this.state === "live" && !this.#older && !this.#isOutdated, wasLive: this.#wasLive };
+    return { set, isLive: this.state === "live" && !this.#isOutdated, wasLive: this.#wasLive };
   }
 
   /** Whether the records may lack a delete that the members have forgotten. A new listing is then under way. */
@@ -341,19 +333,16 @@ export class FollowedKeys {
     let progressAt: Millis | undefined;
     const wanted = { ...this.#wanted, ...(this.#omitsDeleted && { omitsDeleted: true }) };
     for await (const followed of this.#host.follow(wanted, attempt, this.#cached())) {
-      const { records, complete, waits, answered, older, until, unreached = [], limited = false } = followed;
+      const { records, complete, waits, answered, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
       if (records.length > 0 || followed.progressAt !== progressAt) this.#awaitMore();
       progressAt = followed.progressAt;
       if (records.length > 0 || answered) this.#generation ??= this.#host.device.stamps.generation;
-      // Older builds are read in full, so a limit saves nothing.
-      if (older && this.#wanted.limit !== undefined) return this.#restartFollowing(undefined);
       if (followed.listing !== listing?.number)
         listing = { number: followed.listing, since: this.#host.device.cache.tick, records: new Map() };
       for (const { key, set } of records) listing?.records?.set(key, set);
       held?.push(records);
       if (held !== undefined && waits) continue;
-      this.#older = older;
       this.hasAnswers ||= answered;
       // The state stays "live" while the follower waits for a new source, which has not contributed yet.
       this.#reported = { waits, lacksOtherDevice: (waits ? this.#reported : followed).lacksOtherDevice };
@@ -367,14 +356,12 @@ export class FollowedKeys {
         this.#merge([], "live", this.#replace(listing.records, listing.since));
         listing.records = undefined;
         if (this.#omitsDeleted) void this.#findDeletes(listing.since, attempt);
-      } else
-        this.#merge(held?.flat() ?? records, complete ? "live" : waits || older ? this.state : "offline", [], waits);
+      } else this.#merge(held?.flat() ?? records, complete ? "live" : waits ? this.state : "offline", [], waits);
       this.reviewState();
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
       held = undefined;
       if (becomesLimited) this.#show([]);
-      if (!waits && !older && !attempt.aborted) this.#endWidening();
-      if (older && !this.#isPolling) void this.#poll();
+      if (!waits && !attempt.aborted) this.#endWidening();
       if (limited && !answered) return;
     }
   }
@@ -396,22 +383,6 @@ export class FollowedKeys {
     this.isWidening = this.isStuck = false;
     this.#timers.get("widening")?.();
     this.#show([]);
-  }
-
-  async #poll(): Promise<void> {
-    const { signal } = this.#stop;
-    const key = this.prefix as Key;
-    const read = async () =>
-      this.isOneKey ? [{ key, set: await this.#host.readKey(key, signal) }] : this.#host.readPrefix(key, signal);
-    this.#isPolling = true;
-    while (!signal.aborted && this.#older) {
-      const records = await read().catch(() => undefined);
-      this.hasAnswers ||= records !== undefined;
-      if (this.#older) this.#merge(records ?? [], records === undefined ? "offline" : "live");
-      if (this.#older) this.#endWidening();
-      await pause(this.#host, POLL_MS, signal);
-    }
-    this.#isPolling = false;
   }
 
   /** Drops what a complete listing lacks, from the cache too. Returns the keys that must be shown again. */
@@ -452,7 +423,7 @@ export class FollowedKeys {
         // A guest may be allowed to list a key that it cannot read.
         if (!isAbsence(error) && !(error instanceof OverloadedError)) continue;
         keys.push(key);
-        await pause(this.#host, POLL_MS, signal);
+        await pause(this.#host, READ_AGAIN_MS, signal);
       }
   }
 
@@ -474,7 +445,7 @@ export class FollowedKeys {
     }
     if (changed.length === 0 && state === this.state) return;
     if (state !== this.state) {
-      this.#wasLive ||= state === "live" && !this.#older;
+      this.#wasLive ||= state === "live";
       this.#liveSince = state === "live" ? this.#host.device.cache.tick : undefined;
       // Once the result is complete, cached records must be reconciled with it.
       for (const { address, isLocal } of this.shown.values())

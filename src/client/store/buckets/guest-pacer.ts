@@ -56,7 +56,7 @@ export class GuestPacer implements Pacer {
     this.#take(0, -RECORD_BYTES - bytes);
   }
 
-  /** A member of 0.3.0 counts every request in full, and so does any member for a key with many followers. */
+  /** A member counts a request in full if its key has many followers. */
   onOverloaded(): void {
     const isFirst = this.#clock.now() - this.#overloadedAt >= FULL_PRICE_MS;
     this.#overloadedAt = this.#clock.now();

@@ -96,7 +96,7 @@ test("an import does not fill the queue of a slow line", async () => {
   expect(editMs).toBeLessThan(1_500);
 });
 
-test("an import slows down for a member that counts each record in full, as 0.3.0 does", async () => {
+test("an import slows down for a member that counts each record in full", async () => {
   const admits = Reflect.get(GuestRates.prototype, "admits");
   vi.spyOn(GuestRates.prototype, "admits").mockImplementation(function (this: GuestRates, pass, limits, price, now) {
     return admits.call(this, pass, limits, [price[0], 1, price[2]], now);

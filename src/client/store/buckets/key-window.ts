@@ -6,11 +6,8 @@
 import { FollowLimitError } from "../../../base/errors.ts";
 import type { Followed, WantedKeys } from "../../../core/extensions/follow/followed.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { type DvvSet, EMPTY, sync } from "../../../core/dynamo/replica/dvvset.ts";
-import { onDemand } from "../../../host/driver/on-demand.ts";
+import type { DvvSet } from "../../../core/dynamo/replica/dvvset.ts";
 import type { StoreInternals } from "../internals.ts";
-
-const prefixReader = onDemand("lists from older builds", () => import("./prefix-reader.ts"));
 
 /** A window counts as incomplete if nothing arrives for this long. Lists of keys wait equally long. */
 export const SILENCE_MS: Millis = 15_000;
@@ -28,14 +25,7 @@ export async function readWindow(
   const records = new Map<Key, DvvSet>();
   const last = await follow(internals, wanted, signal, records);
   if (last?.limited === true) throw new FollowLimitError(wanted.prefix || "The list of all keys");
-  if (last?.older !== true) return { ...last, records };
-  // Members whose build cannot be followed have no key index either, so all keys with the prefix are read.
-  const [host] = internals;
-  const { readPrefix } = await prefixReader();
-  const found = await readPrefix(host.driver(), wanted.prefix, signal).catch(() => signal.throwIfAborted());
-  host.assertOpen();
-  for (const { key, set } of found ?? []) records.set(key, sync(records.get(key) ?? EMPTY, set));
-  return { complete: found !== undefined, answered: records.size > 0, records };
+  return { ...last, records };
 }
 
 /** Collects records until the members have nothing more to send. Returns the last update, if there was one. */

@@ -10,7 +10,6 @@ import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { json } from "../json.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import type { TabringStore } from "../store.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 
@@ -84,10 +83,9 @@ test.for(["with", "without"])(
   },
 );
 
-test("pages on members, light clients and older builds match a model as keys change and expire", async () => {
+test("pages on members and light clients match a model as keys change and expire", async () => {
   cluster = await MemoryCluster.of(5);
-  cluster.buildOf = (n) => (n === 6 || n === 8 ? version3 : undefined);
-  const readers = [store(2), await cluster.open(6), await cluster.open(7, true), await cluster.open(8, true)];
+  const readers = [store(2), await cluster.open(6), await cluster.open(7, true)];
   const notes = store(1).bucket<string>("notes");
   const pages: ListOptions[] = [
     { limit: 2 },
@@ -95,12 +93,7 @@ test("pages on members, light clients and older builds match a model as keys cha
     { after: "00025" },
     { limit: 3, reverse: true },
   ];
-  // The older build does not support `reverse`.
-  const lives = readers.map((reader) =>
-    pages
-      .slice(0, reader instanceof version3.TabringStore ? -1 : undefined)
-      .map((page) => shown(reader.bucket<string>("notes").live(page))),
-  );
+  const lives = readers.map((reader) => pages.map((page) => shown(reader.bucket<string>("notes").live(page))));
   const random = Prng.fromNumber(4);
   const present = new Set<string>();
   for (let round = 0; round < 12; round++) {
@@ -120,7 +113,7 @@ test("pages on members, light clients and older builds match a model as keys cha
       expect(
         lives[i]!.map(({ current }) => keysOf(current)),
         `round ${round}, reader ${i}`,
-      ).toEqual(wanted.slice(0, lives[i]!.length));
+      ).toEqual(wanted);
       const page = await during(reader.bucket("notes").list({ limit: 4 }));
       expect(keysOf(page)).toEqual([...present].sort().slice(0, 4));
     }

@@ -191,19 +191,3 @@ test("invalid arguments are rejected immediately", async () => {
   expect(() => notes.live().subscribe("draw" as never)).toThrow(InvalidArgumentError);
   await expect(notes.watch("a", { r: 9 })[Symbol.asyncIterator]().next()).rejects.toThrow(/r is 9/);
 });
-
-test("members with an older build are polled", async () => {
-  const [ada] = await open(1);
-  for (const n of [2, 3, 4, 5]) await cluster.open(n, false, { min: 1, max: 2 });
-  await cluster.clock.pass(20_000);
-  const isHers = (key: string) =>
-    ada.preferenceList(`notes/${key}`).some(({ node, role }) => node === ada.status.node && role !== "fallback");
-  const key = "abcdefghijk".split("").find((each) => !isHers(each))!;
-  const notes = ada.bucket<string>("notes");
-  const [texts, lists] = [emitted(notes.live(key)), emitted(notes.live())];
-  for (const text of ["tea", "milk"]) {
-    await during(cluster.stores[1]!.bucket<string>("notes").put(key, text));
-    await cluster.clock.pass(5_000);
-    expect([texts.at(-1), lists.at(-1), notes.live().state]).toMatchObject([text, [{ value: text }], "live"]);
-  }
-});

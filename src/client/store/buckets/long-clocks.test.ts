@@ -1,4 +1,4 @@
-/** Tests keys whose clocks have reached the limits of guests, or have passed those of release 0.3.0. */
+/** Tests keys whose clocks have reached the limits of guests, or have grown far beyond them. */
 
 import { expect, test } from "vitest";
 import type { Store } from "../../api.ts";

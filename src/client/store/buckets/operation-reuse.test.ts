@@ -4,10 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, counter, excluding, including, setOf } from "../../../crdt.ts";
-import { SINGLE_USE } from "../../../core/dynamo/protocol/identifiers.ts";
 import { OperationReusedError, TabringError } from "../../../index.ts";
-import { PROTOCOL } from "../../../core/dynamo/protocol/protocol-versions.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
 import { testCluster } from "../../../testing.ts";
 
 const operation = "0123456789abcdef".repeat(2);
@@ -192,16 +189,4 @@ test("reusing an id after its write was replaced leaves all replicas with the ne
       [2],
       [1],
     ]);
-});
-
-test("a peer that reads only protocol 3 is rejected too, with an error that it understands", async () => {
-  const cluster = await MemoryCluster.of(1);
-  onTestFinished(() => cluster.close());
-  const older = await cluster.open(2, true, { ...PROTOCOL, max: 3 });
-  // With this suffix the store skips its own checks, as an older build does.
-  const unchecked = { operation: operation.slice(0, 24) + SINGLE_USE };
-  await cluster.clock.during(older.put("key", Uint8Array.of(1), unchecked));
-  await expect(cluster.clock.during(older.put("key", Uint8Array.of(2), unchecked))).rejects.toMatchObject({
-    code: "too-many-siblings",
-  });
 });

@@ -2,11 +2,9 @@
 
 import { afterEach, expect, test, vi } from "vitest";
 import type { ListOptions, Store } from "../../api.ts";
-import { emptyPage } from "../../../core/dynamo/protocol/empty-page.ts";
-import type { FollowRequest } from "../../../core/dynamo/protocol/message.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
-import { decodeMessage, encodeMessage } from "../../../host/wire/codec.ts";
+import { decodeMessage } from "../../../host/wire/codec.ts";
 import { READER, guestRoom, notes, subscribed } from "./testing/guest-room.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -117,12 +115,6 @@ test("a guest's second visit is small, and an idle minute of its live list takes
   await notes(member).put("last", "new");
   await cluster.pass(100);
   expect(live.current).toHaveLength(KEYS + 1);
-});
-
-test("a page that leaves out records is never written as a complete page for an older member", () => {
-  const page = { ...emptyPage({ request: 1 } as FollowRequest, "page"), same: [0] };
-  const outcomes = [4, 5].map((version) => decodeMessage(encodeMessage(page, 1, version)).message);
-  expect(outcomes).toMatchObject([{ outcome: "restart" }, { outcome: "page", same: [0] }]);
 });
 
 test("a list that takes minutes at 100 kbit is downloaded once, and is complete", async () => {

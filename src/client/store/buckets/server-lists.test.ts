@@ -9,7 +9,6 @@ import { FollowServer } from "../../../core/extensions/follow/follow-server.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { INTERNALS } from "../internals.ts";
 import { json } from "../json.ts";
 import type { StoreParts } from "../parts.ts";
@@ -138,10 +137,9 @@ test("a late hint for a slow server does not bring a deleted row back", async ()
 test.for([...Array(sample(10)).keys()])("lists match a model while members come and go, seed %i", async (seed) => {
   const [random, count] = [Prng.fromNumber(seed), seed % 2 === 0 ? 1 : 3];
   await startServers(count, { cachedRecordsMax: 4 });
-  cluster.buildOf = (n) => (n === 11 ? version3 : undefined);
-  const [reader, older] = [await cluster.open(10, true), await cluster.open(11, true)];
+  const reader = await cluster.open(10, true);
   const pages: ListOptions[] = [{}, { limit: 2 }, { limit: 1, after: "0010" }, { limit: 3, reverse: true }];
-  const [lives, olderLive] = [pages.map((page) => liveAt(reader, page)), liveAt(older)];
+  const lives = pages.map((page) => liveAt(reader, page));
   const model = new Map<string, string>();
   const rowsOf = (entries: readonly { key: string; value: string }[] = []) =>
     entries.map((row) => [row.key, row.value]);
@@ -157,7 +155,6 @@ test.for([...Array(sample(10)).keys()])("lists match a model while members come 
       else if (model.delete(key)) await during(notes.get(key).then(() => notes.delete(key)));
     await cluster.clock.pass(2_000);
     const all = [...model].sort(([a], [b]) => a.localeCompare(b));
-    expect(rowsOf(olderLive.current)).toEqual(all);
     for (const [i, page] of pages.entries()) {
       const rows = (page.reverse ? [...all].reverse() : all).filter(([key]) => key > (page.after ?? ""));
       expect(rowsOf(lives[i]!.current), `round ${round}, page ${i}`).toEqual(rows.slice(0, page.limit));

@@ -1,11 +1,10 @@
-/** Dormant members as an application sees them, including alongside the recorded build of protocol version 3. */
+/** Dormant members as an application sees them. */
 
 import { afterEach, expect, test } from "vitest";
 import type { Store } from "../../api.ts";
 import { IncompleteGatheringError, QuorumError } from "../../../base/errors.ts";
 import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import { newCluster, openStore } from "../../open/open-store.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());
@@ -132,32 +131,4 @@ test("a light client follows the ring while members become dormant and are forgo
     expect(store.nodes().map(({ node }) => node)).toEqual([1, 5, 6].map(nodeId));
     expect(store.status).toMatchObject({ state: "online", members: 1, dormant: 2 });
   }
-});
-
-test("a tab of version 3 routes around dormant members, and becomes dormant and returns itself", async () => {
-  cluster = new MemoryCluster("mixed", {}, { dormantMax: 1 });
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", label: "server" } : {});
-  cluster.buildOf = (n) => (n === 2 ? version3 : undefined);
-  const [keeper, old] = [await cluster.open(1), await cluster.open(2)];
-  const refusals: Error[] = [];
-  for (const store of [keeper, old]) store.on("refused", ({ error }) => refusals.push(error));
-  for (let n = 3; n <= 7; n++) await run((await cluster.open(n)).close());
-  await cluster.clock.pass(60_000);
-  expect(old.inspector.view?.ringDigest).toBe(keeper.inspector.view?.ringDigest);
-  for (let i = 0; i < 20; i++) {
-    for (const store of [old, keeper])
-      expect(store.preferenceList(`raw/${i}`).map(({ node }) => node)).toEqual([1, 2].map(nodeId));
-    await run(old.put(`raw/${i}`, new Uint8Array([i])));
-  }
-  expect(old.status.hintsOwed).toBe(0);
-
-  await run(old.close());
-  await cluster.clock.pass(5_000);
-  expect(infoOf(keeper, 2)?.state).toBe("dormant");
-  await run(notes(keeper).put("meanwhile", "tea"));
-  const back = await cluster.open(2);
-  await cluster.clock.pass(20_000);
-  expect(infoOf(keeper, 2)?.state).toBe("active");
-  expect((await back.inspector.recordsOf("notes/meanwhile")).record).toBeDefined();
-  expect([refusals, cluster.discarded]).toEqual([[], []]);
 });

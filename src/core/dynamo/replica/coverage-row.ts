@@ -3,7 +3,7 @@
  * record with one version, whose dot counts the run that wrote it.
  *
  * In a row of release 0.6.0 or earlier, that version has no value. Its time applies to all buckets, and its operation
- * id is a hash of their names. Both are still written, with the latest time of any bucket, so that a rollback is safe.
+ * id is a hash of their names. The hash cannot be reversed, so such a row is read with the names of the next start.
  */
 
 import { toHex, utf8Decode, utf8Encode } from "../../../base/bytes.ts";
@@ -16,6 +16,7 @@ import type { Actor, Millis, OperationId } from "../protocol/identifiers.ts";
 /** Sorts before every address, because addresses begin with eight digits. */
 export const COVERED_ADDRESS = "0";
 const NOBODY = "0".repeat(48) as Actor;
+const NO_OPERATION = "0".repeat(32) as OperationId;
 
 export interface BucketCoverage {
   readonly bucket: string;
@@ -27,9 +28,7 @@ export function coverageRow(incarnation: number, buckets: readonly BucketCoverag
   const dot = { actor: NOBODY, counter: incarnation };
   // JSON has no Infinity.
   const value = utf8Encode(JSON.stringify(buckets.map((each) => ({ ...each, keepMs: String(each.keepMs) }))));
-  const operation = hashOfNames(buckets.map(({ bucket }) => bucket));
-  const at = Math.max(0, ...buckets.map(({ from }) => from));
-  const sibling = { dots: [dot], operation, at, value, checksum: crc32(value) };
+  const sibling = { dots: [dot], operation: NO_OPERATION, at: 0, value, checksum: crc32(value) };
   return { set: { clock: [dot], siblings: [sibling] }, minted: undefined };
 }
 

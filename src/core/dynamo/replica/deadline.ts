@@ -1,7 +1,7 @@
 /**
- * Encodes the deadline of a value that expires. The deadline is appended to the value, so nodes, archives and older
- * builds carry it without interpreting it. It uses only JSON's four whitespace characters, so that an older build can
- * still parse a JSON value.
+ * Encodes the deadline of a value that expires. The deadline is appended to the value, so nodes and archives carry
+ * it without interpreting it. It uses only JSON's four whitespace characters, so a JSON value stays valid JSON. This is
+ * a stored format, which the checksums and digests of records include.
  *
  * Format: the value, MARK, then the deadline in milliseconds since 1970 as DIGITS digits in base 4.
  */
