@@ -46,8 +46,7 @@ let last: { readonly text: string; readonly secret: GrantIssuer["secret"] } | un
  * Issues a grant like `store.grant`, but without a store. Throws an `InvalidArgumentError` if an option is invalid.
  *
  * It cannot know whether the role exists or the user is revoked; members refuse such a guest when it connects. The
- * grant is dated by this computer's clock, which `endSessions` compares with its own. Members of release 0.3.0 do not
- * accept its grants for a `user`.
+ * grant is dated by this computer's clock, which `endSessions` compares with its own.
  *
  * ```ts
  * import { issueGrant } from "tabring/grant";

@@ -88,21 +88,6 @@ const setOf = (result: ClientResult) => (result as Extract<ClientResult, { outco
 const invented = (count: number, from = 0): Clock =>
   Array.from({ length: count }, (_, n) => ({ actor: hex(from + n, 48) as Actor, counter: 1 }));
 
-test("a member speaks to a guest in the protocol that the guest reads", () => {
-  const { bench, b } = classroom();
-  const peer = guestId(PERSON, "ffff");
-  const guest = { person: PERSON, role: "pupil", scopes: [], grant: GRANT, personalGrant: undefined };
-  bench.inboxes.set(peer, []);
-  bench.deliver(b, { kind: "peer-connected", peer, guest, protocol: { min: 1, max: 4 } });
-  const effects = bench.nodes.get(b)!.step({
-    ...{ kind: "message-received", at: bench.now, from: peer, epoch: 0 },
-    message: { kind: "ping", sequence: 1, epoch: 1 },
-  });
-  expect(effects.filter((effect) => effect.kind === "send" && effect.message.kind === "access-message")).toMatchObject([
-    { protocol: 4 },
-  ]);
-});
-
 describe("in a crowd", () => {
   afterEach(() => void vi.restoreAllMocks());
 

@@ -12,7 +12,7 @@ import { GuestRequests } from "./extensions/access/guest-requests.ts";
 import { GuestSessions } from "./extensions/access/guest-sessions.ts";
 import { LinkedUsers } from "./extensions/access/linked-users.ts";
 import { ListReplication } from "./extensions/access/list-replication.ts";
-import { hasQuota } from "./extensions/access/older-list.ts";
+import { hasQuota } from "./extensions/access/access-list.ts";
 import { personsFrom } from "./extensions/access/person-sources.ts";
 import { type Person, personIn } from "./dynamo/protocol/person.ts";
 import { QuotaReviews } from "./extensions/access/quota-reviews.ts";
@@ -31,7 +31,6 @@ import type { Millis, NodeId, Partition, RequestId } from "./dynamo/protocol/ide
 import type { AccessMessage, Message } from "./dynamo/protocol/message.ts";
 import type { MerkleForest } from "./dynamo/repair/merkle-forest.ts";
 import type { ClientRequests } from "./dynamo/requests/client-requests.ts";
-import type { ProtocolRange } from "./dynamo/protocol/protocol-versions.ts";
 
 interface NodeParts {
   readonly detector: FailureDetector;
@@ -79,10 +78,9 @@ export class MemberAccess {
     const { detector } = parts;
     const wall = () => host.wall();
     const denied = (node: NodeId, message: Message) => this.gate.onDenied(node, message);
-    const versionWith = (peer: NodeId) => parts.sender.versionWith(peer);
     const isReady = () => host.isReady();
     this.ledger = new UsageLedger(env, parts.forest, savedUsage, () => this.#survey.onCounted());
-    this.#survey = new UsageSurvey(env, this.ledger, { isReady, versionWith });
+    this.#survey = new UsageSurvey(env, this.ledger, { isReady });
     const reviews = new QuotaReviews(env, (person) => versionOf(this.users.of(person)?.record ?? NO_RECORD));
     this.#quotas = new Quotas(env, this.#survey, reviews, {
       measured: () => this.requests.onMeasured(),
@@ -91,7 +89,6 @@ export class MemberAccess {
     this.lists = new ListReplication(env, saved, {
       wall,
       isReady,
-      versionWith,
       linked: () => detector.up(),
       changed: () => this.sessions.onListChanged(),
     });
@@ -100,12 +97,11 @@ export class MemberAccess {
     this.sessions = new GuestSessions(env, this.lists, this.users, detector, {
       // Refusing a guest can be undone, so grants expire by the latest time that may be true.
       wall: () => host.wall() + host.doubtMs(),
-      versionWith,
       checkReads: host.checks?.reads,
       storedBytesOf: (person) => this.#quotas.shownTo(person),
       // The overlay is not told, because transports count guests' links separately from those that members need.
-      link: (node, protocol) => {
-        detector.onConnected(node, protocol);
+      link: (node) => {
+        detector.onConnected(node);
         detector.onLightHello(node);
       },
       changed: (node, rights) => {
@@ -163,13 +159,13 @@ export class MemberAccess {
   }
 
   /** A link to a peer with a guest's id has come up. */
-  onConnected(node: NodeId, pass: GuestPass | undefined, protocol?: ProtocolRange): void {
+  onConnected(node: NodeId, pass: GuestPass | undefined): void {
     // The new link may present another grant, so nothing of an earlier link carries over.
     this.#parts.detector.onLost(node);
     this.sessions.onLost(node);
     if (pass === undefined || pass.person !== personIn(node)) return this.#env.emit({ kind: "disconnect", peer: node });
     this.lists.activate();
-    this.sessions.onConnected(node, pass, protocol);
+    this.sessions.onConnected(node, pass);
   }
 
   onChange(request: RequestId, change: AccessChange): void {

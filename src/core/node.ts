@@ -398,7 +398,7 @@ export class MemberNode {
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
     "peer-connected": ({ peer, protocol, guest }) => {
       if (peer === this.#id) return;
-      if (guest !== undefined || isGuestId(peer)) return this.access?.onConnected(peer, guest, protocol);
+      if (guest !== undefined || isGuestId(peer)) return this.access?.onConnected(peer, guest);
       this.#parts.detector.onConnected(peer, protocol);
       this.#parts.overlay.onConnected(peer);
     },

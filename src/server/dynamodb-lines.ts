@@ -22,17 +22,13 @@ export async function dynamoDbLines(
     `AWS_SECRET_ACCESS_KEY=${credentials.secretAccessKey}`,
   ];
   const variables = [...endpointVariables(endpoint), ...keys];
-  // Scripts for 0.3.0 read this variable from the output or from the older file, and would call AWS without it.
-  const deprecated = `AWS_ENDPOINT_URL=${endpoint}`;
   const path = resolve(dataFolder, "tabring.dynamodb.env");
-  const save = (file: string, lines: string[]) => writePrivate(file, Buffer.from(`${lines.join("\n")}\n`));
-  const saved = save(path, variables).then(() => save(resolve(dataFolder, "tabring.dynamodb"), [deprecated, ...keys]));
   // A server must also start on a full disk.
-  const where = await saved.then(
+  const where = await writePrivate(path, Buffer.from(`${variables.join("\n")}\n`)).then(
     () => `are in ${path}`,
     (error: unknown) => `could not be saved in ${path} (${causeOf(error)})`,
   );
   const heading = `The DynamoDB endpoint is on. Its keys give full access to its tables, and ${where}`;
   if (hidesSecret) return [heading];
-  return [heading, ...variables, "Deprecated, because it redirects every AWS service:", deprecated];
+  return [heading, ...variables];
 }

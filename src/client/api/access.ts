@@ -139,11 +139,6 @@ export interface UserChangeReport {
    * member that is cut off applies the previous scopes until then.
    */
   readonly reached: boolean;
-  /**
-   * The members that run release 0.3.0 or older. They ignore stored scopes and ended sessions, and go on admitting the
-   * user's earlier grants until those expire. They refuse the grants that the user gets from now on. Upgrade them.
-   */
-  readonly olderMembers: readonly NodeId[];
 }
 
 /** The options of {@link Store.usage}. */
@@ -244,7 +239,7 @@ export interface EraseReport {
   readonly kept: readonly string[];
   /** The scopes that this call has removed. */
   readonly scopes: readonly string[];
-  /** False if a member was away or runs 0.3.0, or the user's keys were still being written. Repeat the call later. */
+  /** False if a member was away, or the user's keys were still being written. Repeat the call later. */
   readonly complete: boolean;
 }
 

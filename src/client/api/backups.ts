@@ -79,7 +79,7 @@ export interface ArchiveManifestInfo {
   readonly tables: readonly ArchivedTableInfo[];
   /** True if the export should have included the tables, but could not read them. */
   readonly lacksTables: boolean;
-  /** The names of the roles in the archive, sorted. Archives of earlier releases have none. */
+  /** The names of the roles in the archive, sorted. An archive may have none. */
   readonly roles?: readonly string[];
   /** The id of the cluster whose persons the archive's users have, if the exported cluster had taken them over. */
   readonly personsFrom?: string;

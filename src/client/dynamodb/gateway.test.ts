@@ -152,14 +152,12 @@ test("a reply that has left the log comes from the gateway's memory, and is othe
   expect(await count("a")).toBe(2);
 });
 
-test("guests, closed stores and stores without protocol 4 are refused by name", async () => {
-  const { cluster, at } = await counters(1, (n) => (n === 2 ? { writesProtocol: 3 } : {}));
+test("guests and closed stores are refused by name", async () => {
+  const { cluster, at } = await counters(1);
   const owner = cluster.at(1);
   await cluster.run(owner.setRole("reader", { tables: { read: ["counters"] } }));
   const guest = await cluster.guest(9, await cluster.run(owner.grant({ role: "reader", expiresMs: 60_000 })));
   expect(await clientOf(cluster, guest)("ListTables", {})).toMatchObject({ type: "AccessDeniedException" });
-  await cluster.open(2);
-  expect((await at(2)("ListTables", {})).message).toContain("`writesProtocol`");
   await cluster.run(owner.close());
   const message = matching(/closed.* Nothing was changed/);
   expect(await at(1)("UpdateItem", addOne("a"))).toEqual({ status: 503, type: "ServiceUnavailable", message });

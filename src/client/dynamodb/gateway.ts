@@ -22,15 +22,7 @@ import { ArchiveCalls } from "../store/point-in-time/archive-calls.ts";
 import { type Outcome, TableSender } from "../store/tables/table-sender.ts";
 import { backupReply, isBackupCall, withRestorableTimes } from "./backups.ts";
 import { callOf, hasEmptyReply, hasToken, isRead, sourceOf } from "./calls.ts";
-import {
-  type DynamoDbResponse,
-  type Failure,
-  checkKnowsPartiQl,
-  errorOf,
-  guestRefusal,
-  replyLost,
-  responseOf,
-} from "./responses.ts";
+import { type DynamoDbResponse, type Failure, errorOf, guestRefusal, replyLost, responseOf } from "./responses.ts";
 import type { Deadline } from "../../host/driver/time-limit.ts";
 import { SeenWrites } from "./seen-writes.ts";
 
@@ -98,11 +90,6 @@ export class Gateway {
     const plain = callOf(header("x-amz-target"), body);
     const call = enforceCapacity === true ? { ...plain, isMetered: true } : plain;
     if (this.#host.guest() !== undefined) throw guestRefusal();
-    if ((this.#host.parts().writesProtocol ?? 4) < 4)
-      throw new DynamoDbError(
-        "ValidationException",
-        "The DynamoDB API needs protocol 4, which the store's `writesProtocol` disables. Nothing was changed.",
-      );
     if (call.action === "DescribeEndpoints") {
       const endpoint = { Address: header("host") ?? header(":authority"), CachePeriodInMinutes: 1_440 };
       return { isError: false, body: JSON.stringify({ Endpoints: [endpoint] }) };
@@ -124,7 +111,6 @@ export class Gateway {
     const { isError, body: text = !isError && hasEmptyReply(call) ? "{}" : undefined } = result;
     if (text === undefined) throw replyLost(isError);
     if (!isError && /^(Tag|Untag)Resource$/.test(call.action)) return { isError, body: "" };
-    if (isError) checkKnowsPartiQl(text);
     if (isError || !call.action.endsWith("ContinuousBackups")) return { isError, body: text };
     return { isError, body: await withRestorableTimes(call, text, this.#archives(request)) };
   }

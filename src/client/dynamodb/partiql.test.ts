@@ -3,7 +3,6 @@
 import { expect, test } from "vitest";
 import { dynamodbConfig } from "../../dynamodb.ts";
 import { TableCluster } from "../store/tables/testing/table-cluster.ts";
-import { version4 } from "../testing/recorded-release.ts";
 import { COUNTERS } from "./testing/requests.ts";
 
 const ADD = { Statement: "/* SELECT */ update counters SET n = n + 1 WHERE id = 'a' RETURNING MODIFIED NEW *" };
@@ -79,18 +78,4 @@ test("statements use up a table's capacity, and a batch reports each one that is
   });
   expect(await at(1)("ExecuteStatement", ADD)).toEqual(failure("ProvisionedThroughputExceeded", "counters"));
   expect(await at(1)("ExecuteStatement", GET)).toEqual({ Items: [counted(0)] });
-});
-
-test.each([
-  { old: 1, role: "leader", error: failure("ServiceUnavailable", "runs an older version of Tabring") },
-  { old: 2, role: "gateway", error: failure("ValidationException", "sent through an older version of Tabring") },
-])("with a $role of 0.3.0, a write fails with an error that says to upgrade", async ({ old, error }) => {
-  const cluster = await TableCluster.bare(0);
-  cluster.buildOf = (n) => (n === old ? version4 : undefined);
-  await cluster.open(1);
-  await cluster.open(2, true);
-  const call = clientOf(cluster, (old === 2 ? version4.dynamodbConfig : dynamodbConfig)(cluster.at(2)));
-  await call("CreateTable", COUNTERS);
-  expect(await call("ExecuteStatement", INSERT)).toEqual(error);
-  expect(await call("Scan", { TableName: "counters", ConsistentRead: true })).toMatchObject({ Count: 0 });
 });

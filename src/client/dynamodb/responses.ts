@@ -68,11 +68,6 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
         : unavailable(voteMessage(failure), "Retry when the missing nodes are back, or recover the tables.");
     case "not-ready":
       return unavailable("This node has not joined its cluster yet.", "Start another member, or open one in a tab.");
-    case "older-node":
-      return unavailable(
-        `The node ${failure.node.slice(0, 6)}, which would serve this request, runs an older version of Tabring.`,
-        "Reload that tab, or upgrade that server.",
-      );
     case "stopped":
       return unavailable(`The store cannot send requests (${failure.message}).`, "Retry when it is open.");
     case "elsewhere":
@@ -109,16 +104,6 @@ export function errorOf(failure: Failure, doubt: Doubt): DynamoDbError {
     default:
       return unreachable(failure);
   }
-}
-
-/** The engine of 0.3.0 says that Tabring lacks PartiQL, which would mislead the user of this version. */
-export function checkKnowsPartiQl(error: string): void {
-  if (!error.includes('"message":"Tabring does not support PartiQL (the operation ')) return;
-  throw new DynamoDbError(
-    "ServiceUnavailable",
-    `The tables' leader runs an older version of Tabring, which has no PartiQL. ${NOTHING} ` +
-      "Reload that tab, or upgrade that server.",
-  );
 }
 
 /** For a retry of which the tables remember the outcome, but not the reply. */

@@ -5,7 +5,6 @@ import { DynamoDBStreams, TrimmedDataAccessException, type _Record } from "@aws-
 import { expect, test } from "vitest";
 import { dynamodbConfig } from "../../dynamodb.ts";
 import { TableCluster } from "../store/tables/testing/table-cluster.ts";
-import { version4 } from "../testing/recorded-release.ts";
 import { COUNTERS, addOne, keyOf } from "./testing/requests.ts";
 
 const { TableName } = COUNTERS;
@@ -100,24 +99,4 @@ test("a restore begins a new stream with a new table, and has records in an exis
   await cluster.run(client.deleteItem(keyOf("b")));
   expect((await restore({ deleted: "restore" })).tables).toMatchObject([{ settings: "unchanged", written: 1 }]);
   expect((await read()).map(textOf)).toEqual(["REMOVE b", "INSERT b"]);
-});
-
-test("a leader of 0.3.0 breaks a stream by name if it has written items, and otherwise not at all", async () => {
-  const cluster = await TableCluster.bare(1);
-  await cluster.run(clientAt(cluster, 1).createTable(STREAMED));
-  const read = await consumerOf(cluster, 1, "LATEST");
-  const reopen = async (build: typeof version4 | undefined) => {
-    await cluster.run(cluster.at(1).close());
-    cluster.buildOf = () => build;
-    await cluster.open(1);
-    return new DynamoDB((build?.dynamodbConfig ?? dynamodbConfig)(cluster.at(1)));
-  };
-  await cluster.run((await reopen(version4)).getItem({ ...keyOf("a"), ConsistentRead: true }));
-  await cluster.run((await reopen(undefined)).updateItem(addOne("a")));
-  await cluster.run((await reopen(version4)).updateItem(addOne("b")));
-  await cluster.run((await reopen(undefined)).updateItem(addOne("c")));
-  expect((await read()).map(textOf)).toEqual(["INSERT a"]);
-  await expect(read()).rejects.toBeInstanceOf(TrimmedDataAccessException);
-  const again = await consumerOf(cluster, 1, "TRIM_HORIZON");
-  expect((await again()).map(textOf)).toEqual(["INSERT c"]);
 });

@@ -24,7 +24,6 @@ import type { ReadOperation, Request, WriteOperation } from "./operation.ts";
 import { readBatch, writeBatch } from "./partiql/execute-batch.ts";
 import { readStatement, writeStatement } from "./partiql/execute-statement.ts";
 import { readTransaction, writeTransaction } from "./partiql/execute-transaction.ts";
-import { checkRoutedRead } from "./partiql/requests.ts";
 import { query } from "./reading/query.ts";
 import { scan } from "./reading/scan.ts";
 import { restoredTypedTable } from "./restored-typed-table.ts";
@@ -81,10 +80,9 @@ const WRITES = new Map<string, WriteOperation>([
 ]);
 
 export const engine: DynamoDbEngine = {
-  read({ action, body, isEventual = false }, context) {
+  read({ action, body }, context) {
     try {
       const [operation, request] = [operationIn(READS, action), requestIn(body)];
-      checkRoutedRead(action, request, isEventual);
       return success(operation(request, context));
     } catch (error) {
       return failure(error);

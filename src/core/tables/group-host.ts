@@ -10,15 +10,13 @@ import type { History } from "./raft/term-history.ts";
 import type { SlowLinks } from "./raft/slow-links.ts";
 import type { GroupChange, TableRequest, TableResult, TableVotes } from "./table-request.ts";
 
-/** A member that has not departed and whose build supports tables. */
+/** A member that has not departed. */
 export interface GroupMember {
   readonly node: NodeId;
   readonly zone: string;
   readonly isServer: boolean;
   /** Whether it is a server that keeps bucket data. */
   readonly isKeeper: boolean;
-  /** Whether its build supports at most protocol 3. */
-  readonly isOlder: boolean;
   /** Determines its role in bootstrapping the group; see `bootstrap.ts`. */
   readonly acquaintance: Acquaintance;
   readonly isHidden: boolean;
@@ -86,7 +84,7 @@ export interface GroupHost {
   readonly isLogOnly?: boolean;
   /** The weight of committed entries at which this node, as a log replica, takes no more. */
   readonly logReplicaBytesMax: number;
-  /** Smaller tables are copied at once, without a log replica. Infinity while some member's build knows of none. */
+  /** Smaller tables are copied at once, without a log replica. */
   readonly logReplicaAboveBytes: number;
   /** Whether this node is a server whose last failed write found the disk full. */
   isDiskFull?(): boolean;
@@ -100,18 +98,6 @@ export interface GroupHost {
   hasDeparted(node: NodeId): boolean;
   /** Always true for this node. */
   reachable(node: NodeId): boolean;
-  /** Whether the peer speaks protocol 3, and so drops the fields and requests that protocol 4 added. */
-  isOlder(node: NodeId): boolean;
-  /** Whether all members that are not dormant speak protocol 5, and may write it; see `item-versions.ts`. */
-  allKnowBumps?(): boolean;
-  /** Whether all members that are not dormant speak protocol 6, which adds digests of the rows. */
-  allSpeakProtocol6?(): boolean;
-  /** Whether the peer speaks protocol 5; see `elided-entries.ts`. */
-  readsElided?(node: NodeId): boolean;
-  /** Whether the peer speaks protocol 4 or earlier, and so takes a log replica for a full voter. */
-  predatesLogReplicas?(node: NodeId): boolean;
-  /** Whether the peer speaks protocol 5; see `guests/item-checks.ts`. */
-  passesWriters?(node: NodeId): boolean;
   readonly checks?: ValueChecks | undefined;
   /** Undefined until the node's host has loaded that code. Calling this asks it to. */
   dynamoDb?(): DynamoDbEngine | undefined;

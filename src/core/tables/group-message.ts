@@ -71,7 +71,6 @@ export interface LogReport {
   readonly isFull: boolean;
 }
 
-/** Optional fields were added in protocol 4 unless a comment says otherwise. Older builds drop them. */
 export type Body =
   /**
    * RequestVote. `isTrial` marks a pre-vote: "would you vote for me in the next term?" `insists` means that the current
@@ -99,11 +98,10 @@ export type Body =
       readonly clock: Millis;
       /** The leader's term history. It is sent until the follower has accepted it on this link. */
       readonly history?: History | undefined;
-      /** Protocol 5. */
       readonly orders?: LogOrders | undefined;
-      /** Protocol 6: the digest of the leader's rows at `committed`; see `raft/row-comparison.ts`. */
+      /** The digest of the leader's rows at `committed`; see `raft/row-comparison.ts`. */
       readonly digest?: number | undefined;
-      /** Protocol 6: a majority agrees on other rows than the receiver's. */
+      /** A majority agrees on other rows than the receiver's. */
       readonly isOutvoted?: boolean | undefined;
     }
   /**
@@ -120,7 +118,7 @@ export type Body =
       readonly number: number;
       readonly count: number;
       readonly history?: History | undefined;
-      /** Protocol 5: the receiver is a log replica, which gets entries meanwhile. The reply is "copying". */
+      /** The receiver is a log replica, which gets entries meanwhile. The reply is "copying". */
       readonly isBackfill?: boolean | undefined;
     }
   | {
@@ -135,9 +133,9 @@ export type Body =
        * - `copying`: a log replica has `upTo` pages of its snapshot.
        */
       readonly state: "has" | "differs" | "empty" | "doubtful" | "diverged" | "copying";
-      /** Protocol 5: present if the follower is a log replica. */
+      /** Present if the follower is a log replica. */
       readonly logOnly?: LogReport | undefined;
-      /** Protocol 6: the follower's digest minus the leader's, if both were at the same index. */
+      /** The follower's digest minus the leader's, if both were at the same index. */
       readonly difference?: number | undefined;
       readonly branch?: Branch | undefined;
       readonly upTo: number;
@@ -172,11 +170,11 @@ export type Body =
       readonly rule?: TableVotes | undefined;
       /** Sent only by the leader of group 0: the version of the catalog of partitions. */
       readonly catalog?: number | undefined;
-      /** Protocol 5, sent only by a leader: the voters that are log replicas, if there are any. */
+      /** Sent only by a leader: the voters that are log replicas, if there are any. */
       readonly logReplicas?: readonly NodeId[] | undefined;
-      /** Protocol 6, sent only by a leader: the voting servers that are reachable but take no entries, if any. */
+      /** Sent only by a leader: the voting servers that are reachable but take no entries, if any. */
       readonly stalled?: readonly NodeId[] | undefined;
-      /** Protocol 6: the sender's `tableBytesMax`, or 0 if it never keeps the rows. */
+      /** The sender's `tableBytesMax`, or 0 if it never keeps the rows. */
       readonly bytesMax?: number | undefined;
     }
   | {
@@ -202,18 +200,18 @@ export type Body =
       readonly hasServed: boolean;
       /** The sender's last log position; absent if it has no rows. `wall` is from the last committed entry. */
       readonly last?: (LogPosition & { readonly wall: Millis }) | undefined;
-      /** Protocol 5: the position after which a log replica has entries. */
+      /** The position after which a log replica has entries. */
       readonly logBase?: LogPosition | undefined;
-      /** Protocol 5: the sender has no replica any more, and votes only for a log that has reached this position. */
+      /** The sender has no replica any more, and votes only for a log that has reached this position. */
       readonly dismissedAt?: LogPosition | undefined;
-      /** Protocol 5: `seats` lists the sender, but it cannot win under the older configuration in its own log. */
+      /** `seats` lists the sender, but it cannot win under the older configuration in its own log. */
       readonly isOutsider?: boolean | undefined;
       readonly seats: IndexedConfiguration;
       readonly promised?: NodeId | undefined;
     };
 
 export interface Envelope {
-  /** 0, or the number of a partition's group. Builds of protocol 3 drop a message with any other number than 0. */
+  /** 0, or the number of a partition's group. */
   readonly group: number;
   readonly era: string;
   readonly term: number;
@@ -224,7 +222,7 @@ export interface Envelope {
   readonly incarnation: number;
   /** The sender asks not to be made a voter. */
   readonly isSpare?: boolean | undefined;
-  /** Protocol 5: the sender is a spare that has no rows and wants none, but offers to vote as a log replica. */
+  /** The sender is a spare that has no rows and wants none, but offers to vote as a log replica. */
   readonly isLogOnly?: boolean | undefined;
   /** The sender does not trust its disk, so its vote does not count at present. */
   readonly isSuspended?: boolean | undefined;
@@ -319,7 +317,6 @@ const failure = union<TableFailure>("code", {
   forgotten: { mayTakeEffect: flag, index: count },
   elsewhere: { mayTakeEffect: flag },
   throttled: { mayTakeEffect: flag, budget, rate, retryAfterMs: finite },
-  "older-node": { node },
   denied: { mayTakeEffect: flag, denial },
   "no-table": { table: tableName, isTyped: maybe(flag) },
   full: { bytesMax: maybe(count) },
@@ -377,7 +374,7 @@ export const storedSettings: Shape<TableSettings> = (given, path) =>
   partitioned(given, path).partitioned ?? settings(given, path);
 export const leftItem: Shape<LeftItem> = object({
   era,
-  // A node of protocol 3 hands in a typed table's name with the prefix that it has in addresses.
+  // A log replica hands in a typed table's name with the prefix that it has in addresses.
   table: text(0, 256),
   typed: maybe(flag),
   key: list(2, keyPart),
@@ -410,7 +407,6 @@ const write = object({
   condition: maybe((given, path) => (given === "absent" || given === "present" ? given : tests(given, path))),
   version: maybe(count),
   readVersion: maybe(count),
-  knowsPaths: maybe(flag),
   mark: maybe(mark),
 });
 const planFields = {
@@ -509,7 +505,7 @@ const unroutedRequest = union<TableRequest>("kind", {
     isReverse: flag,
   },
   scan: paging,
-  changes: { table: tableName, since: maybe(anyText), tagged: maybe(anyText) },
+  changes: { table: tableName, since: maybe(anyText) },
   "dynamodb-read": { ...dynamoDbCall, isEventual: flag, atLeast: count },
   "dynamodb-write": { ...dynamoDbCall, operation, since: count },
   export: { id: operation, from: maybe(count), group: maybe(count), prefixes: maybe(list(128, text(1, 512))) },
@@ -569,7 +565,6 @@ const result = union<TableResult>("outcome", {
     next: maybe(anyText),
     cursors: maybe(list(PAGE_ITEMS_MAX, anyText)),
     cursor: maybe(anyText),
-    tagged: maybe(anyText),
     report,
   },
   tables: { tables: list(LIST_MAX, object({ name: anyText, typed: flag, settings: maybe(settings) })), report },

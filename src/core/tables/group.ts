@@ -333,8 +333,7 @@ export class Group {
     if (message.era > replica.era) {
       // Only a status message says which branch the new era continues. Sending our status from the earlier era makes
       // the peer reply with its own. A node without a log also needs the origin, to pass it on with the era.
-      const needsOrigin = continuesParent(message.era) && !this.#host.isOlder(from);
-      if (needsOrigin && message.type !== "news") return replica.sendStatus(from);
+      if (continuesParent(message.era) && message.type !== "news") return replica.sendStatus(from);
       replica.enterEra(message.era, message.type === "news" ? message.origin : undefined);
     }
     this.#onIncarnation(message.incarnation);

@@ -6,9 +6,8 @@
  */
 
 import { hash52 } from "../../base/hash52.ts";
-import { hasPath } from "./plain/attribute-path.ts";
 import { digestOf } from "./plain/operations.ts";
-import type { Item, ItemWrite, RequestOf, TableRequest, TableSettings } from "./table-request.ts";
+import type { Item, RequestOf, TableRequest } from "./table-request.ts";
 
 /** A plain table that a request reads or writes, and the item if the request names one. */
 export interface Touched {
@@ -29,8 +28,6 @@ interface Description<Request> {
   readonly access: "keys" | "page" | "dynamodb" | "other";
   /** What a guest's rights must cover; see `guests/guest-rights.ts`. */
   readonly guests: "items" | "partition-key" | "table" | "never";
-  /** 4 if a node of protocol 3 would drop the request or silently misread it. */
-  readonly protocol: 3 | 4 | ((request: Request) => 3 | 4);
   /** The plain tables and items by which the request is routed to partitions. */
   readonly touches?: (request: Request) => readonly Touched[];
   /** Equal for a write and its retry. Required if the application may choose the operation id, and so reuse it. */
@@ -42,7 +39,6 @@ interface Description<Request> {
 type Kind = TableRequest["kind"];
 type Descriptions = { readonly [Each in Kind]: Description<RequestOf<Each>> };
 
-const needs4 = (isNeeded: boolean): 3 | 4 => (isNeeded ? 4 : 3);
 const wholeTable = ({ table }: { readonly table: string }): Touched[] => [{ table }];
 /** The traits of the requests that manage tables. */
 const ADMINISTRATIVE = { access: "other", guests: "never" } as const;
@@ -52,24 +48,21 @@ const KINDS = {
     effect: "read",
     access: "keys",
     guests: "items",
-    protocol: ({ guards }) => needs4(guards !== undefined),
     touches: ({ keys }) => keys.map(({ table, key }) => ({ table, item: key })),
   },
   query: {
     effect: "read",
     access: "page",
     guests: "partition-key",
-    protocol: ({ index }) => needs4(index !== undefined),
     touches: wholeTable,
   },
   // Rules are not filters, and these two requests return the items of every partition key.
-  scan: { effect: "read", access: "page", guests: "table", protocol: 4, touches: wholeTable },
-  changes: { effect: "poll", access: "other", guests: "table", protocol: 3, touches: wholeTable },
+  scan: { effect: "read", access: "page", guests: "table", touches: wholeTable },
+  changes: { effect: "poll", access: "other", guests: "table", touches: wholeTable },
   write: {
     effect: "write",
     access: "keys",
     guests: "items",
-    protocol: ({ guards, writes }) => needs4(guards !== undefined || writes.some(isMisreadBy3)),
     touches: ({ writes }) => writes,
     digest: ({ writes }) => digestOf(writes),
   },
@@ -77,68 +70,52 @@ const KINDS = {
     effect: "write",
     access: "keys",
     guests: "items",
-    protocol: 4,
     touches: ({ writes }) => writes,
     digest: ({ kind, writes }) => hash52(`${kind} ${digestOf(writes)}`),
   },
 
-  "dynamodb-read": { effect: "read", access: "dynamodb", guests: "never", protocol: 4 },
+  "dynamodb-read": { effect: "read", access: "dynamodb", guests: "never" },
   "dynamodb-write": {
     effect: "write",
     access: "dynamodb",
     guests: "never",
-    protocol: 4,
     digest: ({ action, body }) => hash52(`${action} ${body}`),
   },
 
-  tables: { effect: "read", ...ADMINISTRATIVE, protocol: 4 },
-  define: { effect: "write", ...ADMINISTRATIVE, protocol: ({ settings }) => needs4(isIgnoredBy3(settings)) },
+  tables: { effect: "read", ...ADMINISTRATIVE },
+  define: { effect: "write", ...ADMINISTRATIVE },
   drop: {
     effect: "write",
     ...ADMINISTRATIVE,
-    protocol: 4,
     digest: ({ kind, table, index }) => hash52(JSON.stringify([kind, table, index])),
   },
 
-  export: { effect: "read", ...ADMINISTRATIVE, protocol: 4 },
+  export: { effect: "read", ...ADMINISTRATIVE },
   "restore-tables": {
     effect: "write",
     ...ADMINISTRATIVE,
-    protocol: 4,
     needsEngine: ({ tables }) => tables.some(({ typed }) => typed),
   },
   "restore-items": {
     effect: "write",
     ...ADMINISTRATIVE,
-    protocol: 4,
     touches: ({ target }) => (target.typed ? [] : [{ table: target.name }]),
     needsEngine: ({ target }) => target.typed,
   },
-  stage: { effect: "write", ...ADMINISTRATIVE, protocol: 4, needsEngine: ({ target }) => target.typed },
-  archive: { effect: "control", ...ADMINISTRATIVE, protocol: 4 },
+  stage: { effect: "write", ...ADMINISTRATIVE, needsEngine: ({ target }) => target.typed },
+  archive: { effect: "control", ...ADMINISTRATIVE },
 
-  catalog: { effect: "read", ...ADMINISTRATIVE, protocol: 4 },
-  partition: { effect: "write", ...ADMINISTRATIVE, protocol: 4 },
-  draw: { effect: "control", ...ADMINISTRATIVE, protocol: 4 },
-  "set-votes": { effect: "write", ...ADMINISTRATIVE, protocol: 4 },
-  resign: { effect: "control", ...ADMINISTRATIVE, protocol: 3 },
+  catalog: { effect: "read", ...ADMINISTRATIVE },
+  partition: { effect: "write", ...ADMINISTRATIVE },
+  draw: { effect: "control", ...ADMINISTRATIVE },
+  "set-votes": { effect: "write", ...ADMINISTRATIVE },
+  resign: { effect: "control", ...ADMINISTRATIVE },
 
-  "plan-recovery": { effect: "control", ...ADMINISTRATIVE, protocol: 3 },
-  recover: { effect: "write", ...ADMINISTRATIVE, protocol: ({ plan }) => needs4(plan.groups !== undefined) },
-  "left-behind": { effect: "read", ...ADMINISTRATIVE, protocol: 3 },
-  "hand-in": { effect: "write", ...ADMINISTRATIVE, protocol: ({ items }) => needs4(items.some(({ typed }) => typed)) },
+  "plan-recovery": { effect: "control", ...ADMINISTRATIVE },
+  recover: { effect: "write", ...ADMINISTRATIVE },
+  "left-behind": { effect: "read", ...ADMINISTRATIVE },
+  "hand-in": { effect: "write", ...ADMINISTRATIVE },
 } as const satisfies Descriptions;
-
-/** A node of protocol 3 treats a path as the name of a single attribute, and adds in binary floating point. */
-function isMisreadBy3(write: ItemWrite): boolean {
-  return hasPath(write) || !Object.values(write.change?.add ?? {}).every(Number.isSafeInteger);
-}
-
-function isIgnoredBy3({ partitions, capacity, history, partitionType, sortType, indexes }: TableSettings): boolean {
-  return (
-    (partitions ?? capacity ?? history ?? partitionType ?? sortType ?? Object.keys(indexes ?? {})[0]) !== undefined
-  );
-}
 
 /** The requests whose description has these traits. */
 export type RequestWith<Traits> = RequestOf<
@@ -176,13 +153,7 @@ export const needsEngine = (request: TableRequest): boolean =>
 
 export const touchedBy = (request: TableRequest): readonly Touched[] => describe(request).touches?.(request) ?? [];
 
-/** The protocol version that a node must support to serve the request as its caller intends. */
-export function protocolOf(request: TableRequest): 3 | 4 {
-  const { protocol } = describe(request);
-  return request.route !== undefined ? 4 : typeof protocol === "number" ? protocol : protocol(request);
-}
-
-/** A node before protocol 5 would drop the writer of such a request, and with it the check. */
+/** Whether the leader must check the items that a guest writes; see `guests/item-checks.ts`. */
 export const isChecked = (request: TableRequest): request is WritesRequest =>
   writesItems(request) && request.writer !== undefined;
 

@@ -33,7 +33,7 @@ export const BATCH_ITEMS_MAX = 1_000;
 /** The maximum size of a transaction, of a batch, and of a page of results. */
 export const PAGE_BYTES_MAX = 1_048_576;
 export const PAGE_ITEMS_MAX = 1_000;
-/** The maximum length of a row's text. Every build drops a message that has a longer one. */
+/** The maximum length of a row's text. A message that has a longer one is dropped. */
 export const ROW_LENGTH_MAX = 2 ** 21;
 /**
  * The maximum size of a DynamoDB request, of its reply and of its log entry, each as a JSON string in UTF-8. It leaves
@@ -209,13 +209,8 @@ export interface ItemWrite {
    */
   readonly readVersion?: number | undefined;
   /**
-   * Set by callers of protocol 4 on a write that contains a path. Older callers do not support paths, so for them a
-   * dotted name still creates an attribute of that name unless it leads into an object of the item.
-   */
-  readonly knowsPaths?: boolean | undefined;
-  /**
    * White space to store after the item's JSON; see `client/store/version-marks.ts`. An update without it keeps the
-   * item's. Older leaders ignore it, and every build's JSON parser skips it.
+   * item's. This is a stored format, which JSON parsers skip.
    */
   readonly mark?: string | undefined;
 }
@@ -235,11 +230,11 @@ export type TableDenial =
   | { readonly why: "rights"; readonly action: TableAction; readonly target: string }
   | { readonly why: "value-bytes"; readonly bytes: number }
   | { readonly why: "members-only" | "claim" }
-  /** Since protocol 5; see `guests/item-checks.ts`. */
+  /** See `guests/item-checks.ts`. */
   | { readonly why: "invalid"; readonly target: string; readonly issues: string }
   | { readonly why: "unchecked"; readonly target: string };
 
-/** Since protocol 5: the guest that makes a write, and the tables in which the leader must check it. */
+/** The guest that makes a write, and the tables in which the leader must check it. */
 export interface CheckedWriter {
   readonly person: string;
   readonly role: string;
@@ -357,14 +352,12 @@ type UnroutedRequest =
     }
   /**
    * Answered by "changes". Without `since`, the reply is immediate and has the current cursor. With `since`, it comes
-   * as soon as there are changes, or empty shortly before the timeout. `tagged` is `since` with its tags, and asks for
-   * tagged cursors; see `cursor-tags.ts`.
+   * as soon as there are changes, or empty shortly before the timeout.
    */
   | {
       readonly kind: "changes";
       readonly table: string;
       readonly since?: string | undefined;
-      readonly tagged?: string | undefined;
     }
   /** Answered by "dynamodb". Only a replica that has reached the index `atLeast` may serve an eventual read. */
   | ({ readonly kind: "dynamodb-read"; readonly isEventual: boolean; readonly atLeast: number } & DynamoDbCall)
@@ -377,7 +370,7 @@ type UnroutedRequest =
    */
   | {
       readonly kind: "export";
-      /** Limits a new snapshot to these disjoint prefixes of addresses. Builds before protocol 6 ignore it. */
+      /** Limits a new snapshot to these disjoint prefixes of addresses. */
       readonly prefixes?: readonly string[] | undefined;
       readonly id: string;
       readonly from?: number | undefined;
@@ -521,7 +514,7 @@ export interface RecoveryPlan extends VoteCount {
   readonly groups?: readonly (Omit<RecoveryPlan, "groups"> & { readonly group: number })[] | undefined;
 }
 
-/** Since protocol 5: a voter that cannot write. Only a server can tell that its disk is full. */
+/** A voter that cannot write. Only a server can tell that its disk is full. */
 export interface FailedDisk {
   readonly node: NodeId;
   readonly isFull: boolean;
@@ -541,7 +534,7 @@ export type TableFailure =
     } & VoteCount)
   /**
    * Nothing was written. `fault` is a sentence without a full stop. A reused operation id has no code of its own,
-   * because a caller of protocol 3 would drop a reply with an unknown code.
+   * because log entries store failures in this format.
    */
   | { readonly code: "invalid"; readonly fault: string; readonly isReused?: boolean | undefined }
   /** `mayTakeEffect` means that another attempt may have been applied. `index` is the leader's commit index. */
@@ -556,8 +549,6 @@ export type TableFailure =
       readonly rate: number;
       readonly retryAfterMs: Millis;
     }
-  /** The request needs protocol 4, which `node` does not speak. Nothing was written. */
-  | { readonly code: "older-node"; readonly node: NodeId }
   /** Only for guests. `mayTakeEffect` means that another attempt may have been allowed and applied. */
   | { readonly code: "denied"; readonly mayTakeEffect: boolean; readonly denial: TableDenial }
   /** `isTyped` means that a typed table has this name. */
@@ -593,10 +584,8 @@ export type TableResult =
       readonly next?: string | undefined;
       /** Only for routers: the `next` that would follow each item. */
       readonly cursors?: readonly string[] | undefined;
-      /** The change cursor of a partitioned table's page. That of any other page follows from `report`. */
+      /** Only for a page: the change cursor that continues after it; see `cursor-tags.ts`. */
       readonly cursor?: string | undefined;
-      /** The change cursor of any page, with tags. Absent if an older build has served or forwarded the request. */
-      readonly tagged?: string | undefined;
       readonly report: TableReport;
     }
   /** `body` is undefined if the operation was retried after its log entry had been compacted. */

@@ -18,7 +18,6 @@ import type { Happening } from "../protocol/event.ts";
 import type { Millis, NodeId, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { Traffic } from "../dynamo/protocol/link-progress.ts";
 import type { TableMessage } from "../dynamo/protocol/message.ts";
-import { reads } from "../dynamo/protocol/protocol-versions.ts";
 import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
 import type { ArchiveJobs, GroupHost, GroupMember } from "./group-host.ts";
 import { parseMessage } from "./group-message.ts";
@@ -40,8 +39,6 @@ export interface TablesNode {
   wall(): Millis;
   /** Whether the node has flushed its start, and with it everything that earlier starts had stored. */
   isStarted(): boolean;
-  /** The protocol version in which this node talks to the peer. */
-  versionWith(peer: NodeId): number;
 }
 
 interface MemberCode extends MemberParts {
@@ -242,7 +239,6 @@ export class Tables implements DiskOwner {
     return (this.#guests ??= new this.#member!.GuestRequests({
       guestsMax: this.#env.config.lightPeersMax,
       checks: this.#node.checks,
-      isOlder: (guest) => this.#node.versionWith(guest) < 5,
       now: () => this.#env.now,
       send: (to, message) => this.#env.send(to, message, "foreground"),
       denied: (peer) => this.#env.note({ what: "guest-denied", peer, message: "table-message" }),
@@ -258,13 +254,12 @@ export class Tables implements DiskOwner {
     // Dormant members count as leaving: they are not made voters, but their existing votes and what they know about
     // tables still matter.
     const list = (view?.members ?? [])
-      .filter((member) => !hasDeparted(member) && reads(member.protocolMax, "table-message"))
+      .filter((member) => !hasDeparted(member))
       .map((member) => ({
         node: member.node,
         zone: member.zone,
         isServer: isServer(member),
         isKeeper: isKeeper(member),
-        isOlder: member.protocolMax < 4,
         acquaintance: acquaintanceOf(member),
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
@@ -294,22 +289,14 @@ export class Tables implements DiskOwner {
       isSpare: env.config.isSpare,
       isLogOnly: env.config.tableLogOnly,
       logReplicaBytesMax: env.config.logReplicaBytesMax,
-      get logReplicaAboveBytes() {
-        return env.protocol >= 5 ? env.config.logReplicaAboveBytes : Infinity;
-      },
-      predatesLogReplicas: (id) => node.versionWith(id) < 5,
+      logReplicaAboveBytes: env.config.logReplicaAboveBytes,
       isDiskFull: () => this.#isDiskFull,
       incarnation: node.incarnation,
       incarnationOf: (id) => (isOver(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),
       members: () => this.#membersNow(),
       hasDeparted: isOver,
-      reachable: (id) => id === env.self || (env.reachable(id) && env.reads(id, "table-message")),
-      isOlder: (id) => id !== env.self && node.versionWith(id) < 4,
-      readsElided: (id) => node.versionWith(id) >= 5,
-      passesWriters: (id) => id === env.self || node.versionWith(id) >= 5,
+      reachable: (id) => id === env.self || env.reachable(id),
       checks: node.checks,
-      allKnowBumps: () => env.protocol >= 5,
-      allSpeakProtocol6: () => env.protocol >= 6,
       dynamoDb: () => {
         this.wantsDynamoDb = this.dynamoDb === undefined;
         return this.dynamoDb;

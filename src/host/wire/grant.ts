@@ -6,8 +6,8 @@
  *     bytes   pin, 16 | id with expiry, 10 | role | scopes | optional person, 10 | HMAC-SHA256 of all before, 16
  *
  * A user's grant is dated, so that its sessions can be ended. Its last 16 bytes are the second of its issue, 4, and an
- * HMAC-SHA256-96 under another key, 12; its id starts with the millisecond. Guests of 0.3.0
- * never look at those bytes and can use it. Members of 0.3.0 would ignore the end of its session, and cannot verify it.
+ * HMAC-SHA256-96 under another key, 12; its id starts with the millisecond.
+ * Grants are a stored format, because people save links: a user's grant without a date stays valid.
  *
  * The length shows where a grant ends in a pasted link. The pin is a hash of the X25519 public key that all members
  * share, by which a guest recognizes them. A grant is not encrypted: its holder can read every field.

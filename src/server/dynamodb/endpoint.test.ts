@@ -127,7 +127,7 @@ test("a GET of the endpoint succeeds, and a change of tags has an empty reply", 
   expect(await signedAs(server, { body, headers: { "x-amz-target": "DynamoDB_20120810.UntagResource" } })).toBe("");
 });
 
-test("the saved variables redirect only DynamoDB, and the file of 0.3.0 keeps its own", async () => {
+test("the saved variables redirect only DynamoDB", async () => {
   const { server, dataFolder } = await start();
   const printed = await dynamoDbLines(server.dynamodb!, dataFolder);
   const urlsIn = async (file: string) => (await readFile(join(dataFolder, file), "utf8")).match(/^AWS_ENDPOINT\w+/gm);
@@ -135,8 +135,7 @@ test("the saved variables redirect only DynamoDB, and the file of 0.3.0 keeps it
     "AWS_ENDPOINT_URL_DYNAMODB",
     "AWS_ENDPOINT_URL_DYNAMODB_STREAMS",
   ]);
-  expect(await urlsIn("tabring.dynamodb")).toEqual(["AWS_ENDPOINT_URL"]);
-  expect(printed).toContain(`AWS_ENDPOINT_URL=${server.dynamodb!.endpoint}`);
+  expect(printed).toContain(`AWS_ENDPOINT_URL_DYNAMODB=${server.dynamodb!.endpoint}`);
 });
 
 test("a body over the limit is refused with or without a length, and no response allows another origin", async () => {
@@ -163,7 +162,6 @@ test("the endpoint is off by default, and says how to turn it on", async () => {
   const credentials = { accessKeyId: "dummy", secretAccessKey: "dummy" };
   const client = clientOf(server, { endpoint: `${server.address.href}dynamodb`, region: "us-east-1", credentials });
   expect(await refusalOf(client.listTables())).toMatch(/Start it with --dynamodb/);
-  await expect(start({ writesProtocol: 3 })).rejects.toThrow(/--dynamodb.*--writes-protocol/);
 });
 
 test("a new secret ends the old keys and keeps the tables", async () => {

@@ -9,7 +9,7 @@ import type { Clock, Storage, StorageWrite } from "../../host/driver/ports.ts";
 import { BLOCKS_MAX, type Block, SeenWrites } from "../../client/dynamodb/seen-writes.ts";
 import { decodeTableRow, encodeTableRow } from "../../host/driver/table-row.ts";
 
-/** A key in the `meta` store, and the prefix of the blocks' keys. Earlier releases leave them alone. */
+/** A key in the `meta` store, and the prefix of the blocks' keys. */
 const KEY = "dynamodb-writes";
 const RETRY_MS_MAX = 15 * 60_000;
 

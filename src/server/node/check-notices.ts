@@ -1,9 +1,7 @@
-/** Notifies the operator when the cluster's roles and members do not fit this server's `checks`. */
+/** Notifies the operator when the cluster's roles do not fit this server's `checks`. */
 
 import type { RoleEntry } from "../../core/extensions/access/guest-protocol.ts";
-import { QUOTAS_SINCE } from "../../core/extensions/access/usage-message.ts";
 import { type ValueChecks, hasCheck, unrequiredChecks } from "../../core/extensions/access/value-checks.ts";
-import { type View, hasDeparted } from "../../core/dynamo/membership/membership.ts";
 import type { TabringStore } from "../../client/store/store.ts";
 import { INTERNALS } from "../../client/store/internals.ts";
 
@@ -13,24 +11,22 @@ const LOOK_EVERY_MS = 1_000;
 /** Returns a function that stops the notices. */
 export function noticeChecks(store: TabringStore, checks: ValueChecks, notice: (text: string) => void): () => void {
   const [host] = store[INTERNALS];
-  let last: { roles?: readonly RoleEntry[]; view?: View | undefined; texts: string[] } = { texts: [] };
+  let last: { roles?: readonly RoleEntry[]; texts: string[] } = { texts: [] };
   const timer = setInterval(() => {
     if (store.status.state === "closed") return;
-    const { access, view } = host.driver();
+    const { access } = host.driver();
     const roles = access?.list.roles;
-    if (roles === undefined || (roles === last.roles && view === last.view)) return;
-    const texts = roles.flatMap((entry) => noticesOf(entry, checks, view));
+    if (roles === undefined || roles === last.roles) return;
+    const texts = roles.flatMap((entry) => noticesOf(entry, checks));
     for (const text of texts) if (!last.texts.includes(text)) notice(text);
-    last = { roles, view, texts };
+    last = { roles, texts };
   }, LOOK_EVERY_MS);
   timer.unref();
   return () => clearInterval(timer);
 }
 
-function noticesOf({ name, role }: RoleEntry, checks: ValueChecks, view: View | undefined): string[] {
+function noticesOf({ name, role }: RoleEntry, checks: ValueChecks): string[] {
   const lacking = (role.checked ?? []).filter((each) => !hasCheck(checks, each));
-  const members = role.checked === undefined ? [] : (view?.members ?? []);
-  const older = members.filter((member) => !hasDeparted(member) && member.protocolMax < QUOTAS_SINCE);
   return [
     ...lacking.map(
       (each) =>
@@ -41,11 +37,6 @@ function noticesOf({ name, role }: RoleEntry, checks: ValueChecks, view: View | 
       (each) =>
         `The role "${name}" can write to "${each}" but does not list it in \`checked\`. This server checks those ` +
         "writes, but a member without the check accepts them. Call `setRole` on this server again.",
-    ),
-    ...older.map(
-      ({ node }) =>
-        `The member ${node.slice(0, 6)} runs an older release that cannot check values, so it gives the role ` +
-        `"${name}" no rights. Reload or upgrade it.`,
     ),
   ];
 }

@@ -1,17 +1,12 @@
-/** An archive among other nodes: leaders that are tabs or of an older build, and guests. */
+/** An archive among other nodes: leaders that are tabs, and guests. */
 
 import { expect, test } from "vitest";
 import { refusedAs } from "../../client/store/access/testing/classroom.ts";
-import { version3 } from "../../client/testing/recorded-store.ts";
 import { ArchiveCluster } from "./testing/archive-cluster.ts";
 
 // A tab leads only while no server can, so the server receives these entries when it returns.
-test.each([
-  { name: "this build", build: undefined },
-  { name: "0.2.0", build: version3 },
-])("writes that a tab of $name committed as the leader are restored", async ({ build }) => {
+test("writes that a tab committed as the leader are restored", async () => {
   const cluster = await ArchiveCluster.recording(86_400_000, "shared");
-  cluster.buildOf = (n) => (n === 1 ? undefined : build);
   for (const n of [2, 3, 4]) await cluster.open(n);
   const moments = [await cluster.setLeft(1)];
   cluster.cutOff(1);

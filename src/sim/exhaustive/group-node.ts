@@ -62,7 +62,6 @@ export function plainMember(zone: string, isServer = false): Omit<GroupMember, "
     zone,
     isServer,
     isKeeper: false,
-    isOlder: false,
     acquaintance: "acquainted",
     isHidden: false,
     isLeaving: false,
@@ -206,10 +205,6 @@ export class GroupNode implements GroupHost {
 
   reachable(node: NodeId): boolean {
     return node === this.self || this.#reached.has(node);
-  }
-
-  isOlder(): boolean {
-    return false;
   }
 
   nextRequest(): RequestId {

@@ -8,7 +8,7 @@
 
 import { type AccessList, EMPTY_LIST } from "../../core/extensions/access/access-list.ts";
 import type { AccessChange, ListChange } from "../../core/extensions/access/guest-protocol.ts";
-import { parseStoredList } from "../../core/extensions/access/older-list.ts";
+import { parseStoredList } from "../../core/extensions/access/stored-list.ts";
 import { roleShape } from "../../core/extensions/access/role.ts";
 import { hasDeparted } from "../../core/dynamo/membership/membership.ts";
 import type { Effect } from "../../core/protocol/effect.ts";

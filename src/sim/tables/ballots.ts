@@ -48,10 +48,10 @@ export class Ballots {
     const text = disk.flushedTable(`${DISK_PREFIX}state`);
     if (text === undefined || this.#simulator.stateOf(node) === "wiped") return VOID;
     if (text === null) return BLANK;
-    const { era, term, vote, isDoubtful, isSoundLog, log } = this.#parsed<SavedState>(`${node} state`, text);
+    const { era, term, vote, isDoubtful, log } = this.#parsed<SavedState>(`${node} state`, text);
     const entry = log.lastIndex === log.base.index ? null : disk.flushedTable(`${DISK_PREFIX}log/${log.lastIndex}`);
     const last = { index: log.lastIndex, term: entry ? this.#parsed<LogPosition>(node, entry).term : log.base.term };
-    const isVoid = (isDoubtful && isSoundLog !== true) || entry === undefined;
+    const isVoid = isDoubtful || entry === undefined;
     return { era, term, vote, last, hasRows: log.hasRows, isLogOnly: log.isLogOnly, isVoid };
   }
 

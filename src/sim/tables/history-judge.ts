@@ -9,6 +9,7 @@
  * it learns of it.
  */
 
+import { untagged } from "../../core/tables/recovery/cursor-tags.ts";
 import { TYPED } from "../../core/tables/rows/address.ts";
 import type { Entry } from "../../core/tables/rows/entry.ts";
 import type { FoundItem, TableRequest, TableFailure, TableReport } from "../../core/tables/table-request.ts";
@@ -304,7 +305,7 @@ export class HistoryChecker {
         throw new InvariantViolation("changes", `${call.name} continued past the drop of its table, entry ${at.index}`);
       changes.unshift(...at.changes.filter((change) => change.table === table));
     }
-    const passed = this.#passed.get(since ?? "") ?? 0;
+    const passed = this.#passed.get(untagged(since ?? "")) ?? 0;
     const expected = changes
       .slice(passed)
       .map((change) => `${nameOfItem(table, change.key)}@${change.version} ${describeItem(change)}`);
@@ -318,7 +319,7 @@ export class HistoryChecker {
         `${call.name} returned ${listed(told)}, but the model expects ${listed(expected)}`,
       );
     answer.changes.forEach(({ cursor, version }, i) =>
-      this.#passed.set(cursor, passed + i + 1 - changes.findIndex((change) => change.version === version)),
+      this.#passed.set(untagged(cursor), passed + i + 1 - changes.findIndex((change) => change.version === version)),
     );
   }
 
@@ -361,7 +362,7 @@ function assertFate(call: Call, reply: Reported, expected: string | undefined, w
 
 /** Parses a cursor, which points to the next entry to read. */
 export function placeOf(cursor: string): { readonly era: string; readonly index: number } {
-  const [era = "", index] = cursor.split(":");
+  const [era = "", index] = untagged(cursor).split(":");
   return { era, index: Number(index) };
 }
 

@@ -55,7 +55,7 @@ export async function eraseUser(at: EraseHost, given: unknown): Promise<EraseRep
   signal?.throwIfAborted();
   try {
     const locks = dryRun ? [] : await Promise.all(owner.persons.map((person) => eraseRecord(at, user, person)));
-    const isLockedOut = locks.every(({ reached, olderMembers }) => reached && olderMembers.length === 0);
+    const isLockedOut = locks.every(({ reached }) => reached);
     for (let searches = 1; ; searches++) {
       const found = await search();
       const names = found.flatMap((each) => each.deleted);

@@ -11,7 +11,7 @@ interface Obstacles {
   readonly isRefused: boolean;
   /** Undefined, although the guest is refused, while its login is being asked for another grant. */
   readonly verdict: Error | undefined;
-  readonly hasMetOlder: boolean;
+  readonly hasMetOtherProtocol: boolean;
   readonly transport:
     | Pick<StoreTransport, "loadError" | "serverRefusal" | "permissionAdvice" | "rtcRefusal">
     | undefined;
@@ -19,7 +19,7 @@ interface Obstacles {
 
 const CONNECTIONS = { connecting: "Connecting.", online: "Online.", offline: "Offline." };
 const RENEWING = "Access is being renewed.";
-const OLDER = "The members that replied run a build that does not admit this guest. Update them, or reload their tabs.";
+const OTHER_PROTOCOL = "The members that replied run another release of Tabring. Reload this page, or upgrade them.";
 const NOT_REMEMBERED = "This browser could not store the guest's identity, so a reload may lose it.";
 
 export function withGuestStatus(
@@ -27,11 +27,11 @@ export function withGuestStatus(
   guest: GuestStatus & Required<Omit<GuestStatus, "storage">>,
   obstacles: Obstacles,
 ): StoreStatus {
-  const { whyClosed, isRefused, verdict, hasMetOlder, transport } = obstacles;
+  const { whyClosed, isRefused, verdict, hasMetOtherProtocol, transport } = obstacles;
   const { connection, waiting, refused, loginFailure, remembered } = guest;
   if (whyClosed !== undefined) return { ...base, guest, reason: `Closed: ${whyClosed}.` };
   const causes = [
-    hasMetOlder && !isRefused && OLDER,
+    hasMetOtherProtocol && !isRefused && OTHER_PROTOCOL,
     transport?.loadError?.message,
     transport?.serverRefusal?.message,
     transport?.permissionAdvice,

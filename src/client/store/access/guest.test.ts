@@ -122,12 +122,12 @@ test("a tab over the role's limit of links is admitted when another tab closes",
   expect(second.status).toMatchObject({ state: "online", guest: { access: "admitted" } });
 });
 
-test("a guest that meets only older members says so", async () => {
+test("a guest that meets only members of another protocol says so", async () => {
   const cluster = new MemoryCluster("test");
   onTestFinished(() => cluster.close());
   await cluster.open(1, false, { min: 1, max: 3 });
   const guest = await cluster.guest(2, foreignGrant(new Uint8Array(32)));
-  expect(guest.status.reason).toContain("Update them");
+  expect(guest.status.reason).toContain("another release");
   expect(guest.can("read", "class/now")).toBe(false);
   await expect(cluster.clock.during(guest.ready())).rejects.toThrow("protocol");
 });

@@ -264,7 +264,7 @@ export class Guest implements StoreGuest {
         whyClosed,
         verdict: this.verdict,
         isRefused: this.#isRefused,
-        hasMetOlder: this.#store?.refusals.otherVersion !== undefined,
+        hasMetOtherProtocol: this.#store?.refusals.otherVersion !== undefined,
         transport: this.#store?.host.parts().transport,
       },
     );
@@ -343,14 +343,13 @@ export class Guest implements StoreGuest {
   #onAdmitted(standing: GuestStanding & { type: "admitted" }): void {
     const { credentials } = this;
     const { entry } = credentials;
-    const { person, role, scopes, grantScopes, definition, isExact, personalGrant = entry.personalGrant } = standing;
+    const { person, role, scopes, grantScopes, definition, personalGrant = entry.personalGrant } = standing;
     const terms = {
       person,
       role,
       scopes,
       ...(grantScopes && { grantScopes }),
       definition,
-      ...(isExact && { isExact }),
       ...(standing.checkReads && { checkReads: standing.checkReads }),
     };
     const isSame = JSON.stringify(terms) === JSON.stringify(this.rights?.terms);

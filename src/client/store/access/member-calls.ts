@@ -5,10 +5,10 @@ import { unreachable } from "../../../base/assert.ts";
 import { AccessError, NotReadyError, OverloadedError, StorageError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { type AccessList, REVOCATIONS_MAX, ROLES_MAX } from "../../../core/extensions/access/access-list.ts";
-import { type AccessChange, USERS_SINCE } from "../../../core/extensions/access/guest-protocol.ts";
+import { type AccessChange } from "../../../core/extensions/access/guest-protocol.ts";
 import { isKeeper } from "../../../core/dynamo/membership/membership.ts";
 import { isErased } from "../../../core/extensions/access/user-record.ts";
-import { personsFrom, rolesIn } from "../../../core/extensions/access/person-sources.ts";
+import { personsFrom } from "../../../core/extensions/access/person-sources.ts";
 import { isPerson } from "../../../core/dynamo/protocol/person.ts";
 import { roleFault } from "../../../core/extensions/access/role.ts";
 import { unrequiredChecks } from "../../../core/extensions/access/value-checks.ts";
@@ -69,12 +69,12 @@ export function setRole({ host }: UserHost, name: unknown, role: unknown, extra:
   const knowsChecks = servers.length === 0 || servers.some(({ node }) => node === host.parts().node);
   if (knowsChecks || own.checked !== undefined) return setWith(host.parts().checks?.names);
   // Any other store learns of the servers' checks from the roles that require them.
-  return currentList(host).then((list) => setWith([...new Set(rolesIn(list).flatMap((it) => it.role.checked ?? []))]));
+  return currentList(host).then((list) => setWith([...new Set(list.roles.flatMap((it) => it.role.checked ?? []))]));
 }
 
 export async function roles({ host }: UserHost, options: unknown): Promise<NamedRole[]> {
   rejectOptions("roles", options);
-  return rolesIn(await currentList(host)).map(({ name, role }) => ({ name, role: plainCopy(role) }));
+  return (await currentList(host)).roles.map(({ name, role }) => ({ name, role: plainCopy(role) }));
 }
 
 export async function grant(at: UserHost, given: unknown, extra: unknown): Promise<Grant> {
@@ -89,17 +89,15 @@ export async function grant(at: UserHost, given: unknown, extra: unknown): Promi
   const record = user === undefined ? undefined : await recordForGrant(at, personOfUser(source, user));
   if (record !== undefined && isErased(record)) throw erasedError(NO_GRANT);
   const wall = certainTime(host, NO_GRANT);
-  // Older members cannot verify a dated grant. They must not serve a user with a record, which they would ignore.
-  const isDated = record !== undefined || at.store.status.protocol >= USERS_SINCE;
   // The grant must be valid although another member, whose clock is ahead, has just ended the user's sessions.
-  const issuedAt = isDated ? Math.max(wall, (record?.endedAt ?? 0) + 1) : undefined;
+  const issuedAt = Math.max(wall, (record?.endedAt ?? 0) + 1);
   if (!issuers.has(host)) issuers.set(host, { cluster, secret: secretBytes ?? parseSecret(invite!.secret)! });
   const issue = { seeds: invite?.seeds ?? [], wall, personsFrom: personsFrom(list), issuedAt, random };
   return newGrant(issuers.get(host)!, options, issue);
 }
 
 function assertGrantable(list: AccessList, role: string, persons: readonly string[]): void {
-  const names = rolesIn(list).map(({ name }) => name);
+  const names = list.roles.map(({ name }) => name);
   if (!names.includes(role))
     throw new AccessError(
       `This member knows no role ${JSON.stringify(role.slice(0, 40))}; it knows ${JSON.stringify(names)}. ` +

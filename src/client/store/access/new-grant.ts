@@ -40,8 +40,8 @@ interface Issue {
   readonly wall: Millis;
   /** The cluster whose persons the users have, if a restore has taken them over. */
   readonly personsFrom: string | undefined;
-  /** The date of a user's grant. Undefined for a grant that members of protocol 4 must be able to verify. */
-  readonly issuedAt: Millis | undefined;
+  /** The date of a user's grant. */
+  readonly issuedAt: Millis;
   readonly random: (bytes: number) => Uint8Array;
 }
 

@@ -30,7 +30,7 @@ import type { StoreHost } from "../parts.ts";
 
 const DRAIN_MS: Millis = 5_000;
 const POLL_MS: Millis = 50;
-/** Announced, but never stored. Its value is `discardUnsent`. Older builds ignore it. */
+/** Announced, but never stored. Its value is `discardUnsent`. */
 const NOTICE = "signed-out";
 /** The entry that `Device` stores once it has met the cluster. */
 const MET = "met";

@@ -26,7 +26,7 @@ test.each([1, 5])("with %i members, a live list starts, ends and resumes with it
   await cluster.pass(100);
   expect(list.error).toMatchObject(refusedAs("rights"));
 
-  expect(await server.addScopes("ada", ["trip"])).toEqual({ scopes: ["trip"], reached: true, olderMembers: [] });
+  expect(await server.addScopes("ada", ["trip"])).toEqual({ scopes: ["trip"], reached: true });
   await cluster.pass(700);
   expect([shown(), list.error, scopesAt(page), scopesAt(bob)]).toEqual([["hotel"], undefined, ["trip"], []]);
   expect(cluster.stores.slice(0, size).flatMap((member) => member.guests())).toContainEqual(

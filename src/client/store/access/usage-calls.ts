@@ -48,7 +48,7 @@ export async function usage(host: StoreHost, given: unknown): Promise<UsageRepor
     ((await personsIn(host, "usage", whom, given)) ?? [undefined]).map(async (person) => {
       const result = await host.driver().changeAccess({ kind: "usage", person }, ListClient);
       if (result.outcome === "changed") return result.usage!;
-      throw new NotReadyError(`No member reported the usage; that needs release 0.4.0 or later. ${NOTHING} Retry.`);
+      throw new NotReadyError(`No member reported the usage. ${NOTHING} Retry.`);
     }),
   );
   return {

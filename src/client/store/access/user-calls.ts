@@ -3,7 +3,6 @@
 import type { Store, UserChangeReport } from "../../api.ts";
 import { AccessError, NotReadyError } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
-import { USERS_SINCE } from "../../../core/extensions/access/guest-protocol.ts";
 import type { Person } from "../../../core/dynamo/protocol/person.ts";
 import {
   ERASED,
@@ -18,7 +17,6 @@ import {
   scopesOf,
   withScopes,
 } from "../../../core/extensions/access/user-record.ts";
-import { hasDeparted } from "../../../core/dynamo/membership/membership.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { InvalidArgumentError, parseArgument } from "../../../host/driver/arguments.ts";
 import { USER } from "./new-grant.ts";
@@ -140,9 +138,7 @@ async function writeRecord(at: UserHost, user: string, person: Person, changed: 
       { reason: "limit" },
     );
   const { reached } = await bucketOf(at).put(person, record, { context });
-  const members = at.host.driver().view?.members ?? [];
-  const older = members.filter((member) => !hasDeparted(member) && member.protocolMax < USERS_SINCE);
-  return { scopes: scopesOf(record), reached, olderMembers: older.map(({ node }) => node) };
+  return { scopes: scopesOf(record), reached };
 }
 
 function parseUser(call: string, given: unknown): string {

@@ -3,7 +3,7 @@
 import type { ArchiveManifestInfo, ArchiveSource } from "../../api.ts";
 import { RECEIPTS } from "../../values/reaction-receipts.ts";
 import { DamagedArchiveError } from "../../../base/errors.ts";
-import { personsFrom, rolesIn } from "../../../core/extensions/access/person-sources.ts";
+import { personsFrom } from "../../../core/extensions/access/person-sources.ts";
 import { InvalidArgumentError, describeValue } from "../../../host/driver/arguments.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
 import { isBytes } from "../../../host/driver/request.ts";
@@ -109,7 +109,7 @@ export async function verify(
     records,
     tables: contents.map(({ name, typed, items }) => ({ name, typed, items: items.length })),
     lacksTables: whole.parts.at(-1)?.partition === whole.parameters.partitions,
-    roles: access === undefined ? [] : rolesIn(access).map(({ name }) => name),
+    roles: access === undefined ? [] : access.roles.map(({ name }) => name),
     ...(from !== undefined && { personsFrom: from }),
     lacksRoles: access === undefined,
     partialKeys: [...partial],

@@ -1,19 +1,18 @@
 /**
- * The roles and revocations in an archive. They are records in the canary's bucket, which every release skips when it
- * restores, so older builds can still restore the rest. Their keys contain the archive's id, so that no stored key can
- * pass for one. Each record is an access list with one role, or with the revocations; a delete marks a failed read.
+ * The roles and revocations in an archive. In the stored format they are records in the canary's bucket, which a
+ * restore of the data skips. Their keys contain the archive's id, so that no stored key can pass for one. Each record
+ * is an access list with one role, or with the revocations and sources of persons; a delete marks a failed read.
  */
 
 import type { RestoreOptions, RoleRestoreReport } from "../../api.ts";
 import { utf8Decode, utf8Encode } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { DamagedArchiveError, NotReadyError, OverloadedError, StorageError } from "../../../base/errors.ts";
-import { type AccessList, EMPTY_LIST, listShape, mergeLists } from "../../../core/extensions/access/access-list.ts";
-import { parseJson } from "../../../core/extensions/access/access-message.ts";
+import { type AccessList, EMPTY_LIST, mergeLists } from "../../../core/extensions/access/access-list.ts";
 import type { AccessChange } from "../../../core/extensions/access/guest-protocol.ts";
 import { ListClient } from "../../../core/extensions/access/list-client.ts";
-import { rolesIn, sourceEntriesIn } from "../../../core/extensions/access/person-sources.ts";
-import type { Actor, Key, NodeId, OperationId } from "../../../core/dynamo/protocol/identifiers.ts";
+import { parseStoredList } from "../../../core/extensions/access/stored-list.ts";
+import type { Actor, Key, OperationId } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { ArchiveRecord } from "../../../host/wire/archive.ts";
 import { CANARY_BUCKET } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
@@ -33,9 +32,9 @@ export async function exportedRoles(
 ): Promise<ArchiveRecord[] | undefined> {
   // A member loads its code for guests as soon as its disk or another member has a list.
   if (host.parts().light !== true && !host.driver().wantsAccess) return [];
-  const whole = (await exchange(host, { kind: "compare" }))?.list;
+  const whole = await exchange(host, { kind: "compare" });
   if (whole === undefined) return undefined;
-  const list = wantsRoles ? whole : { ...EMPTY_LIST, roles: sourceEntriesIn(whole) };
+  const list = wantsRoles ? whole : { ...EMPTY_LIST, sources: whole.sources };
   const parts = [{ ...list, roles: [] }, ...list.roles.map((role) => ({ ...EMPTY_LIST, roles: [role] }))];
   return parts
     .map((part) => JSON.stringify(part))
@@ -56,7 +55,7 @@ export function listIn(records: readonly ArchiveRecord[]): AccessList | undefine
   let all = EMPTY_LIST;
   for (const { value } of records.flatMap(({ set }) => set.siblings)) {
     if (value === null) return undefined;
-    const list = parseJson(listShape, utf8Decode(value) ?? "");
+    const list = parseStoredList(utf8Decode(value) ?? "");
     if (list === undefined) throw new DamagedArchiveError("its roles are invalid");
     all = mergeLists(all, list);
   }
@@ -70,11 +69,11 @@ export async function restoreRoles(
   { existing }: RestoreOptions,
 ): Promise<RoleRestoreReport[]> {
   // `restored-persons.ts` has dealt with the sources of persons.
-  const archived = { ...list, roles: rolesIn(list) };
+  const archived = { ...list, sources: [] };
   if (JSON.stringify(archived) === JSON.stringify(EMPTY_LIST)) return [];
   const failure = "No member confirmed the roles. To restore without them, pass `roles: false`.";
   const confirmed = (change: AccessChange) => changeList(host, change, failure);
-  const { list: present } = await confirmed({ kind: "compare" });
+  const present = await confirmed({ kind: "compare" });
   const planned = archived.roles.map((entry) => {
     const known = present.roles.find(({ name }) => name === entry.name);
     if (known === undefined) return { entry, outcome: "written" } as const;
@@ -87,25 +86,18 @@ export async function restoreRoles(
   return planned.map(({ entry, outcome }) => ({ name: entry.name, outcome }));
 }
 
-interface Exchanged {
-  /** The list after the change. */
-  readonly list: AccessList;
-  /** The members that would ignore a source of persons. */
-  readonly older: readonly NodeId[];
-}
-
-/** Rejects with the message `failure` if no member replies. */
-export async function changeList(host: StoreHost, change: AccessChange, failure: string): Promise<Exchanged> {
-  const exchanged = await exchange(host, change);
-  if (exchanged === undefined) throw new NotReadyError(`${failure} Retry when a member is reachable.`);
-  return exchanged;
+/** Returns the list after the change. Rejects with the message `failure` if no member replies. */
+export async function changeList(host: StoreHost, change: AccessChange, failure: string): Promise<AccessList> {
+  const list = await exchange(host, change);
+  if (list === undefined) throw new NotReadyError(`${failure} Retry when a member is reachable.`);
+  return list;
 }
 
 /** Undefined if no member replied. */
-async function exchange(host: StoreHost, change: AccessChange): Promise<Exchanged | undefined> {
+async function exchange(host: StoreHost, change: AccessChange): Promise<AccessList | undefined> {
   const driver = host.driver();
   const result = await driver.changeAccess(change, ListClient);
-  if (result.outcome === "changed") return { list: result.list ?? driver.access!.list, older: result.older ?? [] };
+  if (result.outcome === "changed") return result.list ?? driver.access!.list;
   if (result.code === "overloaded") throw new OverloadedError();
   if (result.code === "storage") throw new StorageError("This node's disk rejected the roles. Free disk space.");
   return undefined;

@@ -1,6 +1,7 @@
 /** Users stay the same persons when an archive is restored into a cluster with another id. */
 
 import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { ExportOptions, Login, RestoreOptions, Role, Store } from "../../api.ts";
@@ -10,22 +11,14 @@ import { nodeChecks } from "../../bindings/checks/node-checks.ts";
 import { add, counter, record } from "../../../crdt.ts";
 import { files } from "../../../files.ts";
 import { issueGrant } from "../../../grant.ts";
+import { personOfUser } from "../../../host/wire/grant.ts";
 import { MemoryCluster } from "../../../memory-cluster.ts";
-import * as version5 from "../../../sim/older-builds/version-5.js";
-import * as version6 from "../../../sim/older-builds/version-6.js";
 import { TabringProvider } from "../../../yjs.ts";
-import { version4 } from "../../testing/recorded-release.ts";
 import { Credentials } from "../access/credentials.ts";
 import { Guest } from "../access/guest.ts";
 import { MemoryKeyring } from "../access/keyring.ts";
 import { archiveOf } from "./testing/archives.ts";
 
-const RELEASES = {
-  "0.3.0": version4,
-  "0.4.0": version5 as unknown as typeof version4,
-  "0.5.0": version6 as unknown as typeof version4,
-  "this release": undefined,
-};
 const USER: Role = {
   write: ["drafts/{self}/", "notes/{scope}/", "photos/*/{self}/", "profiles/{self}"],
   tables: { write: ["orders/{self}"] },
@@ -34,12 +27,11 @@ const USER: Role = {
 const GRANT = { role: "user", expiresMs: 3_600_000 };
 const ownOnly = check({ allow: ({ value, writer }) => value !== "as Ada" || writer.isUser("ada") });
 
-/** A cluster with its own id, whose members run `build`. */
-async function clusterNamed(id: string, build?: typeof version4, size = 1) {
+/** A cluster with its own id. */
+async function clusterNamed(id: string, size = 1) {
   const cluster = new MemoryCluster(id, { r: size, w: size });
   onTestFinished(() => cluster.close());
-  cluster.buildOf = (n) => (n <= size ? build : undefined);
-  const checks = build === undefined ? nodeChecks({ drafts: ownOnly }, id, () => undefined) : undefined;
+  const checks = nodeChecks({ drafts: ownOnly }, id, () => undefined);
   cluster.partsOf = (n) => (n <= size ? { checks } : {});
   for (let n = 1; n <= size; n++) await cluster.open(n);
   await cluster.clock.pass(20_000);
@@ -66,25 +58,41 @@ async function clusterNamed(id: string, build?: typeof version4, size = 1) {
   };
 }
 
-async function withAdasDiary(id = "lost", build?: typeof version4) {
-  const lost = await clusterNamed(id, build);
+async function withAdasDiary(id = "lost") {
+  const lost = await clusterNamed(id);
   const ada = await lost.signIn("ada");
   const person = ada.status.person!;
   await lost.run(ada.bucket("drafts").put(`${person}/diary`, `written in ${id}`));
   return { ...lost, ada, person };
 }
 
-test.each(Object.entries(RELEASES))(
+async function archiveWithAda(): Promise<Uint8Array> {
+  const lost = await withAdasDiary();
+  const { person } = lost;
+  await lost.run(lost.server.setTable("orders", { partition: "buyer" }));
+  await lost.run(lost.ada.table("orders").put({ buyer: person, book: "Emma" }));
+  await lost.run(files(lost.ada, "photos", { autoCollect: false }).put(`${person}/me`, new Blob(["a photo"])));
+  await lost.run(lost.ada.bucket("profiles", record<{ name: string }>()).put(person, { name: "Ada" }));
+  return lost.export();
+}
+
+/** What `archiveWithAda` returned in a release. "After a restore", a second cluster has exported the same data. */
+function recordedArchive(release: string): Uint8Array {
+  const lines = readFileSync(new URL("../../../../e2e/recordings/user-archives.tsv", import.meta.url), "utf8");
+  const [, base64] = lines
+    .split("\n")
+    .map((line) => line.split("\t"))
+    .find(([name]) => name === release)!;
+  return new Uint8Array(Buffer.from(base64!, "base64"));
+}
+
+test.each(["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.6.0 after a restore", "this release"])(
   "after an archive of %s is restored into a new cluster, a user has her data, and an erasure deletes it",
-  async (_, build) => {
-    const lost = await withAdasDiary("lost", build);
-    const { person } = lost;
-    await lost.run(lost.server.setTable("orders", { partition: "buyer" }));
-    await lost.run(lost.ada.table("orders").put({ buyer: person, book: "Emma" }));
-    await lost.run(files(lost.ada, "photos", { autoCollect: false }).put(`${person}/me`, new Blob(["a photo"])));
-    await lost.run(lost.ada.bucket("profiles", record<{ name: string }>()).put(person, { name: "Ada" }));
+  async (release) => {
+    const archive = release === "this release" ? await archiveWithAda() : recordedArchive(release);
+    const person = personOfUser("lost", "ada");
     const next = await clusterNamed("next");
-    await next.restore(await lost.export());
+    await next.restore(archive);
 
     const ada = await next.signIn("ada");
     expect(await next.drafts(ada, `${ada.status.person}/`)).toEqual(["written in lost"]);
@@ -134,7 +142,7 @@ test("groups, erasures and revocations carry over, and later changes reach the s
   await lost.run(lost.server.addScopes("ada", ["flat", "trip"]));
   await lost.run(lost.server.eraseUser({ user: "eve" }));
   await lost.run(lost.server.revoke({ user: "mallory" }));
-  const next = await clusterNamed("next", undefined, 2);
+  const next = await clusterNamed("next", 2);
   const script = await next.cluster.open(3, true);
   const report = await next.restore(await lost.export(), {}, script);
   expect(report).toMatchObject({ personsFrom: "lost", roles: [{ name: "user" }] });
@@ -175,46 +183,6 @@ test.each([{}, { bucket: "drafts" }, { roles: false }])(
     });
   },
 );
-
-test("the previous release keeps the origin of the persons on its disk and in its archives", async () => {
-  const [lost, next, third] = [await withAdasDiary(), await clusterNamed("next"), await clusterNamed("third")];
-  await next.restore(await lost.export());
-  await next.run(next.server.close());
-  next.cluster.buildOf = () => RELEASES["0.5.0"];
-  const older = await next.cluster.open(1);
-  await next.run(older.setRole("reader", {}));
-  await third.restore(await next.run(archiveOf(older)));
-  expect(await third.personOf("ada")).toBe(lost.person);
-});
-
-test("a second restore gives back the data that a restore by the previous release has cut off", async () => {
-  const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES["0.5.0"])];
-  await lost.run(lost.server.addScopes("ada", ["flat"]));
-  const archive = await lost.export();
-  await next.run(next.server.restore(archive));
-  await next.run(next.server.close());
-  next.cluster.buildOf = undefined;
-  const upgraded = await next.cluster.open(1);
-  await next.restore(archive, { deleted: "keep", existing: "keep", persons: "archive" }, upgraded);
-  const ada = await next.signIn("ada", upgraded);
-  expect(await next.drafts(ada, `${ada.status.person}/`)).toEqual(["written in lost"]);
-  expect(ada.status.guest!.scopes).toEqual(["flat"]);
-});
-
-test.each(["0.4.0", "0.5.0"] as const)("a restore refuses a cluster whose server runs %s", async (release) => {
-  const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES[release])];
-  const script = await next.cluster.open(2, true);
-  await expect(next.restore(await lost.export(), {}, script)).rejects.toThrow(/older release.*Nothing was restored/);
-  expect(await next.drafts()).toEqual([]);
-});
-
-test("a restore on a member refuses a cluster in which another member runs 0.5.0", async () => {
-  const [lost, next] = [await withAdasDiary(), await clusterNamed("next", RELEASES["0.5.0"])];
-  const member = await next.cluster.open(2);
-  await next.cluster.clock.pass(20_000);
-  await expect(next.restore(await lost.export(), {}, member)).rejects.toThrow(/older release.*Nothing was restored/);
-  expect(await next.drafts()).toEqual([]);
-});
 
 test("a restore refuses a cluster whose users have data, and an erasure finds both after either choice", async () => {
   const lost = await withAdasDiary();

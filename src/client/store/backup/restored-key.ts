@@ -63,7 +63,7 @@ export function planRestore(key: KeyToRestore): RestorePlan {
   const { archived, present, wall, isSameKey, existing = "keep" } = key;
   if (hasExpired(wall, archived.siblings)) return { outcome: "expired" };
   if (readsTheSame(wall, archived, present)) return { outcome: "unchanged" };
-  // The last 4 digits of a restored id may differ, and earlier releases gave a guest's version other first digits.
+  // The last 4 digits of a restored id may differ, and a guest's stored version may have other first digits.
   const isCopy = (copy: Sibling, version: Sibling) =>
     (isSameKey && copy.operation === version.operation) ||
     copy.operation.slice(16, 28) === key.restoredId(version).slice(16, 28) ||

@@ -8,16 +8,10 @@
 
 import type { RestoreOptions, Store } from "../../api.ts";
 import { DamagedArchiveError, NotReadyError } from "../../../base/errors.ts";
-import { type AccessList, EMPTY_LIST, mergeLists } from "../../../core/extensions/access/access-list.ts";
-import {
-  SOURCES_MAX,
-  personsFrom,
-  rolesIn,
-  sourceEntry,
-  sourcesIn,
-} from "../../../core/extensions/access/person-sources.ts";
+import { type AccessList, EMPTY_LIST, mergeLists, sourceShape } from "../../../core/extensions/access/access-list.ts";
+import { SOURCES_MAX, personsFrom, sourcesIn } from "../../../core/extensions/access/person-sources.ts";
 import { isGuestId } from "../../../core/dynamo/protocol/person.ts";
-import { roleFault } from "../../../core/extensions/access/role.ts";
+import { fitting } from "../../../core/dynamo/protocol/shapes.ts";
 import { USERS_BUCKET } from "../../../core/extensions/access/user-record.ts";
 import { values } from "../../../core/dynamo/replica/dvvset.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
@@ -69,12 +63,11 @@ export async function planPersons(target: Target, exporter: Exporter, options: R
   const { cluster } = host.parts();
   if (exporter.cluster === cluster && sourcesIn(exporter.list).length === 0) return {};
   const archived = personsFrom(exporter.list) ?? exporter.cluster;
-  const { list, older } = await changeList(host, { kind: "compare" }, `No member has reported the roles. ${NOTHING}`);
+  const list = await changeList(host, { kind: "compare" }, `No member has reported the roles. ${NOTHING}`);
   const present = sourceOf(host, list);
   const { persons, signal, onNotice = warn } = options;
   const isKept = archived !== present && persons === "cluster";
   const isTaken = archived !== present && !isKept;
-  if (isTaken && older.length > 0) throw olderMembersError(older);
   const found = isTaken ? await findPerson(target, list, signal) : undefined;
   if (found !== undefined && persons === undefined) throw conflictError(archived, found);
 
@@ -82,12 +75,12 @@ export async function planPersons(target: Target, exporter: Exporter, options: R
   const added = [...new Set([archived, exporter.cluster, ...sourcesIn(exporter.list)])]
     .filter((source) => !known.has(source))
     .slice(0, Math.max(0, SOURCES_MAX - known.size));
-  const version = Math.max(Math.floor(host.wall()), ...list.roles.map((entry) => entry.version + 1));
-  const entries = [
-    ...added.map((source) => sourceEntry(source, 0)),
-    ...(isTaken ? [sourceEntry(archived, version)] : []),
+  const version = Math.max(Math.floor(host.wall()), ...list.sources.map((source) => source.version + 1));
+  const sources = [
+    ...added.map((source) => ({ cluster: source, version: 0 })),
+    ...(isTaken ? [{ cluster: archived, version }] : []),
   ];
-  if (entries.some(({ name, role }) => roleFault(name, role) !== undefined))
+  if (sources.some((source) => fitting(sourceShape, source) === undefined))
     throw new DamagedArchiveError("the id of its cluster is invalid");
   if (isTaken) onNotice(takenNotice(archived, found !== undefined));
   if (isKept) onNotice(KEPT_NOTICE);
@@ -97,8 +90,8 @@ export async function planPersons(target: Target, exporter: Exporter, options: R
     ...(source !== undefined && { personsFrom: source }),
     ...(isKept && { translateTo: present }),
     async record() {
-      if (entries.length === 0) return;
-      const change = { kind: "merge", list: mergeLists(list, { ...EMPTY_LIST, roles: entries }) } as const;
+      if (sources.length === 0) return;
+      const change = { kind: "merge", list: mergeLists(list, { ...EMPTY_LIST, sources }) } as const;
       await changeList(host, change, "No member confirmed whose persons the users have. No data was restored.");
       forgetAccessList(host);
     },
@@ -116,7 +109,7 @@ async function findPerson(
 ): Promise<string | undefined> {
   if (list.persons.length > 0) return "a revocation";
   // Without a role, no guest has been admitted, and what looks like a person is some other id.
-  const hasRoles = rolesIn(list).length > 0;
+  const hasRoles = list.roles.length > 0;
   let found: string | undefined;
   const { hasQuorums } = await visitRecords(host, {
     prefix: hasRoles ? "" : `${USERS_BUCKET}/`,
@@ -165,13 +158,5 @@ function conflictError(source: string, found: string): Error {
       `such as ${found}. They cannot both keep their data under {self}. ${NOTHING} Restore into an empty cluster ` +
       'before users sign in, or say whose data stays within reach: set --persons (the option `persons`) to "archive" ' +
       'or "cluster".',
-  );
-}
-
-function olderMembersError(older: readonly string[]): Error {
-  return new InvalidArgumentError(
-    `The member ${older[0]!.slice(0, 6)} runs an older release, which cannot give the archive's users their data ` +
-      `back. ${NOTHING} Upgrade all members to 0.6.0 or later, or leave the data under {self} out of its users' ` +
-      'reach: set --persons (the option `persons`) to "cluster".',
   );
 }

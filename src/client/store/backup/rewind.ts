@@ -21,7 +21,6 @@ import {
   OverloadedError,
 } from "../../../base/errors.ts";
 import { composed, spellingsOf } from "../../../base/spellings.ts";
-import { isGone } from "../../../core/dynamo/membership/membership.ts";
 import type { Key, Millis, Partition } from "../../../core/dynamo/protocol/identifiers.ts";
 import { stateAt } from "../../../core/extensions/backup/point-in-time.ts";
 import { callAside } from "../../../host/driver/request-errors.ts";
@@ -32,12 +31,7 @@ import { overwrite, partway } from "./rewritten-versions.ts";
 import { liveValues, readsAsDeleted, readsTheSame } from "./restored-key.ts";
 import type { StoreHost } from "../parts.ts";
 
-/** From this protocol on, a member's reply says whether the requested bucket keeps history, not only any bucket. */
-const NAMES_HISTORY_SINCE = 5;
 const NO_HISTORY = "it keeps no history; set the option `history` for it on all members";
-const OLDER_MEMBER =
-  "a member runs an earlier release, which does not say which buckets keep history; if this one does, open this " +
-  "store with the members' option `history`";
 
 interface KeyStates {
   readonly key: Key;
@@ -180,16 +174,12 @@ async function* partitionsOf(
   if (view === undefined)
     throw new NotReadyError("This node has not joined its cluster yet. Nothing was changed. Wait for `ready()`.");
   const { history = {}, light } = host.parts();
-  const hasOlder = view.members.some((member) => !isGone(member) && member.protocolMax < NAMES_HISTORY_SINCE);
-  // Older members keep history only for the exact spelling in their options.
-  const spellings = hasOlder ? [bucket] : spellingsOf(bucket);
-  if (!Object.keys(history).some((name) => (hasOlder ? name === bucket : composed(name) === composed(bucket)))) {
+  if (!Object.keys(history).some((name) => composed(name) === composed(bucket))) {
     if (light !== true || bucket.includes("/")) throw new MomentNotCoveredError(bucket, at, undefined, NO_HISTORY);
-    if (hasOlder) throw new MomentNotCoveredError(bucket, at, undefined, OLDER_MEMBER);
   }
   if (!(at <= host.wall())) throw new MomentNotCoveredError(bucket, at, undefined, "that moment is not in the past");
   for (let partition = 0; partition < view.claims.length; partition++)
-    for (const spelling of spellings)
+    for (const spelling of spellingsOf(bucket))
       yield await readPartition(host, spelling, at, partition, options.w ?? view.parameters.w, options);
 }
 

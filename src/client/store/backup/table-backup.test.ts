@@ -5,7 +5,6 @@ import type { ExportOptions, RestoreOptions, Store } from "../../api.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { nodeId } from "../../../memory-cluster.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { ArchiveWriter, type TableContents } from "../../../host/wire/archive.ts";
 import { INTERNALS, type StoreInternals } from "../internals.ts";
 import { TableCluster } from "../tables/testing/table-cluster.ts";
@@ -206,23 +205,6 @@ test("without a majority, an export fails or records that it lacks the tables", 
   expect(info).toMatchObject({ format: 1, tables: [], lacksTables: true });
   expect(info.parts.at(-1)).toMatchObject({ partition: 16, unread });
   expect((await cluster.failure(cluster.at(3).restore(archive))).message).toContain("Nothing was restored");
-});
-
-test("version 0.2.0 refuses only archives with tables, and an export from its tables is incomplete", async () => {
-  const cluster = await TableCluster.bare(0);
-  cluster.buildOf = (n) => (n === 1 ? version3 : undefined);
-  const [old, light] = [await cluster.open(1), await cluster.open(2, true)];
-  // That version also refuses a light client's reads of buckets.
-  const lenient = () => cluster.run(archiveOf(light, { incomplete: "tell", partTimeoutMs: 100 }));
-  expect((await old.verifyArchive(await lenient())).parts).toHaveLength(16);
-  expect(old.status.tables).toBeUndefined();
-
-  await cluster.run(old.setTable("stock", { partition: "isbn" }));
-  expect((await cluster.failure(archiveOf(light))).message).toContain("runs an older version");
-  const lacking = await lenient();
-  expect((await old.verifyArchive(lacking)).parts.at(-1)).toMatchObject({ partition: 16, unread: [nodeId(1)] });
-  expect(await cluster.failure(old.restore(forged({})))).toMatchObject({ code: "newer-archive" });
-  expect((await cluster.failure(light.restore(forged({})))).message).toContain("cannot restore tables");
 });
 
 test("an interrupted restore can be repeated, and a dropped or full table is a named error", async () => {

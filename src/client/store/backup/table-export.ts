@@ -59,11 +59,6 @@ export async function readRows(
     });
     if (Array.isArray(read)) return read;
     if (read.code === "no-table" && !hasHeardOfTables(host)) return undefined;
-    if (read.code === "older-node" && !hasHeardOfTables(host)) {
-      // Nodes of protocol 3 do not gossip about tables. Only a survey does not make them create a group.
-      const survey = await sender.send({ kind: "plan-recovery" }, signal, sender.endOf({}, limits.timeoutMs));
-      if (survey.outcome === "plan" && survey.plan.era === "") return undefined;
-    }
     if (read.code !== "changes-gone" || attempt === SNAPSHOTS_MAX) return gapOf(read);
   }
 }
@@ -153,7 +148,7 @@ async function readPage(host: StoreHost, sender: TableSender, name: SnapshotName
     const saysWhy = code !== "no-majority" || result.failure.missing.length > 0 || result.failure.failedDisk;
     if (failure?.code !== "no-majority" || saysWhy) failure = result.failure;
     // The member that knew of no tables may be the last to hear of them.
-    if (code === "changes-gone" || code === "older-node" || (code === "no-table" && !hasHeardOfTables(host))) break;
+    if (code === "changes-gone" || (code === "no-table" && !hasHeardOfTables(host))) break;
     await sender.pause();
   } while (end.leftMs > 0);
   return failure;
@@ -166,10 +161,6 @@ function gapOf(failure: TableFailure): TablesGap {
   }
   if (failure.code === "no-majority")
     return { why: voteMessage(failure), unread: failure.missing.map(({ node }) => node), areKnown: failure.hasTables };
-  if (failure.code === "older-node") {
-    const why = `The node ${failure.node.slice(0, 6)} runs an older version of Tabring, which cannot export tables.`;
-    return { why, unread: [failure.node], areKnown: true };
-  }
   const reasons: Partial<Record<TableFailure["code"], string>> = {
     "changes-gone": "Their leader changed again and again.",
     overloaded: "Their leader is overloaded, or busy with other exports.",
@@ -188,7 +179,7 @@ function tablesIn(rows: readonly Row[]): TableContents[] {
   });
 }
 
-/** Omits a declared key type that items violate. A leader of protocol 3 can store such items. */
+/** Omits a declared key type that items violate. Stored tables may have such items. */
 function upheld(settings: TableSettings, rows: readonly Row[]): TableSettings {
   const [partitionType, sortType] = [settings.partitionType, settings.sortType].map((type, place) =>
     type === "mixed" || rows.every(([address]) => typeIn(address, place) === type) ? type : undefined,

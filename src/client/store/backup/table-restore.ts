@@ -229,11 +229,6 @@ function restoreError(failure: TableFailure, request: TableRequest, state: strin
         `${failure.fault}. ${state}` +
           (request.kind === "restore-tables" ? ` Drop a table, restore one under another name, ${without}.` : ""),
       );
-    case "older-node":
-      return new InvalidTableRequestError(
-        `The node ${failure.node.slice(0, 6)} runs an older version of Tabring, which cannot restore tables. ` +
-          `${state} Reload that tab, upgrade that server, ${without}.`,
-      );
     case "no-majority": {
       const disk = failure.failedDisk && diskFault(failure.failedDisk);
       const happened = disk?.happened ?? `The tables did not answer in time. ${voteMessage(failure)}`;

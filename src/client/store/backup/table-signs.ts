@@ -30,5 +30,5 @@ export function hasHeardOfTables(host: StoreHost): boolean {
 export function mayHaveTables(host: StoreHost): boolean {
   const { tables, wantsTables } = host.driver();
   if (tables !== undefined || wantsTables || hasHeardOfTables(host)) return true;
-  return host.parts().light === true && membersOf(host).some(({ protocolMax }) => protocolMax >= 3);
+  return host.parts().light === true && membersOf(host).length > 0;
 }

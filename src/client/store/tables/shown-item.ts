@@ -8,7 +8,6 @@ import {
   type Path,
   bracketed,
   childOf,
-  hasPath,
   mayBePath,
   resolve,
   valueAt,
@@ -43,9 +42,7 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
     isAsStored = isEqual(shown, stored);
     // The item exists if it differs from the stored one, so the condition "absent" fails.
     if (!holds(ANY_SETTINGS, write, shown))
-      return isAsStored
-        ? undefined
-        : { ...write, condition: "absent", knowsPaths: undefined, change: write.change && {} };
+      return isAsStored ? undefined : { ...write, condition: "absent", change: write.change && {} };
     if (write.kind !== "update") return isAsStored ? undefined : { ...write, condition: undefined };
     const given = shown === undefined ? createdItem(table, write) : changedItem(write, shown);
     const storable = itemToStore(table, structuredClone(given));
@@ -61,7 +58,7 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       childOf(before, name) === childOf(write.item, name) &&
       childOf(item, name) === childOf(shown, name);
     const substitute = { ...write, mark, condition: undefined, change: changeBetween(before, item, isKey) };
-    return { ...substitute, knowsPaths: hasPath(substitute) || undefined };
+    return substitute;
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     // The leader knows the table's key, so it decides if it sees the same item.
@@ -120,7 +117,7 @@ function changedItem(write: ItemWrite, before: Item): Item {
 
 function withValue(item: Item, path: Path, value: Json): Item {
   const change = { set: { [bracketed(path)]: value } };
-  return changedItem({ table: "", kind: "update", item, change, knowsPaths: true }, item);
+  return changedItem({ table: "", kind: "update", item, change }, item);
 }
 
 function changeBetween(before: Item, after: Item, isSkipped: (name: string) => boolean): ItemChange {

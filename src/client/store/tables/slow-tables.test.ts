@@ -130,7 +130,7 @@ test.each(sampleOf([3, 7]))(
   },
 );
 
-test("writes wait for a split whose voters have no seed, as those of 0.3.0, and then succeed", async () => {
+test("writes wait for a split whose voters have no seed, and then succeed", async () => {
   // Only the founder gets its seed, because it is the first to ask for one.
   const original = Reflect.get(SplitSeeds.prototype, "of");
   const spy = vi.spyOn(SplitSeeds.prototype, "of").mockImplementation(function (this: SplitSeeds, group) {

@@ -18,7 +18,6 @@ import {
   type PartitionSettings,
   SPLIT_DEFAULTS,
 } from "../../../core/tables/partitions/partition-request.ts";
-import { hasPath } from "../../../core/tables/plain/attribute-path.ts";
 import {
   ATTRIBUTES_MAX,
   type AttributeTest,
@@ -298,7 +297,7 @@ export function writeOf(
     version: version === undefined ? undefined : parseArgument("The `version`", version, WHOLE, NOTHING),
   };
   const mark = kind === "put" ? markTextFor(table, write.item) : undefined;
-  return { ...write, ...(hasPath(write) && { knowsPaths: true }), ...(mark && { mark }) };
+  return { ...write, ...(mark && { mark }) };
 }
 
 /** `owner` identifies this store's tables. A table from another store is rejected, as it may be in another cluster. */

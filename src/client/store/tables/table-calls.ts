@@ -10,7 +10,6 @@ import { toHex } from "../../../base/bytes.ts";
 import { NoMajorityError, NotReadyError, OutcomeUnknownError, OverloadedError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { continuing } from "../../../core/tables/recovery/cursor-tags.ts";
 import { batchesOf } from "../../../core/tables/rows/entry.ts";
 import {
   type FoundItem,
@@ -197,9 +196,7 @@ export class TableCalls {
     const { since, signal } = optionsOf("changes", given, CHANGES);
     // Send the first request now, not in the loop, so that the feed includes the writes that follow this call.
     const first =
-      since === undefined
-        ? this.sender.ask<"changes">({ kind: "changes", table, ...continuing(since) }, { signal })
-        : undefined;
+      since === undefined ? this.sender.ask<"changes">({ kind: "changes", table, since }, { signal }) : undefined;
     first?.catch(() => undefined);
     return this.#follow(handle, since, first, signal);
   }
@@ -374,7 +371,7 @@ export class TableCalls {
     for (let asked = first; !isOver(); asked = undefined) {
       let answer: Outcome<"changes">;
       try {
-        asked ??= this.#poll({ kind: "changes", table: handle.name, ...continuing(since) }, signal);
+        asked ??= this.#poll({ kind: "changes", table: handle.name, since }, signal);
         answer = await asked;
       } catch (error) {
         if (isOver()) return;
@@ -412,13 +409,13 @@ function itemIn({ text }: FoundItem): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-function pageOf(table: TableHandle, { items, next, cursor, tagged, report }: Outcome<"read">): Page<unknown> {
+function pageOf(table: TableHandle, { items, next, cursor, report }: Outcome<"read">): Page<unknown> {
   const read = items.map((found) => showItem(table, found));
   return {
     items: read.filter(({ error }) => !error).map(({ item }) => item),
     ...(table.validator && { unreadable: read.flatMap(({ error }) => error ?? []) }),
     next,
-    cursor: tagged ?? cursor ?? cursorAt(report.era, report.index + 1),
+    cursor: cursor ?? cursorAt(report.era, report.index + 1),
     report: plainCopy(report),
   };
 }

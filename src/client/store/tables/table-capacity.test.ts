@@ -3,7 +3,6 @@
 import { expect, test } from "vitest";
 import type { TableSettings } from "../../api.ts";
 import { ThrottledError } from "../../../base/errors.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 async function limited(size: number, capacity: TableSettings["capacity"]) {
@@ -130,23 +129,6 @@ test("an on-demand table admits twice its previous peak, even under the next lea
   await cluster.run(cluster.at(leader).close());
   await cluster.clock.pass(60_000);
   expect(await puts(50, follower)).toBe(20);
-});
-
-test("a throttled caller of version 0.2.0 is told that the tables are overloaded", async () => {
-  const { cluster } = await limited(1, { reads: 1, writes: 1, burstSeconds: 1 });
-  cluster.buildOf = () => version3;
-  await cluster.open(2);
-  await cluster.run(cluster.at(2).setTable("stock", { partition: "isbn" }));
-  await cluster.run(cluster.stock(2).put({ isbn: "a", title: "x".repeat(50_000) }));
-  expect(await cluster.failure(cluster.stock(2).put({ isbn: "b" }))).toMatchObject({ code: "overloaded" });
-});
-
-test("a leader of version 0.2.0 is not sent a capacity, which it would ignore", async () => {
-  const cluster = await TableCluster.bare(0);
-  cluster.buildOf = (n) => (n === 1 ? version3 : undefined);
-  await cluster.run((await cluster.open(1)).setTable("stock", { partition: "isbn" }));
-  const setting = (await cluster.open(2, true)).setTable("stock", { partition: "isbn", capacity: "on-demand" });
-  expect((await cluster.failure(setting)).message).toContain("has no `capacity`");
 });
 
 test.each([

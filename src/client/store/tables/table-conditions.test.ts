@@ -4,7 +4,6 @@ import { expect, expectTypeOf, test } from "vitest";
 import type { Change, Condition, Table, TableSettings } from "../../api.ts";
 import type { NestedValues } from "../../api/attribute-paths.ts";
 import { InvalidTableRequestError } from "../../../base/errors.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 /** A table as node 2 sees it. Node 1 leads, so each request crosses a link. */
@@ -108,32 +107,10 @@ test("a balance of 0.3 pays 0.1 three times, and 100 less 88.3 is 11.7", async (
   expect(await refusal(table.update({ id: "a" }, { add: { large: 2 ** 53 } }))).toContain("cannot hold exactly");
 });
 
-test("a caller of version 3 is served by the current rules, and its setTable keeps declared types", async () => {
-  const { cluster } = await tableWith({ partition: "id", partitionType: "number" });
-  cluster.buildOf = () => version3;
-  const old = await cluster.open(3, true);
-  await cluster.run(old.setTable("t", { partition: "id" }));
-  const table = old.table("t");
-  expect(String(await cluster.failure(table.put({ id: "1" })))).toMatch(/InvalidTableRequest.*has the type number/);
-  await cluster.run(table.put({ id: 1, hold: { by: "ada" }, n: 100 }));
-  const sold = await cluster.run(table.put({ id: 1 }, { if: { "hold.by": { exists: false } } }));
-  const { item } = await cluster.run(table.update({ id: 1 }, { set: { "a.txt": 1 }, add: { n: -88.3 } }));
-  expect([sold.written, item]).toEqual([false, { id: 1, hold: { by: "ada" }, n: 11.7, "a.txt": 1 }]);
-});
-
-test("declared types survive a leader of version 3, and its mistyped items stay readable", async () => {
-  const cluster = await TableCluster.bare(1);
-  await cluster.run(cluster.at(1).setTable("t", { partition: "id", partitionType: "number" }));
-  const reopen = async (build: typeof version3 | undefined) => {
-    await cluster.close();
-    cluster.buildOf = () => build;
-    await cluster.run((await cluster.open(1)).setTable("t", { partition: "id" }));
-    return cluster.at(1).table("t");
-  };
-  await cluster.run((await reopen(version3)).put({ id: "stray" }));
-  const table = await reopen(undefined);
-  expect((await cluster.run(table.get({ id: "stray" }))).item).toEqual({ id: "stray" });
-  expect(String(await cluster.failure(table.put({ id: "next" })))).toContain("has the type number");
+test("a setTable without key types keeps the declared ones", async () => {
+  const { cluster, store, table, refusal } = await tableWith({ partition: "id", partitionType: "number" });
+  await cluster.run(store.setTable("t", { partition: "id" }));
+  expect(await refusal(table.put({ id: "1" }))).toContain("has the type number");
 });
 
 test("the types accept the paths of an item with values that fit, and still work for generic items", () => {

@@ -61,11 +61,6 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
           "It was not applied again. Read the item, and repeat the write with a new `operation` only if it is missing.",
         operationIdOf(request)!,
       );
-    case "older-node":
-      return new InvalidTableRequestError(
-        `The node ${failure.node.slice(0, 6)}, which would serve this request, runs an older version of Tabring and ` +
-          `${lackOf(request, guest !== undefined)}. ${NOTHING} Reload that tab, or upgrade that server.`,
-      );
     case "invalid":
       if (failure.isReused === true) return new OperationReusedError(operationIdOf(request)!);
       return new InvalidTableRequestError(`${failure.fault}. ${NOTHING} ${adviceFor(request)}`);
@@ -100,20 +95,6 @@ export function tableError(failure: TableFailure, request: TableRequest, guest?:
     default:
       return unreachable(failure);
   }
-}
-
-/** Why a node of protocol 3 cannot serve this request. */
-function lackOf(request: TableRequest, isGuest: boolean): string {
-  if (request.kind === "recover" || (request.kind === "define" && request.settings.partitions))
-    return "has no partitions";
-  if (request.kind === "batch" || request.kind === "scan") return `has no \`${request.kind}\``;
-  if (request.kind === "tables" || request.kind === "drop") return "cannot list or drop tables and indexes";
-  if (request.kind === "define" && request.settings.capacity !== undefined) return "has no `capacity`";
-  if (request.kind === "stage" || (request.kind === "define" && request.settings.history)) return "has no `history`";
-  if (request.kind === "query" || (request.kind === "define" && request.settings.indexes))
-    return "has no secondary indexes";
-  const misreading = "would misread its nested path, key type or fractional amount";
-  return isGuest ? `cannot confine a guest to its partition keys or check its writes, or ${misreading}` : misreading;
 }
 
 function throttled(failure: TableFailure & { code: "throttled" }, operation: string | undefined): ThrottledError {

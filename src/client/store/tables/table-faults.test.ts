@@ -1,4 +1,4 @@
-/** Tables while nodes are partitioned, reload, leave, have bad disks or older builds, or are gone permanently. */
+/** Tables while nodes are partitioned, reload, leave, have bad disks, or are gone permanently. */
 
 import { expect, test } from "vitest";
 import type { Store, StoreEvents, StoreStatus, TableChange } from "../../api.ts";
@@ -204,21 +204,6 @@ test("voters that leave one after another hand over the tables, down to the last
   const [last = 0] = open;
   expect((await cluster.run(cluster.stock(last).get(A, PATIENT))).item).toEqual(A);
   expect(cluster.votes(last)).toEqual({ leader: last, seats: [last] });
-});
-
-test("an older build gets no vote and no table message; `writesProtocol` does not block tables", async () => {
-  const cluster = await TableCluster.bare(2, (n) => (n === 2 ? { writesProtocol: 2 } : {}));
-  const older = await cluster.open(3, false, { min: 1, max: 2 });
-  const refusals = eventsOf(older, "refused");
-  await cluster.clock.pass(10_000);
-  await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
-  await cluster.run(cluster.stock(1).put(A));
-  await cluster.clock.pass(10_000);
-  expect(cluster.votes(1).seats).toEqual([1]);
-  expect([cluster.rowsOf(3), refusals, older.status.tables]).toEqual([[], [], undefined]);
-  expect((await cluster.run(cluster.stock(2).get(A))).item).toEqual(A);
-  await cluster.run(older.bucket("notes").put("today", "tea"));
-  expect((await cluster.run(cluster.at(1).bucket("notes").get("today"))).value).toBe("tea");
 });
 
 test("a recovery states its possible loss, needs consent, and lists the items of returning nodes", async () => {

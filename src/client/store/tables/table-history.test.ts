@@ -1,12 +1,7 @@
 /** Tables keep a single history despite late creation attempts, reused or very old operation ids, and new leaders. */
 
 import { expect, test, vi } from "vitest";
-import {
-  InvalidTableRequestError,
-  type NoMajorityError,
-  OperationReusedError,
-  OutcomeUnknownError,
-} from "../../../base/errors.ts";
+import { type NoMajorityError, OperationReusedError, OutcomeUnknownError } from "../../../base/errors.ts";
 import { Driver } from "../../../host/driver/driver.ts";
 import { nodeId } from "../../../memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
@@ -127,21 +122,6 @@ test("a cursor survives 1,500 writes and a new leader that got its log from a sn
   await cluster.run(cluster.at(1).leave());
   const first = await cluster.run(cluster.stock(2).changes({ since: cursor })[Symbol.asyncIterator]().next());
   expect(first.value).toMatchObject({ item: A });
-});
-
-test("a request that an older leader would misread is rejected, on members and light clients", async () => {
-  const cluster = await TableCluster.bare(0);
-  await cluster.open(1, false, { min: 1, max: 3 });
-  await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn" }));
-  await cluster.open(2);
-  await cluster.open(3, true);
-  for (const n of [2, 3]) {
-    const error = await cluster.failure(cluster.stock(n).update(A, { add: { left: 0.1 } }));
-    expect(error).toBeInstanceOf(InvalidTableRequestError);
-    expect(error.message).toMatch(/older version .* Nothing was changed/);
-    await cluster.run(cluster.stock(n).update(A, { add: { left: 1 } }));
-  }
-  expect((await cluster.run(cluster.stock(2).get(A))).item?.left).toBe(2);
 });
 
 test("tables whose only voter is untrusted report that they are unavailable, and suggest recovery", async () => {

@@ -1,7 +1,6 @@
 /** Partitioned tables through the public API. `src/sim/partitions` checks them under faults. */
 
 import { InvalidArgumentError } from "../../../host/driver/invalid-argument.ts";
-import { version3 } from "../../testing/recorded-store.ts";
 import { blob } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import type { Table, TableChange } from "../../api.ts";
@@ -219,20 +218,4 @@ test("a member's first write to a table that another one created can be retried 
   cluster.hub.heal();
   await cluster.clock.pass(20_000);
   expect((await cluster.run(add(operation))).item?.cents).toBe(1);
-});
-
-test("a rollback to version 0.2.0 refuses a partitioned table, which is whole after the next upgrade", async () => {
-  const { cluster, fill } = await bank(1);
-  await fill();
-  await cluster.close();
-  cluster.buildOf = () => version3;
-  const old = await cluster.open(1);
-  await cluster.run(cluster.stock(1).put({ isbn: "a" }));
-  await cluster.failure(old.setTable("accounts", { partition: "id" }));
-  await cluster.failure(old.table("accounts").get({ id: 1 }));
-  await cluster.failure(old.table("accounts").put({ id: 100 }));
-  await cluster.close();
-  cluster.buildOf = undefined;
-  const table = (await cluster.open(1)).table<Account>("accounts");
-  expect(sorted(await cluster.run(idsOf((after) => table.scan({ after }))))).toEqual(IDS);
 });

@@ -170,5 +170,5 @@ function stillInDoubt(first: TableFailure, next: TableResult): TableResult {
   if (next.outcome !== "failed") return next;
   const { failure } = next;
   if ("mayTakeEffect" in failure) return { ...next, failure: { ...failure, mayTakeEffect: true } };
-  return ["overloaded", "not-ready", "older-node"].includes(failure.code) ? { ...next, failure: first } : next;
+  return ["overloaded", "not-ready"].includes(failure.code) ? { ...next, failure: first } : next;
 }

@@ -53,7 +53,7 @@ export interface TypedSettings {
   readonly name: string;
   readonly id: string;
   readonly createdAt: number;
-  /** Nested, so that no build can take this row for the settings of a plain table. */
+  /** Nested, so that this row cannot be mistaken for the settings of a plain table. */
   readonly key: KeySchema;
   /** The names of the key attributes of the table and its indexes, in the order in which they were defined. */
   readonly defined: readonly string[];

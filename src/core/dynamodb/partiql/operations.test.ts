@@ -1,7 +1,6 @@
 /** The three PartiQL operations, where they differ from the requests that they are compiled to. */
 
 import { describe, expect, test } from "vitest";
-import { engine } from "../engine.ts";
 import { attributeDefinitions, keySchema } from "../testing/local-engine.ts";
 import { type Members, shop, typed } from "../testing/shop.ts";
 
@@ -159,14 +158,6 @@ describe("writes", () => {
     ["EXISTS(SELECT * FROM stock WHERE id = 'x' AND n = 1)", "only be used in ExecuteTransaction"],
   ])("%s is refused", (statement, message) => {
     expect(() => stocked().run(statement)).toThrow(message);
-  });
-
-  test.each([
-    ["a write", "ExecuteStatement", { Statement: "DELETE FROM stock WHERE id = 'x'" }],
-    ["a transaction", "ExecuteTransaction", { TransactStatements: statements("SELECT * FROM stock WHERE id = 'x'") }],
-  ])("%s that a gateway of 0.3.0 sends as an eventual read is refused", (_, action, request) => {
-    const reply = engine.read({ action, body: JSON.stringify(request), isEventual: true }, stocked().db);
-    expect(reply.body).toContain("sent through an older version of Tabring");
   });
 });
 

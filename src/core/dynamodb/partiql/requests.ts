@@ -1,11 +1,11 @@
-/** What the three PartiQL operations share: the members of a statement, and the checks of how a request was routed. */
+/** What the three PartiQL operations share: the members of a statement, and the checks of its kind. */
 
 import { type DynamoDbError, invalid } from "../errors.ts";
 import { ON_FAILURE } from "../items/item-write.ts";
 import type { Request } from "../operation.ts";
 import { attributeValue } from "../validation/members.ts";
 import { list, required, text } from "../validation/shape.ts";
-import { isPartiQl, outlineOf } from "./outline.ts";
+import { outlineOf } from "./outline.ts";
 import { type Select, type StatementInput, type WriteStatement, parseStatement } from "./statement.ts";
 import { STATEMENT_LENGTH_MAX } from "./tokens.ts";
 
@@ -16,17 +16,6 @@ export const STATEMENT = {
 };
 
 const misplacedExists = (): DynamoDbError => invalid("EXISTS can only be used in ExecuteTransaction write requests.");
-
-/** A gateway of 0.3.0 takes every PartiQL request for a read, and finds ConsistentRead only at the top level. */
-export function checkRoutedRead(action: string, request: Request, isEventual: boolean): void {
-  if (!isPartiQl(action)) return;
-  const { isWrite, isConsistent } = outlineOf(action, request);
-  if (isWrite || (isConsistent && isEventual))
-    throw invalid(
-      "This PartiQL request was sent through an older version of Tabring, which cannot route it. " +
-        "Nothing was changed. Reload that tab, or upgrade that server.",
-    );
-}
 
 export function isMixed(action: string, request: Request): boolean {
   const { isWrite, statements } = outlineOf(action, request);

@@ -108,8 +108,8 @@ const trimmed = (): DynamoDbError =>
   new DynamoDbError(
     "TrimmedDataAccessException",
     "The stream cannot be read from this position without missing changes. Its records are older than 24 hours or " +
-      "exceeded its share of the room for streams (see `tableBytesMax`), the tables were recovered or restored, or " +
-      "an older version of Tabring wrote to them. Get a LATEST iterator, and then scan the table.",
+      "exceeded its share of the room for streams (see `tableBytesMax`), or the tables were recovered or restored. " +
+      "Get a LATEST iterator, and then scan the table.",
   );
 
 function recordOf(stream: Stream, { to, at }: RecordHeader, { event, isExpiry, keys, before, after }: Change) {

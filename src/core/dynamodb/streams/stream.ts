@@ -104,7 +104,7 @@ function emptyStream({ name: table, key, stream }: TypedSettings): Stream {
   return { table, label, createdAt, view: view!, key, ...startOf({ table, label }), gap: 0, expiresAt: 0 };
 }
 
-/** Adds what a leader of 0.3.0 may have done since the head was written: changed items, or deleted the table. */
+/** Adds what a term without records may have done since the head was written: changed items, or deleted the table. */
 function streamIn(view: RowView, [, text, version]: Row): Stream {
   const stored = JSON.parse(text!) as Stream;
   if (stored.isClosed === true) return stored;

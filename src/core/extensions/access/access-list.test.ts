@@ -12,7 +12,14 @@ test("merging is commutative, associative and idempotent", async () => {
   const role = fc.constantFrom({}, { read: ["a"] }, { write: ["a"] });
   const roles = fc.array(fc.record({ name: fc.constantFrom("a", "b"), version: fc.nat(2), role }));
   const lists = fc
-    .record({ roles, persons: ids, grants: ids, closedGrants: ids, expiredUpTo: fc.nat(4_000) })
+    .record({
+      roles,
+      sources: fc.array(fc.record({ cluster: fc.constantFrom("a", "b"), version: fc.nat(3) })),
+      persons: ids,
+      grants: ids,
+      closedGrants: ids,
+      expiredUpTo: fc.nat(4_000),
+    })
     .map((list) => mergeLists(EMPTY_LIST, list));
   await fc.assert(
     fc.property(lists, lists, lists, (a, b, c) => {

@@ -12,11 +12,12 @@ import {
   type AccessList,
   type GrantId,
   type ListChange,
+  type PersonSource,
   type RoleEntry,
   type GuestPass,
   expiryOfGrant,
 } from "./guest-protocol.ts";
-import { markedId, personsFrom, rolesIn } from "./person-sources.ts";
+import { markedId, personsFrom } from "./person-sources.ts";
 import { ROLE_NAME, roleFault, roleShape } from "./role.ts";
 
 export const ROLES_MAX = 64;
@@ -27,7 +28,14 @@ const ID = /^[0-9a-f]{20}$/;
 
 export type { AccessList, RoleEntry };
 
-export const EMPTY_LIST: AccessList = { roles: [], persons: [], grants: [], closedGrants: [], expiredUpTo: 0 };
+export const EMPTY_LIST: AccessList = {
+  roles: [],
+  sources: [],
+  persons: [],
+  grants: [],
+  closedGrants: [],
+  expiredUpTo: 0,
+};
 
 // Only members send lists, and a merged list must never be rejected, so the size of a message is the only bound.
 const ids = list(Infinity, text(20, 20, ID));
@@ -38,13 +46,20 @@ export const roleEntryShape: Shape<RoleEntry> = object({
   role: roleShape,
 });
 
-export const listShape: Shape<AccessList> = object({
+export const sourceShape: Shape<PersonSource> = object({ cluster: text(1, 4_096), version: integer(0) });
+
+export const LIST_FIELDS = {
   roles: list(Infinity, roleEntryShape),
+  sources: list(Infinity, sourceShape),
   persons: ids,
   grants: ids,
   closedGrants: ids,
   expiredUpTo: integer(0),
-});
+};
+
+export const listShape: Shape<AccessList> = object(LIST_FIELDS);
+
+export const hasQuota = ({ role }: RoleEntry): boolean => role.limits?.storedBytes !== undefined;
 
 export function mergeLists(a: AccessList, b: AccessList): AccessList {
   const roles = new Map<string, RoleEntry>();
@@ -52,10 +67,14 @@ export function mergeLists(a: AccessList, b: AccessList): AccessList {
     const known = roles.get(entry.name);
     if (known === undefined || isNewer(entry, known)) roles.set(entry.name, entry);
   }
+  const versions = new Map<string, number>();
+  for (const { cluster, version } of [...a.sources, ...b.sources])
+    versions.set(cluster, Math.max(version, versions.get(cluster) ?? 0));
   const expiredUpTo = Math.max(a.expiredUpTo, b.expiredUpTo);
   const isNeeded = (grant: GrantId) => expiryOfGrant(grant) > expiredUpTo;
   return {
     roles: [...roles.values()].sort((x, y) => (x.name < y.name ? -1 : 1)),
+    sources: [...versions.keys()].sort().map((cluster) => ({ cluster, version: versions.get(cluster)! })),
     persons: union(a.persons, b.persons),
     grants: union(a.grants, b.grants).filter(isNeeded),
     closedGrants: union(a.closedGrants, b.closedGrants).filter(isNeeded),
@@ -71,7 +90,7 @@ export function withChange(before: AccessList, change: ListChange, wall: Millis)
     const { name, role } = change;
     if (roleFault(name, role) !== undefined) return "invalid";
     const known = roleNamed(before, name);
-    if (known === undefined && rolesIn(before).length >= ROLES_MAX) return "full";
+    if (known === undefined && before.roles.length >= ROLES_MAX) return "full";
     // A counter alone would let a member that has missed some changes make a newer change that loses to them.
     const version = Math.max(Math.floor(wall), (known?.version ?? 0) + 1);
     return mergeLists(before, { ...EMPTY_LIST, roles: [{ name, version, role: roleShape(role, []) }] });
@@ -94,7 +113,7 @@ export function admission(
   if (access.persons.includes(person) || access.grants.includes(grant)) return "revoked";
   if (personalGrant !== undefined && access.closedGrants.includes(grant)) return "revoked";
   if (expiryOfGrant(grant) <= Math.max(wall, access.expiredUpTo)) return "expired";
-  // Only a user's person has a source. "expired" makes a page of any release call its login for a new grant.
+  // Only a user's person has a source. "expired" makes a page call its login for a new grant.
   const source = issuedAt === undefined ? undefined : personsFrom(access);
   if (source !== undefined && grant !== markedId(grant, source, person)) return "expired";
   return roleNamed(access, role) ?? "unknown-role";

@@ -7,26 +7,18 @@ import type { GuestStanding } from "./guest-protocol.ts";
 import { GUEST_REFUSALS } from "../../dynamo/protocol/person.ts";
 import { roleShape } from "./role.ts";
 
-/**
- * With `knowsSources`, a member says that it follows `person-sources.ts`. The protocol version cannot
- * show that, because 0.5.0 has the same one.
- */
-export type ListMessage = { readonly knowsSources?: true | undefined } &
+export type ListMessage =
   /** The digests of the sender's list in memory and on its disk. */
-  (
-    | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
-    | { readonly type: "list"; readonly list: AccessList }
-  );
-
-const knowsSources = or(undefined, oneOf(true));
+  | { readonly type: "digest"; readonly digest: number; readonly durable: number; readonly wantsReply: boolean }
+  | { readonly type: "list"; readonly list: AccessList };
 
 export const listMessageShape: Shape<ListMessage> = variant({
-  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false), knowsSources },
-  list: { list: listShape, knowsSources },
+  digest: { digest: integer(0), durable: integer(0), wantsReply: oneOf(true, false) },
+  list: { list: listShape },
 });
 
 const TEXT_MAX = 4_096;
-/** Guests of every release reject a standing with more scopes. */
+/** Guests reject a standing with more scopes. */
 export const STANDING_SCOPES_MAX = 4_096;
 
 const NAMES_MAX = 4_096;

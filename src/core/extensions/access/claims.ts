@@ -15,7 +15,7 @@ import type { Rights } from "./rights.ts";
 export const GUEST_CLOCK_ENTRIES_MAX = 16_384;
 /** One person gets only a part of those entries, so that it cannot lock the other guests out of a shared key. */
 export const PERSON_CLOCK_ENTRIES_MAX = 4_096;
-/** Not even a lent actor is added to a clock of this length. Tabs of 0.3.0 can still read the key. */
+/** Not even a lent actor is added to a clock of this length. */
 const LENT_CLOCK_ENTRIES_MAX = 40_960;
 const RESERVE_SHARE = 1 / 32;
 const COUNTER_MAX = 2 ** 32 - 1;

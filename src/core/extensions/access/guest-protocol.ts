@@ -15,9 +15,6 @@ export function expiryOfGrant(grant: GrantId): Millis {
   return Number.parseInt(grant.slice(12), 16) * 1_000;
 }
 
-/** The first protocol version whose members know users' records (`user-record.ts`) and dated grants. */
-export const USERS_SINCE = 5;
-
 /** A guest sends this text if it has an abridged standing, but not the scopes that it omits. */
 export const STANDING_REQUEST = '{"type":"standing-request"}';
 
@@ -52,7 +49,7 @@ export type GuestStanding =
       /** Set if `scopes` is empty because this member has already sent those with the same digest. */
       readonly isAbridged?: true | undefined;
     })
-  /** An erased user is refused as "expired", which guests of every release understand. */
+  /** An erased user is refused as "expired", with `isErased`. */
   | { readonly type: "refused"; readonly why: GuestRefusal; readonly isErased?: true | undefined };
 
 export interface RoleEntry {
@@ -62,8 +59,16 @@ export interface RoleEntry {
   readonly role: Role;
 }
 
+/** A cluster from whose id persons were derived; see `person-sources.ts`. */
+export interface PersonSource {
+  readonly cluster: string;
+  /** When a restore took over its persons, or 0 if only erasures need it. */
+  readonly version: number;
+}
+
 export interface AccessList {
   readonly roles: readonly RoleEntry[];
+  readonly sources: readonly PersonSource[];
   /** Revoked persons. */
   readonly persons: readonly Person[];
   /** Revoked grants. */
@@ -120,8 +125,6 @@ export type AccessChangeResult =
       readonly outcome: "changed";
       readonly unconfirmed: readonly NodeId[];
       readonly list?: AccessList;
-      /** The members that have replied, but do not know `person-sources.ts`. */
-      readonly older?: readonly NodeId[];
       readonly usage?: UsageFigures;
     }
   /** After "storage", the change is in force and spreads, but is not on this disk yet. Otherwise nothing changed. */

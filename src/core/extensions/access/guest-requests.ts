@@ -19,7 +19,6 @@
 import { utf8Length } from "../../../base/bytes.ts";
 import { InFlightMap } from "../../../base/in-flight-map.ts";
 import { lackingHolders } from "../follow/follow-sources.ts";
-import { handlesLargeValues } from "../../dynamo/load/silence.ts";
 import { bucketOf } from "../../dynamo/membership/buckets.ts";
 import { soleServerQuorum } from "../../dynamo/membership/sole-server.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
@@ -326,9 +325,8 @@ export class GuestRequests {
     if (this.#mayContinue(request)) this.#check(request, put, Math.floor(this.#node.wall()));
   }
 
-  /** A dot with which the write would be admitted. Undefined if there is none, or the guest's build cannot use it. */
-  #loanFor({ from, asked, found }: Request, write: ClientWrite): Dot | undefined {
-    if (!handlesLargeValues(this.#env, from)) return undefined;
+  /** A dot with which the write would be admitted. Undefined if there is none. */
+  #loanFor({ asked, found }: Request, write: ClientWrite): Dot | undefined {
     const dot = this.#lent.lendToGuest(asked.key, found, write);
     return overfillsClock(dot, found) ? undefined : dot;
   }

@@ -18,16 +18,14 @@ import { TimerTable } from "../../dynamo/protocol/timers.ts";
 import { type RoleEntry, admission } from "./access-list.ts";
 import { STANDING_SCOPES_MAX, accessMessage } from "./access-message.ts";
 import { ChannelAudience } from "./channel-audience.ts";
-import { type GuestPass, type LinkedGuest, USERS_SINCE, expiryOfGrant } from "./guest-protocol.ts";
+import { type GuestPass, type LinkedGuest, expiryOfGrant } from "./guest-protocol.ts";
 import type { GuestRefusal } from "../../dynamo/protocol/person.ts";
 import type { LinkedUser, LinkedUsers } from "./linked-users.ts";
 import type { ListReplication } from "./list-replication.ts";
 import type { Person } from "../../dynamo/protocol/person.ts";
 import { type GuestTerms, Rights } from "./rights.ts";
 import { limitsOf } from "./role.ts";
-import { QUOTAS_SINCE } from "./usage-message.ts";
 import { NO_RECORD, type UserRecord, hasEnded, isErased, scopesOf, versionOf } from "./user-record.ts";
-import type { ProtocolRange } from "../../dynamo/protocol/protocol-versions.ts";
 
 /** Closing a link drops its queued messages, so a refusal needs this time to reach the guest. */
 const REFUSED_MS: Millis = 1_000;
@@ -49,7 +47,7 @@ interface Stored {
 }
 
 type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
-  | { readonly state: "waiting"; readonly protocol: ProtocolRange | undefined }
+  | { readonly state: "waiting" }
   | {
       readonly state: "admitted";
       readonly rights: Rights;
@@ -62,10 +60,9 @@ type Session = { readonly node: NodeId; readonly pass: GuestPass } & (
 export interface SessionActions {
   readonly checkReads: GuestTerms["checkReads"];
   wall(): Millis;
-  versionWith(node: NodeId): number;
   storedBytesOf(person: Person): number | undefined;
   /** Introduces the guest's link to the rest of the node, as that of a light client. */
-  link(node: NodeId, protocol: ProtocolRange | undefined): void;
+  link(node: NodeId): void;
   /** The guest's rights have changed or, if undefined, ended. */
   changed(node: NodeId, rights: Rights | undefined): void;
 }
@@ -121,8 +118,8 @@ export class GuestSessions {
     return this.#sessionsOf(person).flatMap(({ pass }) => (pass.issuedAt === undefined ? [] : [pass]));
   }
 
-  onConnected(node: NodeId, pass: GuestPass, protocol?: ProtocolRange): void {
-    const session = { node, pass, protocol, state: "waiting" } as const;
+  onConnected(node: NodeId, pass: GuestPass): void {
+    const session = { node, pass, state: "waiting" } as const;
     this.#set(session);
     this.#byPerson.add(pass.person, node);
     if (pass.issuedAt !== undefined) this.#users.follow(pass.person);
@@ -184,8 +181,8 @@ export class GuestSessions {
       const { rights, entry, pass, stored } = session;
       const grant = { expiresInMs: Math.floor(this.#timeLeft(session)), personalGrant: pass.personalGrant };
       const standing = { type: "admitted", ...rights.terms, version: entry.version, ...grant } as const;
-      const own = { ...standing, ...this.#quotaFor(session), ...this.#scopesFor(node, stored) };
-      // Only members act on `checked`, and an older guest would reject a role that has it.
+      const own = { ...standing, ...this.#quotaFor(session), ...this.#scopesFor(stored) };
+      // Only members act on `checked`.
       const definition = { ...own.definition, checked: undefined };
       const { checkReads } = this.#node;
       const isSent = this.#env.send(node, accessMessage({ ...own, definition, checkReads }), "foreground");
@@ -211,17 +208,14 @@ export class GuestSessions {
   }
 
   /** Standings are repeated regularly, and hundreds of scopes would be most of an idle page's traffic. */
-  #scopesFor(node: NodeId, stored: Stored | undefined) {
-    if (stored === undefined || this.#node.versionWith(node) < USERS_SINCE) return {};
+  #scopesFor(stored: Stored | undefined) {
+    if (stored === undefined) return {};
     const { version, digest, isTold } = stored;
     return { stored: { version, digest }, ...(isTold && { scopes: [], isAbridged: true as const }) };
   }
 
-  /** An older guest would reject a standing whose role has an unknown limit. The limit applies to it all the same. */
-  #quotaFor({ node, pass, rights: { terms } }: Guest) {
-    const { storedBytes, ...limits } = terms.definition.limits ?? {};
-    if (storedBytes === undefined) return {};
-    if (this.#node.versionWith(node) < QUOTAS_SINCE) return { definition: { ...terms.definition, limits } };
+  #quotaFor({ pass, rights }: Guest) {
+    if (rights.terms.definition.limits?.storedBytes === undefined) return {};
     return { storedBytes: this.#node.storedBytesOf(pass.person) };
   }
 
@@ -249,7 +243,7 @@ export class GuestSessions {
       this.#set({ node, pass, state: "admitted", rights, entry: verdict, stored });
     }
     this.#env.note({ what: "guest", peer: node, verdict: typeof verdict === "string" ? verdict : "admitted" });
-    if (session.state === "waiting") return this.#node.link(node, session.protocol);
+    if (session.state === "waiting") return this.#node.link(node);
     this.sendStanding(node);
     this.#node.changed(node, this.admitted(node)?.rights);
   }

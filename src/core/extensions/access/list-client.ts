@@ -12,12 +12,11 @@ import { isGone } from "../../dynamo/membership/membership.ts";
 import type { NodeEnvironment } from "../../protocol/environment.ts";
 import type { Millis, NodeId, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { AccessMessage } from "../../dynamo/protocol/message.ts";
-import { reads } from "../../dynamo/protocol/protocol-versions.ts";
 import { type AccessList, EMPTY_LIST, mergeLists } from "./access-list.ts";
 import { accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChange, AccessChangeResult } from "./guest-protocol.ts";
 import type { Person } from "../../dynamo/protocol/person.ts";
-import { QUOTAS_SINCE, usageMessage, usageMessageShape } from "./usage-message.ts";
+import { usageMessage, usageMessageShape } from "./usage-message.ts";
 
 /** A member drops messages while it loads its code for guests, and does not send one list twice in quick succession. */
 const REPEAT_MS: Millis = 250;
@@ -38,8 +37,6 @@ interface Exchange {
   list: AccessList;
   /** The members whose list is part of `list`; for a write, those that have stored `list`. */
   readonly replied: Set<NodeId>;
-  /** The members that have replied without `knowsSources`. */
-  readonly older: Set<NodeId>;
 }
 
 export class ListClient {
@@ -64,7 +61,7 @@ export class ListClient {
       return this.#answer(request, { outcome: "failed", code: "invalid" });
     const list = change.kind === "merge" ? change.list : EMPTY_LIST;
     const isWrite = change.kind === "merge";
-    this.#exchanges.set(request, { since: this.#env.now, isWrite, list, replied: new Set(), older: new Set() });
+    this.#exchanges.set(request, { since: this.#env.now, isWrite, list, replied: new Set() });
     this.onTimer();
   }
 
@@ -75,8 +72,7 @@ export class ListClient {
     const message = parseJson(listMessageShape, text);
     if (message === undefined) return;
     for (const exchange of this.#exchanges.values()) {
-      const { isWrite, list, replied, older } = exchange;
-      if (message.knowsSources === undefined) older.add(from);
+      const { isWrite, list, replied } = exchange;
       if (message.type === "list") {
         exchange.list = mergeLists(list, message.list);
         if (isWrite) this.#ask(from, exchange);
@@ -98,9 +94,7 @@ export class ListClient {
   /** Members are asked in turn. A report on all persons is costly, so the pauses double. */
   #continueSurvey(id: RequestId, survey: Survey): void {
     const env = this.#env;
-    const able = (env.ring?.view.members ?? []).filter(
-      ({ node, protocolMax }) => protocolMax >= QUOTAS_SINCE && env.reachable(node),
-    );
+    const able = (env.ring?.view.members ?? []).filter(({ node }) => env.reachable(node));
     const movedAt = Math.max(survey.since, ...able.map(({ node }) => this.#movedAt(node)));
     if (env.now - movedAt >= GIVE_UP_MS) return this.#answer(id, { outcome: "failed", code: "not-ready" });
     if (able.length === 0 || env.now - survey.askedAt < (REPEAT_MS / 2) * 2 ** survey.attempts) return;
@@ -110,16 +104,13 @@ export class ListClient {
   }
 
   #evaluate(): void {
-    const { now, ring } = this.#env;
+    const { now } = this.#env;
     const members = this.#members();
-    for (const [request, { since, isWrite, list, replied, older }] of this.#exchanges) {
+    for (const [request, { since, list, replied }] of this.#exchanges) {
       const unconfirmed = members.filter((node) => !replied.has(node));
       const silentMs = now - Math.max(since, ...unconfirmed.map((node) => this.#movedAt(node)));
       const isComplete = silentMs >= WAIT_MS || !unconfirmed.some((node) => this.#env.reachable(node));
-      // Builds without guests have no list, so there is nothing to read from them.
-      const hasNoList = !isWrite && ring !== undefined && members.length === 0;
-      if (hasNoList || (replied.size > 0 && isComplete))
-        this.#answer(request, { outcome: "changed", unconfirmed, list, ...(older.size > 0 && { older: [...older] }) });
+      if (replied.size > 0 && isComplete) this.#answer(request, { outcome: "changed", unconfirmed, list });
       else if (silentMs >= GIVE_UP_MS) this.#answer(request, { outcome: "failed", code: "not-ready" });
     }
   }
@@ -136,14 +127,11 @@ export class ListClient {
 
   #members(): NodeId[] {
     const members = this.#env.ring?.view.members ?? [];
-    return members
-      .filter((member) => !isGone(member) && reads(member.protocolMax, "access-message"))
-      .map(({ node }) => node);
+    return members.filter((member) => !isGone(member)).map(({ node }) => node);
   }
 
   #ask(node: NodeId, { list }: Exchange): void {
-    if (this.#env.reachable(node) && this.#env.reads(node, "access-message"))
-      this.#env.send(node, accessMessage({ type: "list", list }), "foreground");
+    if (this.#env.reachable(node)) this.#env.send(node, accessMessage({ type: "list", list }), "foreground");
   }
 
   #answer(request: RequestId, result: AccessChangeResult): void {

@@ -18,8 +18,7 @@ import type { AccessMessage } from "../../dynamo/protocol/message.ts";
 import { type AccessList, EMPTY_LIST, hasRole, mergeLists, withChange } from "./access-list.ts";
 import { type ListMessage, accessMessage, listMessageShape, parseJson } from "./access-message.ts";
 import type { AccessChangeResult, ListChange } from "./guest-protocol.ts";
-import { olderList, parseStoredList, storedList } from "./older-list.ts";
-import { QUOTAS_SINCE } from "./usage-message.ts";
+import { parseStoredList } from "./stored-list.ts";
 
 /** How long a member waits for the others: to compare lists after its start, and to confirm a change. */
 const WAIT_MS: Millis = 2_000;
@@ -31,7 +30,6 @@ export interface ListActions {
   isReady(): boolean;
   /** The peers with a direct link, without light clients. */
   linked(): readonly NodeId[];
-  versionWith(peer: NodeId): number;
   /** The list or `isCompared` has changed. */
   changed(): void;
 }
@@ -39,8 +37,6 @@ export interface ListActions {
 interface Copy {
   readonly list: AccessList;
   readonly digest: number;
-  /** What builds without quotas get instead, if that differs. */
-  readonly older?: Copy;
 }
 
 interface Peer {
@@ -48,8 +44,6 @@ interface Peer {
   digest?: number;
   /** True once this node's list includes a list of the peer. */
   isCompared?: boolean;
-  /** True if the peer's messages lack `knowsSources`. */
-  isOlder?: boolean;
   /** The list that was last sent to the peer, and when. */
   sent?: { readonly digest: number; readonly at: Millis };
 }
@@ -126,7 +120,6 @@ export class ListReplication implements DiskOwner {
     if (message === undefined) return;
     this.activate();
     const peer = this.#peer(from);
-    peer.isOlder = message.knowsSources === undefined;
     if (message.type === "list") {
       peer.digest = copyOf(message.list).digest;
       peer.isCompared = true;
@@ -188,10 +181,7 @@ export class ListReplication implements DiskOwner {
   }
 
   #apply(request: RequestId, change: ListChange): void {
-    if (change.kind === "compare") {
-      const older = this.#others().flatMap(({ node }) => (this.#peers.get(node)?.isOlder === true ? node : []));
-      return this.#answer(request, { outcome: "changed", unconfirmed: [], ...(older.length > 0 && { older }) });
-    }
+    if (change.kind === "compare") return this.#answer(request, { outcome: "changed", unconfirmed: [] });
     const changed = withChange(this.list, change, this.#node.wall());
     if (typeof changed === "string") return this.#answer(request, { outcome: "failed", code: changed });
     const unconfirmed = new Set(this.#others().map(({ node }) => node));
@@ -199,7 +189,7 @@ export class ListReplication implements DiskOwner {
     const isUnchanged =
       change.kind === "set-role" && hasRole(this.list, change) && [...unconfirmed].every((node) => this.#agrees(node));
     const isNew = !isUnchanged && this.#adopt(changed);
-    const digests = new Set([this.#current.digest, (this.#current.older ?? this.#current).digest]);
+    const digests = new Set([this.#current.digest]);
     this.#confirmations.add({ request, until: this.#env.now + WAIT_MS, digests, unconfirmed });
     // In a burst of changes only the first is pushed. The others follow together, when the digests turn out to differ.
     const isFirst = isNew && this.#storing?.copy === this.#current;
@@ -213,7 +203,7 @@ export class ListReplication implements DiskOwner {
     const copy = copyOf(list);
     if (copy.digest === this.#current.digest) return false;
     this.#current = copy;
-    for (const { digests } of this.#confirmations) digests.add(copy.digest).add((copy.older ?? copy).digest);
+    for (const { digests } of this.#confirmations) digests.add(copy.digest);
     this.#persist();
     this.#node.changed();
     return true;
@@ -222,7 +212,7 @@ export class ListReplication implements DiskOwner {
   #persist(): void {
     if (this.#storing !== undefined || this.#durable === this.#current) return;
     this.#storing = { ticket: this.#env.nextTicket(), copy: this.#current };
-    this.#env.store(this, this.#storing.ticket, [{ store: "access", text: storedList(this.list) }], "strict");
+    this.#env.store(this, this.#storing.ticket, [{ store: "access", text: JSON.stringify(this.list) }], "strict");
   }
 
   #evaluate(): void {
@@ -253,9 +243,7 @@ export class ListReplication implements DiskOwner {
   /** The other members that could admit a guest. A dormant member may be serving guests beyond a network partition. */
   #others(): Member[] {
     const env = this.#env;
-    return (env.ring?.view.members ?? []).filter(
-      (member) => member.node !== env.self && !hasDeparted(member) && env.reads(member.node, "access-message"),
-    );
+    return (env.ring?.view.members ?? []).filter((member) => member.node !== env.self && !hasDeparted(member));
   }
 
   #compareWith(node: NodeId): void {
@@ -266,22 +254,17 @@ export class ListReplication implements DiskOwner {
   }
 
   #agrees(node: NodeId): boolean {
-    return this.#peers.get(node)?.digest === this.#copyFor(node, this.#current).digest;
-  }
-
-  #copyFor(node: NodeId, copy: Copy): Copy {
-    return copy.older !== undefined && this.#node.versionWith(node) < QUOTAS_SINCE ? copy.older : copy;
+    return this.#peers.get(node)?.digest === this.#current.digest;
   }
 
   #sendDigest(to: NodeId, wantsReply: boolean): void {
-    const [current, durable] = [this.#copyFor(to, this.#current), this.#copyFor(to, this.#durable)];
-    this.#send(to, { type: "digest", digest: current.digest, durable: durable.digest, wantsReply });
+    this.#send(to, { type: "digest", digest: this.#current.digest, durable: this.#durable.digest, wantsReply });
   }
 
   /** A list can be large, so the same one is not sent again while it may still be in transit. */
   #sendList(to: NodeId): void {
     const { now, config } = this.#env;
-    const { list, digest } = this.#copyFor(to, this.#current);
+    const { list, digest } = this.#current;
     const sent = this.#peers.get(to)?.sent;
     if (sent?.digest === digest && now - sent.at < config.slowReplyMs) return;
     // A newer list waits too. The digests that follow the queued one show whether it is still needed.
@@ -291,8 +274,7 @@ export class ListReplication implements DiskOwner {
 
   #send(to: NodeId, message: ListMessage): boolean {
     const env = this.#env;
-    const sent = accessMessage({ ...message, knowsSources: true });
-    return env.reachable(to) && env.reads(to, "access-message") && env.send(to, sent, "foreground");
+    return env.reachable(to) && env.send(to, accessMessage(message), "foreground");
   }
 
   #peer(node: NodeId): Peer {
@@ -307,6 +289,5 @@ export class ListReplication implements DiskOwner {
 const isLarge = (list: AccessList): boolean => JSON.stringify(list).length > BULK_ABOVE_BYTES;
 
 function copyOf(list: AccessList): Copy {
-  const older = olderList(list);
-  return { list, digest: hash52(JSON.stringify(list)), ...(older !== list && { older: copyOf(older) }) };
+  return { list, digest: hash52(JSON.stringify(list)) };
 }

@@ -12,20 +12,18 @@ import { type GuestStanding, STANDING_REQUEST } from "./guest-protocol.ts";
 
 /** The delay before redialling a member that has refused this guest. */
 const REDIAL_MS: Millis = 3_000;
-/** The first protocol version whose members match every Unicode spelling of a name. */
-const SPELLINGS_SINCE = 5;
 
 type Admitted = Extract<GuestStanding, { type: "admitted" }>;
 
 export class OwnStanding {
   readonly #env: Environment;
-  readonly #detector: Pick<FailureDetector, "turnAway" | "readsOf">;
+  readonly #detector: Pick<FailureDetector, "turnAway">;
   /** The reachable members that admit this guest, most recently heard last. */
   readonly #admitting = new Map<NodeId, { readonly standing: Admitted; readonly at: Millis }>();
   /** Undefined until a member has decided. The last decision stays while no member is reachable. */
   standing: GuestStanding | undefined;
 
-  constructor(env: Environment, detector: Pick<FailureDetector, "turnAway" | "readsOf">) {
+  constructor(env: Environment, detector: Pick<FailureDetector, "turnAway">) {
     this.#env = env;
     this.#detector = detector;
   }
@@ -47,11 +45,9 @@ export class OwnStanding {
       .filter(({ standing }) => standing.stored !== undefined)
       .sort((a, b) => b.standing.stored!.version - a.standing.stored!.version || b.at - a.at);
     const scopes = latest && { scopes: latest.standing.scopes, grantScopes: latest.standing.grantScopes };
-    const isOlder = (node: NodeId) => (this.#detector.readsOf(node) ?? SPELLINGS_SINCE) < SPELLINGS_SINCE;
-    const matching = [...this.#admitting.keys()].some(isOlder) ? { isExact: true as const } : {};
     // Only the members that have the checks know what those read.
     const checkReads = [...this.#admitting.values()].map(({ standing }) => standing.checkReads).find(Boolean);
-    const merged = { ...scopes, ...matching, ...(checkReads && { checkReads }) };
+    const merged = { ...scopes, ...(checkReads && { checkReads }) };
     this.standing = newest
       ? { ...newest.standing, ...merged, expiresInMs: newest.standing.expiresInMs - (now - newest.at) }
       : told;

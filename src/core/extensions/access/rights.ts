@@ -37,11 +37,9 @@ export interface GuestTerms {
   readonly definition: Role;
   /**
    * The buckets whose check has a rule, and those that each rule reads, in composed form. The guest sends writes to
-   * these in order, and keeps their steps for a restore. Members of 0.5.0 list only the rules that read.
+   * these in order, and keeps their steps for a restore.
    */
   readonly checkReads?: readonly { readonly name: string; readonly reads: readonly string[] }[] | undefined;
-  /** Set by a guest that is linked to a member of protocol 4, which matches only one Unicode spelling of a name. */
-  readonly isExact?: true | undefined;
 }
 
 const DOCUMENTS = "$yjs/";
@@ -79,7 +77,7 @@ export class Rights {
     const [action, target] = underlying(asked, name);
     // Wildcards never reach the library's own buckets and channels. The empty prefix would include them.
     if ((target === "" && action !== "presence") || target.startsWith("$")) return false;
-    const segments = this.#spelled(target).split("/");
+    const segments = composed(target).split("/");
     if (!this.#filesBehind(action, target).every((file) => this.can(action === "write" ? action : "read", file)))
       return false;
     const isTable = action === "read-table" || action === "write-table";
@@ -101,12 +99,8 @@ export class Rights {
     return [...new Set(filled)];
   }
 
-  #spelled(name: string): string {
-    return this.terms.isExact ? name : composed(name);
-  }
-
   #hasScope(segment: string): boolean {
-    this.#scopes ??= new Set(this.terms.scopes.map((scope) => this.#spelled(scope)));
+    this.#scopes ??= new Set(this.terms.scopes.map((scope) => composed(scope)));
     return this.#scopes.has(segment);
   }
 
@@ -124,7 +118,7 @@ export class Rights {
   #matches(pattern: string, segments: readonly string[]): boolean {
     if (pattern === "/") return true;
     const isTree = pattern.endsWith("/");
-    const wanted = this.#spelled(isTree ? pattern.slice(0, -1) : pattern).split("/");
+    const wanted = composed(isTree ? pattern.slice(0, -1) : pattern).split("/");
     if (isTree ? segments.length <= wanted.length : segments.length !== wanted.length) return false;
     return wanted.every((part, i) => {
       const segment = segments[i]!;

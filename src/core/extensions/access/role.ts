@@ -31,8 +31,7 @@ export interface Role {
   /**
    * The buckets and tables in which this role's writes must pass a server's check (the option `checks`). `setRole` on a
    * server adds those of its own checks, and without this option any other store adds those that the cluster's roles
-   * require. A member that lacks the check refuses those writes, and a member of 0.3.0 gives the role no
-   * rights at all.
+   * require. A member that lacks the check refuses those writes.
    */
   readonly checked?: readonly string[] | undefined;
   /** Overrides the default limits. */

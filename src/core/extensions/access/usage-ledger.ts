@@ -4,7 +4,7 @@
  *
  * The sums are saved every few seconds, not with each write, together with the Merkle root of the records that they
  * describe. Sums whose root differs from the partition's are stale, and that partition is counted again in the
- * background. One rule thus covers crashes, failed stores, corrupt records and the writes of older builds, and a clean
+ * background. One rule thus covers crashes, failed stores, corrupt records and disks without sums, and a clean
  * start reads no record. Stale sums stay in use until the count ends.
  *
  * The history has no Merkle tree, but is small (`historyBytesMax`). It is counted at each start and after pruning.

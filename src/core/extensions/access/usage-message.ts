@@ -1,12 +1,10 @@
-/** The JSON with which nodes that have the secret ask members for the bytes that guests store. Since protocol 5. */
+/** The JSON with which nodes that have the secret ask members for the bytes that guests store. */
 
 import type { Partition } from "../../dynamo/protocol/identifiers.ts";
 import type { AccessMessage } from "../../dynamo/protocol/message.ts";
 import { type Shape, integer, list, object, oneOf, or, text, variant } from "../../dynamo/protocol/shapes.ts";
 import type { UsageFigures } from "./guest-protocol.ts";
 import type { Person } from "../../dynamo/protocol/person.ts";
-
-export const QUOTAS_SINCE = 5;
 
 export type UsageMessage =
   | {

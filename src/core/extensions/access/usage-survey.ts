@@ -14,7 +14,7 @@ import type { Ring } from "../../dynamo/ring/ring.ts";
 import type { UsageFigures } from "./guest-protocol.ts";
 import type { Person } from "../../dynamo/protocol/person.ts";
 import type { UsageLedger } from "./usage-ledger.ts";
-import { QUOTAS_SINCE, type UsageMessage, usageMessage } from "./usage-message.ts";
+import { type UsageMessage, usageMessage } from "./usage-message.ts";
 import type { Sum } from "./usage-sheet.ts";
 
 const PERSONS_MAX = 10_000;
@@ -31,7 +31,6 @@ type Done = (usage: UsageFigures) => void;
 export interface SurveyActions {
   /** Whether the node has started and knows its cluster. */
   isReady(): boolean;
-  versionWith(peer: NodeId): number;
 }
 
 export class UsageSurvey {
@@ -130,7 +129,7 @@ export class UsageSurvey {
   }
 
   #canReport(node: NodeId): boolean {
-    return this.#env.reachable(node) && !this.#env.slow(node) && this.#node.versionWith(node) >= QUOTAS_SINCE;
+    return this.#env.reachable(node) && !this.#env.slow(node);
   }
 
   #report(person: Person | undefined, partitions: readonly Partition[], done: Done): void {

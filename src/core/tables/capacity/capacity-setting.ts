@@ -6,7 +6,7 @@ import * as shapes from "../group-message.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { TableSettings } from "../table-request.ts";
 
-/** The setting has a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
+/** In the stored format, the capacity has a row of its own beside the table's settings. */
 export const capacityAddress = (table: string): string => addressOf(CAPACITY, [table]);
 
 /** The row with the rates that an on-demand table has reached; see `on-demand.ts`. */

@@ -179,15 +179,6 @@ test.each<[string, Role, number]>([
   expect([viewOf(leader).committed, guest.replies().length]).toEqual([committed + 1, count]);
 });
 
-test("a request with guards is never sent to a leader of protocol 3, but the other requests are", () => {
-  const { bench, withRole } = shop(3);
-  const [leader, follower] = [withRole("leading"), withRole("following")];
-  bench.nodes.get(follower)!.tables!.group!.replica.host.isOlder = (node) => node === leader;
-  const guest = guestAt(bench, follower);
-  const asks = [write(put(BOBS)), get(BOBS), query(ADA)];
-  expect(asks.map((request) => brief(guest.ask(request)))).toEqual(["older-node", "older-node", "read"]);
-});
-
 test("size and rate limits are answered, and a duplicate of a refused write is not applied later", () => {
   const { bench, guest, viewOf } = shop(1, { ...ROLE, limits: { valueBytes: 500, requestsPerSecond: 1 } });
   const asks = [500, 5_000, 1, 1, 1].map((length) => write(put({ ...MINE, note: "x".repeat(length) })));

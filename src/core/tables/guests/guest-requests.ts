@@ -34,8 +34,6 @@ const SEEN_MAX = 4_096;
 export interface GuestRequestsParts {
   readonly guestsMax: number;
   readonly checks?: ValueChecks | undefined;
-  /** Whether the guest speaks protocol 4. */
-  isOlder?(guest: NodeId): boolean;
   now(): Millis;
   /** Undefined unless this node knows the group's era. */
   group(): Pick<Group, "onGuest"> | undefined;
@@ -126,7 +124,7 @@ export class GuestRequests {
       },
       end: (result) => {
         this.#count([all, own], -1);
-        this.#reply(from, number, this.#parts.isOlder?.(from) ? forOlderGuest(result) : result, isAllowed);
+        this.#reply(from, number, result, isAllowed);
       },
     });
   }
@@ -166,15 +164,6 @@ export class GuestRequests {
 }
 
 const denied = (denial: TableDenial): TableFailure => ({ code: "denied", mayTakeEffect: false, denial });
-
-/** An older guest would drop a reply with an unknown denial, and time out. */
-function forOlderGuest(result: TableResult): TableResult {
-  if (result.outcome !== "failed" || result.failure.code !== "denied") return result;
-  const { failure } = result;
-  if (failure.denial.why !== "invalid" && failure.denial.why !== "unchecked") return result;
-  const denial = { why: "rights", action: "write-table", target: failure.denial.target } as const;
-  return { ...result, failure: { ...failure, denial } };
-}
 
 function writeDenial(request: TableRequest, bytes: number, { limits, terms }: Rights): TableDenial | undefined {
   if (!writesItems(request)) return undefined;

@@ -94,7 +94,7 @@ export function isRetired({ retired, abandoned = [] }: Catalog, group: number, s
 /** Retires the copies that one era has of a lost group. */
 export function withHandedIn(catalog: Catalog, group: number, era: string): Catalog {
   if (isRetired(catalog, group, era)) return catalog;
-  // The group is left out of `retired`, because 0.3.0 would then delete its copy of any era.
+  // The group is left out of `retired`, because its copies of other eras may still have items to hand in.
   const { retired, abandoned = [] } = withoutRetired(catalog, [group]);
   return {
     ...catalog,

@@ -169,7 +169,7 @@ export class Groups {
     const host = this.#node;
     const status = { type: "news", leads: false, isHolding: false, seats: NO_CONFIG, group, era, term } as const;
     for (const { node } of host.members())
-      if (node !== host.self && host.reachable(node) && !host.isOlder(node))
+      if (node !== host.self && host.reachable(node))
         host.send(node, { ...status, incarnation: host.incarnationOf(node) });
   }
 
@@ -190,7 +190,7 @@ export class Groups {
   #routerNow(): Router {
     return (this.#router ??= new this.#member!.Router(this.main.replica.host, {
       onRoutes: (isCurrent) => this.#onRoutes(isCurrent),
-      reachesLeader: () => this.main.replica.reachesLeader && !this.#node.isOlder(this.main.replica.leader!),
+      reachesLeader: () => this.main.replica.reachesLeader,
       // A group that the catalog has lost needs a leader too: to hand in its items, and to end its transactions.
       groups: () => [...new Set([...this.all.keys(), ...this.routes!.all.map(({ group }) => group)])],
       timedOut: () => {
@@ -286,8 +286,6 @@ export class Groups {
       // A partition copies this setting from group 0.
       tableVotes: undefined,
       bytesMax: undefined,
-      // Builds of protocol 3 drop the messages of every group but 0.
-      reachable: (peer) => node.reachable(peer) && !node.isOlder(peer),
       store(writes, isStrict) {
         // A delete may fail, in which case the group's next transaction repeats it.
         for (const key of deleted) keys.delete(key);

@@ -43,7 +43,10 @@ export function checkEntry(rows: readonly Row[], index: number, state: GroupStat
 
 function checkIntent(row: Row, state: GroupState): void {
   const { descriptor, locks, frozenFrom } = state;
-  assert(descriptor !== undefined, "group 0 must hold no locks, because a leader of an older build would ignore them");
+  assert(
+    descriptor !== undefined,
+    "group 0 must hold no locks, because it is the home of every transaction that it joins",
+  );
   assert(frozenFrom === undefined, "a partition must take no locks during a split");
   const finish = operationOf(row[0].slice(INTENTS.length), "finish");
   assert(!state.hasOperation(finish), "a participant must not prepare a transaction that it has finished");

@@ -6,7 +6,6 @@
  */
 
 import type { Millis } from "../../dynamo/protocol/identifiers.ts";
-import { continuing } from "../recovery/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { type ItemChanged, type TableRequest, cursorAt } from "../table-request.ts";
 import { type Target, routed } from "./routes.ts";
@@ -79,9 +78,9 @@ export class MergedChanges {
     isFresh: boolean,
   ): Task<ResultOf<"changes">> {
     const host = this.#host;
-    const since = request.tagged || request.since;
+    const { since } = request;
     const given = since === undefined ? new Map(targets.map(({ group }) => [group, ""])) : positionsIn(since);
-    if (given === undefined) return unusable(request.since!);
+    if (given === undefined) return unusable(since!);
     const positions: Positions = new Map();
     for (const target of targets) {
       const position = positionOf(target, targets, given);
@@ -91,7 +90,7 @@ export class MergedChanges {
       return isFresh ? failed({ code: "changes-gone" }) : ELSEWHERE;
     const starting = targets.filter(({ group }) => positions.get(group) === "");
     if (starting.length > 0) {
-      const requests = starting.map((target) => routed(target, requestFrom(request, undefined)));
+      const requests = starting.map((target) => routed(target, { ...request, since: undefined }));
       const starts = allOrFailure(yield* callAll<"changes">(host, requests, deadline));
       if (!Array.isArray(starts)) return starts;
       for (const [i, { cursor }] of starts.entries()) positions.set(starting[i]!.group, cursor);
@@ -100,7 +99,7 @@ export class MergedChanges {
     for (const [key, { endedAt }] of this.#polls) if (host.now > endedAt + KEPT_MS) this.#polls.delete(key);
     for (const at = host.now + WAIT_SHARE * (deadline - host.now); ;) {
       const polls = targets.map((target) =>
-        this.#poll(target, requestFrom(request, positions.get(target.group)), deadline),
+        this.#poll(target, { ...request, since: positions.get(target.group) }, deadline),
       );
       yield { at, until: () => polls.some(({ poll }) => poll.result !== undefined) };
       // The earliest result goes first, so that a busy group cannot starve the others.
@@ -128,11 +127,6 @@ export class MergedChanges {
     this.#polls.set(key, poll);
     return { group: target.group, key, poll };
   }
-}
-
-/** The request for one group's changes. */
-function requestFrom(request: Extract<TableRequest, { kind: "changes" }>, position: string | undefined): TableRequest {
-  return { ...request, ...(request.tagged === undefined ? { since: position } : continuing(position)) };
 }
 
 /** A cursor with a single position is from an earlier table of this name that was not partitioned. */

@@ -8,7 +8,6 @@ import { addressOf, hashIn } from "../rows/address.ts";
 import { capacityAddress } from "../capacity/capacity-setting.ts";
 import { withUnitsOf } from "../capacity/units.ts";
 import { bytesIn, withCost } from "../guests/costs.ts";
-import { continuing } from "../recovery/cursor-tags.ts";
 import type { GroupHost } from "../group-host.ts";
 import { anyText, parsed } from "../group-message.ts";
 import { indexesOf } from "../plain/indexes.ts";
@@ -106,10 +105,9 @@ function merged(request: PageRequest, pages: readonly Page[]): Page {
   return page;
 }
 
-function feedCursors(targets: readonly Target[], pages: readonly Page[]): Pick<Page, "cursor" | "tagged"> {
+function feedCursors(targets: readonly Target[], pages: readonly Page[]): Pick<Page, "cursor"> {
   const positions: Positions = new Map(targets.map(({ group }) => [group, ""]));
-  for (const { report, tagged } of pages)
-    positions.set(report.group!, tagged ?? cursorAt(report.era, report.index + 1));
-  const tagged = cursorOf(positions);
-  return { cursor: continuing(tagged).since, tagged };
+  for (const { report, cursor } of pages)
+    positions.set(report.group!, cursor ?? cursorAt(report.era, report.index + 1));
+  return { cursor: cursorOf(positions) };
 }

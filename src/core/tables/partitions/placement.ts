@@ -15,7 +15,7 @@ const rotated = <T>(all: readonly T[], by: number): T[] => all.map((_, i) => all
 /** Consecutive slots get different first tabs, and no tab in common while there are enough. */
 export function tabsFor(slot: number, host: GroupHost): NodeId[] {
   const present = host.members().filter(({ node, isLeaving }) => !isLeaving && host.reachable(node));
-  const tabs = present.filter(({ isServer, isOlder }) => !isServer && !isOlder).map(({ node }) => node);
+  const tabs = present.filter(({ isServer }) => !isServer).map(({ node }) => node);
   const starts = [...tabs.keys()].sort((a, b) => (a % COPIES) - (b % COPIES) || a - b);
   return rotated(tabs, starts[slot % tabs.length] ?? 0).slice(0, COPIES);
 }

@@ -4,7 +4,7 @@
  * groups for an **audit**: each compares its receipts with the operation ids that the others remember, and hands in the
  * items of every incomplete transaction for `leftBehind()`.
  *
- * Both requests are optional fields of the step "tick", which a leader of protocol 4 answers without doing anything.
+ * Both requests are optional fields of the step "tick".
  *
  * Limits: RECEIPTS_WEIGHT_MAX of receipts and GAPS_MAX gaps in each group.
  */

@@ -3,7 +3,7 @@
  * seed from its own rows when it applies that entry. The rows therefore need not cross the network while writes wait.
  *
  * A seed is only kept in memory, in place of the snapshot that the new group's leader would send. A node without one,
- * because it has restarted or runs an older build, gets that snapshot.
+ * because it has restarted, gets that snapshot.
  *
  * Limits: one seed for each parent. It shares the parent's rows.
  */
@@ -29,7 +29,7 @@ interface SplitPlan {
 
 const PLAN = new JsonRow<SplitPlan>("split", object({ group: count, era, founder: node, child: descriptorShape }));
 
-/** Its version is not the entry's index, so no build stores this row. */
+/** Its version is not the entry's index, so no replica stores this row. */
 export const planRow = (plan: SplitPlan): Row => PLAN.row(plan, 0);
 
 export class SplitSeeds {

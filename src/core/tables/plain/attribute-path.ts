@@ -7,7 +7,7 @@
  */
 
 import { Refused, quoted } from "../rows/refused.ts";
-import type { Item, ItemWrite, Json, TableSettings } from "../table-request.ts";
+import type { Item, Json, TableSettings } from "../table-request.ts";
 
 /** Attribute names and array indexes, outermost first. A path has at least one step. */
 export type Path = readonly string[];
@@ -79,9 +79,4 @@ function checkedIndexes(name: string, path: Path, item: Item | undefined): Path 
     value = childOf(value, step);
   }
   return path;
-}
-
-export function hasPath({ condition, change: { set = {}, add = {}, remove = [] } = {} }: ItemWrite): boolean {
-  const tested = typeof condition === "object" ? condition.map(({ attribute }) => attribute) : [];
-  return [...tested, ...Object.keys(set), ...Object.keys(add), ...remove].some(mayBePath);
 }

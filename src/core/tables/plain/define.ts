@@ -48,7 +48,7 @@ function settingsRow(table: string, settings: TableSettings, index: number, view
   return [address, text, index, 0];
 }
 
-/** A leader of protocol 3 cannot parse a partitioned table's settings, so it does not serve that table as empty. */
+/** In the stored format, a partitioned table's settings are nested under `partitioned`. */
 function settingsText({ partition, sort, expires, partitions }: TableSettings): string {
   const settings = { partition, sort, expires, partitions };
   return JSON.stringify(partitions === undefined ? settings : { partitioned: settings });

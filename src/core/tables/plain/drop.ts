@@ -2,9 +2,6 @@
  * Dropping a table, which may have more rows than one log entry can delete. The entry that drops it replaces its
  * settings with a marker. The leader then appends ordinary deletes for its rows, and finally one for the marker. A new
  * leader that finds a marker finishes the work.
- *
- * Builds of protocol 3 replicate these rows like any others. They cannot parse the marker, so they neither serve the
- * table nor create it again over its remaining rows.
  */
 
 import { SETTINGS, parseAddress, tablePrefix } from "../rows/address.ts";

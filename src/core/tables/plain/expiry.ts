@@ -15,7 +15,7 @@ const YEAR_MS: Millis = 365 * 24 * 3_600_000;
 
 /**
  * Returns the `expiresAt` of the item's row, or 0 for never. `before` returns the stored item. A deadline that the
- * write does not change is not validated, so that items stored by earlier builds can still be updated.
+ * write does not change is not validated, so that a stored item with an implausible one can still be updated.
  */
 export function expiryOf(expires: string, item: Item, before: () => Item | undefined, wall: Millis): Millis {
   const at = childOf(item, expires) ?? null;

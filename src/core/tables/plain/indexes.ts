@@ -1,8 +1,8 @@
 /**
  * The secondary indexes of plain tables: their definitions, and an item's key in them. `row-index.ts` keeps the order.
  *
- * No write is rejected for the sake of an index, because an index may be added to existing items, and a leader of
- * protocol 3 knows nothing of it. An item whose index attributes are not numbers or strings is left out instead.
+ * No write is rejected for the sake of an index, because an index may be added to existing items. An item
+ * whose index attributes are not numbers or strings is left out instead.
  */
 
 import { composed } from "../../../base/spellings.ts";
@@ -16,7 +16,7 @@ import type { IndexDefinition } from "../rows/row-index.ts";
 import type { RowView } from "../rows/row-view.ts";
 import { INDEXES_MAX, type IndexSettings, type Item, type KeyPart, type TableSettings } from "../table-request.ts";
 
-/** Indexes have a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
+/** In the stored format, a table's indexes have a row of their own beside its settings. */
 export const indexesAddress = (table: string): string => addressOf(INDEXES, [table]);
 
 export function indexesOf(table: string, view: RowView): Map<string, IndexSettings> {

@@ -20,11 +20,7 @@ export function changed(settings: TableSettings, write: ItemWrite, stored: strin
   const keys = keyNames(settings).map((name) => [name, childOf(write.item, name)!] as const);
   // Parse a fresh copy, so that it can be modified in place.
   const item: Item = Object.fromEntries([...keys, ...Object.entries(shapes.parsed(shapes.item, stored) ?? {})]);
-  const targetOf = (name: string): Target => {
-    const path = resolve(name, item, settings);
-    const isOlderName = write.knowsPaths !== true && path.length > 1 && !isContainer(childOf(item, path[0]!));
-    return { name, path: isOlderName ? [name] : path };
-  };
+  const targetOf = (name: string): Target => ({ name, path: resolve(name, item, settings) });
   // All names are resolved before the first change, so each refers to the item as it was.
   const sets = Object.keys(set).map(targetOf);
   const adds = Object.keys(add).map(targetOf);

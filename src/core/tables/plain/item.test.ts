@@ -9,7 +9,6 @@ import { type PlainRead, read } from "../serving/reading.ts";
 import { Refused } from "../rows/refused.ts";
 import { viewOf } from "../rows/row-view.ts";
 import { Rows } from "../rows/rows.ts";
-import { protocolOf } from "../request-kinds.ts";
 import type { Item, ItemChange, ItemWrite, Json, TableReport, TableSettings } from "../table-request.ts";
 
 const NOW = 1_800_000_000_000;
@@ -39,9 +38,7 @@ class TestTable {
 
   /** The first item after the writes, or "refused" if a condition fails. */
   write(...parts: readonly Partial<ItemWrite>[]): unknown {
-    const writes = parts.map(
-      (part) => ({ table: "t", kind: "update", item: { id: "a" }, knowsPaths: true, ...part }) as const,
-    );
+    const writes = parts.map((part) => ({ table: "t", kind: "update", item: { id: "a" }, ...part }) as const);
     return this.#commit((index) => decide(writes, index, viewOf(this.rows), this.wall));
   }
 
@@ -89,8 +86,8 @@ function after(before: Item | undefined, write: Partial<ItemWrite>): unknown {
 }
 
 /** Returns the non-key attributes after this change, or the error message. */
-function changed(before: Item, change: ItemChange, knowsPaths = true): unknown {
-  const result = after({ id: "a", ...before }, { change, knowsPaths });
+function changed(before: Item, change: ItemChange): unknown {
+  const result = after({ id: "a", ...before }, { change });
   return typeof result === "string" ? result : Object.fromEntries(Object.entries(result as Item).slice(1));
 }
 
@@ -228,10 +225,6 @@ describe("paths", () => {
     expect(changed({ a: {} }, { set: { "a.b": nested(31) } })).toMatch(/more than 32 levels/);
   });
 
-  test("a caller of protocol 3 still creates an attribute with a dot, unless the name leads into an object", () => {
-    expect(changed({ a: {} }, { set: { "a.b": 1 }, add: { "c.d": 1 } }, false)).toEqual({ a: { b: 1 }, "c.d": 1 });
-  });
-
   test("a name with a dot in the settings always means the top-level attribute", () => {
     const table = new TestTable({ partition: "user.id", expires: "hold.until" });
     const item = { "user.id": "a", user: { id: "b" }, hold: {} };
@@ -317,11 +310,10 @@ describe("key types", () => {
     table.write({ kind: "delete", item: seat(1) });
     expect(table.put(seat("A"))).toMatch(/"seat" has the type number/);
     expect(table.put({ show: 1, seat: 1 })).toMatch(/"show" has the type string/);
-    // A leader of protocol 3 compares this text with the settings of each setTable.
     expect(table.rows.get(settingsAddress("t"))).toBe(settingsRow);
   });
 
-  test("an item of the wrong key type from an older leader stays accessible, but no new one is created", () => {
+  test("a stored item of the wrong key type stays accessible, but no new one is created", () => {
     const table = new TestTable(SEATS);
     table.define({ sortType: "number" });
     table.plant(seat("A"));
@@ -395,24 +387,4 @@ describe("add", () => {
   ])("%d + %d is refused, because no number prints as the sum", (n, amount) => {
     expect(changed({ n }, { add: { n: amount } })).toMatch(/cannot hold exactly/);
   });
-});
-
-test.each<[Partial<ItemWrite>, number]>([
-  [{ item: { "a.b": 0.5 }, condition: "absent", change: { set: { a: { "b.c": 0.5 } }, add: { n: -1 } } }, 3],
-  [{ condition: [{ attribute: "a.b", exists: false }] }, 4],
-  [{ change: { set: { "a[0]": 1 } } }, 4],
-  [{ change: { add: { "a.b": 1 } } }, 4],
-  [{ change: { remove: ["a.b"] } }, 4],
-  [{ change: { add: { n: 0.1 } } }, 4],
-  [{ change: { add: { n: 2 ** 53 } } }, 4],
-])("the write %j needs protocol %i", (part, protocol) => {
-  const plain = { table: "t", kind: "update", item: {} } as const;
-  expect(protocolOf({ kind: "write", writes: [plain, { ...plain, ...part }], operation: "" })).toBe(protocol);
-});
-
-test("a setTable needs protocol 4 only if it declares a key type", () => {
-  const protocols = ([{}, { partitionType: "string" }, { sortType: "mixed" }] as const).map((types) =>
-    protocolOf({ kind: "define", table: "t", settings: { partition: "a.b", sort: "c", ...types }, operation: "" }),
-  );
-  expect(protocols).toEqual([3, 4, 4]);
 });

@@ -2,7 +2,7 @@
  * Ensures that each key attribute of a table has one type, so that seat 12 and seat "12" cannot both be sold.
  *
  * A table may declare its key types. Otherwise a key must have a type that some item in the table already has. This is
- * derived from the rows, so it needs no migration, and tables in which an earlier build mixed types stay readable.
+ * derived from the rows, so it needs no migration, and stored tables with mixed types stay readable.
  * The rows count their key types, so that a wrong type does not cost a scan of the table.
  */
 
@@ -19,7 +19,7 @@ export type DeclaredTypes = readonly (KeyType | undefined)[];
 export const keyNames = ({ partition, sort }: TableSettings): string[] =>
   sort === undefined ? [partition] : [partition, sort];
 
-/** Key types have a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
+/** In the stored format, a table's key types have a row of their own beside its settings. */
 export const typesAddress = (table: string): string => addressOf(KEY_TYPES, [table]);
 
 export function declaredTypes(table: string, view: RowView): DeclaredTypes {
@@ -53,7 +53,7 @@ export class KeyChecker {
       if (part === undefined || fits(part, declared[place])) continue;
       const name = `${table} ${place} ${typeof part}`;
       if (this.#allowed.has(name)) continue;
-      // A leader of protocol 3 may have stored items that violate the declaration. They must stay accessible.
+      // Stored tables may have items that violate the declaration. They must stay accessible.
       const held = this.#heldType(table, place, typeof part) ?? declared[place];
       if (held !== undefined && held !== typeof part) throw wrongType(table, settings, place, part, held);
       this.#allowed.add(name);

@@ -18,8 +18,8 @@ export const isSameJson = (a: string, b: string): boolean => a === b || textOf(J
 
 /** A hash that is equal for equivalent requests. Never 0, which stands for an unknown digest. */
 export function digestOf(writes: readonly ItemWrite[]): number {
-  // Ignore what describes the caller's build, which a reload between two attempts may change.
-  const texts = writes.map(({ condition, knowsPaths: _, mark: __, ...rest }) => [
+  // The mark describes the application's schema, which a reload between two attempts may change.
+  const texts = writes.map(({ condition, mark: _, ...rest }) => [
     textOf(rest),
     typeof condition === "object" ? condition.map(textOf).sort() : condition,
   ]);

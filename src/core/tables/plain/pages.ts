@@ -26,7 +26,7 @@ interface Range {
   readonly prefix: string;
   readonly first?: string | undefined;
   readonly last?: string | undefined;
-  /** Identifies the range in its cursors. Requests that protocol 3 can serve have the bare position as their cursor. */
+  /** Identifies the range in its cursors. A query without an index has the bare position as its cursor. */
   readonly name?: string;
 }
 
@@ -111,7 +111,7 @@ function indexRange(request: RequestOf<"query" | "scan">, name: string, rows: Ro
   };
 }
 
-/** A cursor begins with a digit, so that a query without an index rejects it in every build. */
+/** A cursor begins with a digit, so that a query without an index rejects it. */
 const tagOf = (name: string): string => `${hash52(name)}:`;
 
 /** JSON escapes U+0000 and lone surrogates, which would not survive in a URL or an HTML attribute. */

@@ -47,7 +47,7 @@ export function restoredPlainTable(archived: ArchivedTable): RestoredTable {
       for (const [place, type = "mixed"] of typesIn(settings).entries())
         if (type !== "mixed" && type !== typeof key[place])
           throw new Refused(`The key ${JSON.stringify(key)} does not have the declared types`);
-      // Any number is accepted, because version 0.2.0 did not check whether a deadline is plausible.
+      // Any number is accepted, because stored tables and their archives may have implausible deadlines.
       const deadline = settings.expires === undefined ? null : (childOf(item, settings.expires) ?? null);
       if (deadline !== null && typeof deadline !== "number")
         throw new Refused(`The attribute ${quoted(settings.expires!)} must be a number`);

@@ -8,7 +8,7 @@ import { Refused } from "../rows/refused.ts";
 import type { RowView } from "../rows/row-view.ts";
 import type { TableSettings } from "../table-request.ts";
 
-/** The setting has a separate row, because a leader of protocol 3 compares the settings row with each `setTable`. */
+/** In the stored format, this setting has a row of its own beside the table's settings. */
 export const historyAddress = (table: string): string => addressOf(HISTORY, [table]);
 
 export const historyIn = (row: Row | undefined) => row && shapes.parsed(shapes.retention, row[1]);
@@ -28,7 +28,7 @@ export function historyRows(
 
 /** The members that can keep an archive, with the reachable ones first. */
 export function archiveServers(host: GroupHost) {
-  const servers = host.members().flatMap(({ node, isServer, isOlder }) => (isServer && !isOlder ? [node] : []));
+  const servers = host.members().flatMap(({ node, isServer }) => (isServer ? [node] : []));
   return servers.sort((a, b) => Number(host.reachable(b)) - Number(host.reachable(a)));
 }
 

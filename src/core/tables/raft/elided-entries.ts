@@ -1,7 +1,7 @@
 /**
  * A snapshot holds the latest entries as well as the rows, so most items of a small table occur in it twice. Over a
  * slow link, an entry's copy of an item is replaced by an empty text, which no item has. The follower fills it in from
- * the rows, whose pages come first. Only followers of protocol 5 can do that.
+ * the rows, whose pages come first.
  */
 
 import type { Page, Row } from "../rows/entry.ts";

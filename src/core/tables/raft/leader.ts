@@ -380,9 +380,7 @@ export class Leader {
     follower.ackedRound = inFlight.round;
     follower.wallOffsetMs = wall - host.now;
     follower.isEmpty = state === "empty" && (follower.isEmpty || follower.transfer === undefined);
-    // A log replica that was rolled back would ignore the order to begin a log, and wait for a snapshot forever.
-    if (host.predatesLogReplicas?.(from) === true) follower.feed = undefined;
-    else if (logOnly !== undefined) (follower.feed ??= new LogReplicaFeed()).onReport(logOnly);
+    if (logOnly !== undefined) (follower.feed ??= new LogReplicaFeed()).onReport(logOnly);
     else if (state !== "empty") follower.feed = undefined;
     else if (logOnlyNodes.has(from)) follower.feed ??= new LogReplicaFeed();
     if (follower.feed !== undefined) follower.feed.isBegun = state !== "empty";
@@ -586,7 +584,7 @@ export class Leader {
     const orders = feed?.ordersFor(this.#floor, this.#isUrgent);
     const optional = {
       ...unchecked,
-      ...(log.hasRows && replica.host.allSpeakProtocol6?.() === true && { digest: log.rows.digest }),
+      ...(log.hasRows && { digest: log.rows.digest }),
       ...(follower.isOutvoted && { isOutvoted: true }),
       ...(orders && { orders: begins ? { ...orders, seats: log.committedConfig } : orders }),
     };
@@ -630,8 +628,7 @@ export class Leader {
     const { snapshot, page: number } = transfer;
     const { pages, ...whole } = snapshot;
     const isSlow = this.#isSlow(node);
-    const mayElide = isSlow && replica.host.readsElided?.(node) === true;
-    const elide = mayElide ? (transfer.elide ??= eliderOf(pages)) : undefined;
+    const elide = isSlow ? (transfer.elide ??= eliderOf(pages)) : undefined;
     const page = { page: elide?.(pages[number]!) ?? pages[number]!, number, count: pages.length };
     const optional = { history: replica.log.history, ...(isBackfill && { isBackfill }) };
     replica.sendNow(node, { type: "copy", round: round.number, ...whole, ...page, ...optional });

@@ -44,14 +44,11 @@ export interface SavedLog {
   /** Every page has the effects of the entries up to this index. */
   readonly snapshot: number;
   readonly pages: number;
-  /** Some pages have the effects of the entries up to this index. Builds of protocol 3 drop this field. */
+  /** Some pages have the effects of the entries up to this index. Stored states may lack it. */
   readonly pagesUpTo?: number | undefined;
   readonly committed: number;
   readonly lastIndex: number;
-  /**
-   * Whether the key "history" holds the terms up to `base`. A build of protocol 3 drops this field when it writes the
-   * state, so a history that such a build has left out of date is never trusted.
-   */
+  /** Whether the key "history" holds the terms up to `base`. A stored state without this field may have a stale one. */
   readonly hasHistory?: boolean | undefined;
 }
 
@@ -388,7 +385,7 @@ export class Log {
 
   /**
    * Drops all rows and entries. `base` remains as the last log position, so that this node never votes for a candidate
-   * that lacks that entry. `history` is undefined if the leader speaks protocol 3.
+   * that lacks that entry.
    */
   clear(base: LogPosition, seats: shapes.IndexedConfiguration, history: History | undefined): void {
     this.#reset(base, seats, history);

@@ -6,7 +6,7 @@ export type { GroupChange } from "../../dynamo/protocol/note.ts";
 
 /** The maximum size of a group in which tabs may vote; see `Replica.bytesMax`. */
 export const GROUP_BYTES_MAX = 16 * 1_048_576;
-/** The maximum size of a partition on servers, and of any group on a server before protocol 6. */
+/** The maximum size of a partition on servers, and of any group on a server without `tableBytesMax`. */
 export const SERVERS_BYTES_MAX = 128 * 1_048_576;
 
 /** The limit that a write has met, and how to raise it, for error messages. */

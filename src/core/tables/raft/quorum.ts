@@ -10,10 +10,7 @@ import type { Seat, VoteCount } from "./public-terms.ts";
 export interface Configuration {
   readonly now: readonly Seat[];
   readonly old?: readonly Seat[] | undefined;
-  /**
-   * Servers that got their vote while they were down. That they have no log yet is no sign of a damaged disk. Builds
-   * before protocol 6 drop this field, so such a server may distrust its disk, and then joins as a new voter.
-   */
+  /** Servers that got their vote while they were down. That they have no log yet is no sign of a damaged disk. */
   readonly reserved?: readonly NodeId[] | undefined;
 }
 

@@ -133,7 +133,7 @@ export class Reconfiguration {
 
   #eligible(): GroupMember[] {
     const { host, spares, isForServersOnly } = this.#replica;
-    const able = host.members().filter(({ isServer, isOlder }) => !isForServersOnly || (isServer && !isOlder));
+    const able = host.members().filter(({ isServer }) => !isForServersOnly || isServer);
     const staying = able.filter(({ node, isLeaving }) => !isLeaving && !spares.has(node));
     return staying.filter(({ node }) => host.reachable(node) && !this.#unresponsive.has(node));
   }
@@ -169,10 +169,9 @@ export class Reconfiguration {
       if (!wanted.includes(node)) this.#dismiss(node);
     this.#holders.clear();
     const own = members.find(({ node }) => node === host.self);
-    // Prefer another leader: a phone may suspend a hidden tab, and a server outlives all tabs. An older build is never
-    // better, because it cannot serve all requests.
-    const isBetter = ({ isServer, isHidden, isOlder }: GroupMember): boolean =>
-      !isOlder && (isServer || (own?.isHidden === true && !isHidden));
+    // Prefer another leader: a phone may suspend a hidden tab, and a server outlives all tabs.
+    const isBetter = ({ isServer, isHidden }: GroupMember): boolean =>
+      isServer || (own?.isHidden === true && !isHidden);
     const hasBetter =
       own?.isServer !== true && host.now >= this.#transferRetryAt && this.#transferTargets().some(isBetter);
     const best = preferred.find(({ node, isHidden }) => !isHidden && votersOf(log.config).includes(node))?.node;
@@ -201,8 +200,7 @@ export class Reconfiguration {
   /** The selection for a cluster with three servers or more. Undefined if too few of them work to form a group. */
   #threeServers(incumbents: readonly NodeId[]): Selection | undefined {
     const { host, log, spares, logOnlyNodes, suspended } = this.#replica;
-    const isBarred = (node: NodeId): boolean => logOnlyNodes.has(node) && host.logReplicaAboveBytes === Infinity;
-    const servers = serversAmong(host.members()).filter(({ node }) => !isBarred(node));
+    const servers = serversAmong(host.members());
     if (servers.length < 3) return undefined;
     const isFull = (node: NodeId): boolean => !logOnlyNodes.has(node);
     if (servers.filter(({ node }) => isFull(node)).length < 2) return undefined;
@@ -228,10 +226,10 @@ export class Reconfiguration {
     return { now, ...(reserved.length > 0 && { reserved }) };
   }
 
-  /** The log-only node that should vote if one is needed. Older builds must not lead a group that has one. */
+  /** The log-only node that should vote if one is needed. */
   #logOnlyNode(): NodeId | undefined {
     const { host, log, logOnlyNodes } = this.#replica;
-    if (logOnlyNodes.size === 0 || host.logReplicaAboveBytes === Infinity) return undefined;
+    if (logOnlyNodes.size === 0) return undefined;
     const offered = host.members().flatMap(({ node, isLeaving }) => (logOnlyNodes.has(node) && !isLeaving ? node : []));
     const able = offered.filter((node) => !this.#isLost(node));
     return able.find((node) => votersOf(log.config).includes(node)) ?? able[0];
@@ -278,8 +276,7 @@ export class Reconfiguration {
   /** The voters that could take over as the leader, best first. */
   #transferTargets(): GroupMember[] {
     const { host, log } = this.#replica;
-    const merit = ({ isOlder, isServer, isHidden }: GroupMember): number =>
-      4 * Number(!isOlder) + 2 * Number(isServer) + Number(!isHidden);
+    const merit = ({ isServer, isHidden }: GroupMember): number => 2 * Number(isServer) + Number(!isHidden);
     return host
       .members()
       .filter(({ node }) => votersOf(log.config).includes(node) && this.#leader.canTakeOver(node))

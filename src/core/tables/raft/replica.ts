@@ -112,7 +112,7 @@ export class Replica {
     const state = read(savedState, "state");
     if (state === undefined) return this.distrustDisk();
     ({ era: this.era, term: this.term, vote: this.vote, served: this.served, promised: this.promised } = state);
-    this.isDoubtful = state.isDoubtful && state.isSoundLog !== true;
+    this.isDoubtful = state.isDoubtful;
     this.#reportedConfig = state.rumour;
     for (let i = 0; i < state.left; i++) this.left.push(saved.get(`${diskPrefix(this.group)}left/${i}`) ?? "");
     const origin = read(shapes.origin, "origin");
@@ -131,8 +131,7 @@ export class Replica {
   get saved(): SavedState {
     const { era, term, vote, served, promised, isDoubtful } = this;
     const [rumour, left, log] = [this.#reportedConfig, this.left.length, this.log.saved];
-    const ofLogReplica = this.log.isLogOnly && { isDoubtful: true, isSoundLog: !isDoubtful };
-    return { format: STATE_FORMAT, era, term, vote, served, promised, isDoubtful, ...ofLogReplica, rumour, left, log };
+    return { format: STATE_FORMAT, era, term, vote, served, promised, isDoubtful, rumour, left, log };
   }
 
   get memory(): unknown {
@@ -183,7 +182,7 @@ export class Replica {
     return Math.min(host.bytesMax ?? SERVERS_BYTES_MAX, ...limits);
   }
 
-  /** Whether the rows are too large for tabs and older builds, which then get neither a vote nor a copy. */
+  /** Whether the rows are too large for tabs, which then get neither a vote nor a copy. */
   get isForServersOnly(): boolean {
     return this.log.rows.isLarge && this.#isServer;
   }
@@ -483,7 +482,7 @@ export class Replica {
     const { before, orders } = message;
     if (!this.#accepts(from, message)) return;
     this.clockOffsetMs = message.clock - this.host.wall;
-    if (!log.hasRows && !this.#installsOwnSeed() && !this.#keepsLogFor(from, message))
+    if (!log.hasRows && !this.#installsOwnSeed() && !this.#keepsLog(message))
       return this.#reply(from, message, "empty", 0);
     if (before.index > log.commitIndex && log.termAt(before.index) !== before.term)
       return this.#reply(from, message, "differs", log.commitIndex);
@@ -520,12 +519,11 @@ export class Replica {
   }
 
   /** Whether this node, which has no rows, takes the message as a log replica. It begins a log if it is told to. */
-  #keepsLogFor(leader: NodeId, { before, orders, history }: MessageOf<"append">): boolean {
-    const { log, host } = this;
+  #keepsLog({ before, orders, history }: MessageOf<"append">): boolean {
+    const { log } = this;
     if (orders?.seats !== undefined && !(log.isLogOnly && log.contains(before)))
       log.beginWithoutRows(before, orders.seats, history);
-    // An older leader would never let the log shrink, and might dismiss every copy. It is asked for a snapshot instead.
-    return log.isLogOnly && host.predatesLogReplicas?.(leader) !== true;
+    return log.isLogOnly;
   }
 
   #trimLog(committed: number, orders: LogOrders | undefined): void {

@@ -19,11 +19,6 @@ export interface SavedState {
   readonly promised?: NodeId | undefined;
   /** The disk is untrusted, so the node must not vote or acknowledge. */
   readonly isDoubtful: boolean;
-  /**
-   * Overrides `isDoubtful`, which a log replica always sets. An older build would drop acknowledged entries of such a
-   * log when it installs a snapshot, so it must not trust the disk. It drops this field when it writes the state.
-   */
-  readonly isSoundLog?: boolean | undefined;
   /** The newest committed configuration that peers have reported. */
   readonly rumour: IndexedConfiguration;
   /** The number of pages of left-behind items that are waiting to be handed in. */
@@ -31,7 +26,7 @@ export interface SavedState {
   readonly log: SavedLog;
 }
 
-export const savedState: Shape<SavedState> = object({
+const storedState: Shape<SavedState & { readonly isSoundLog?: boolean | undefined }> = object({
   format: oneOf(STATE_FORMAT),
   era,
   term: count,
@@ -55,3 +50,12 @@ export const savedState: Shape<SavedState> = object({
     hasHistory: or(undefined, flag),
   }),
 });
+
+/**
+ * Reads the state that any release has stored. The log replicas of 0.4.0 to 0.6.0 always stored `isDoubtful`, and added
+ * `isSoundLog` if they did trust their disk.
+ */
+export const savedState: Shape<SavedState> = (given, path) => {
+  const { isSoundLog, ...state } = storedState(given, path);
+  return { ...state, isDoubtful: state.isDoubtful && isSoundLog !== true };
+};

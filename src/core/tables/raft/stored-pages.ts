@@ -3,7 +3,7 @@
  * as of the commit at which it was last written. Entries hold results, so replaying the log over pages of different
  * ages gives the committed state, provided that an entry stays in the log until every page that it changed is written.
  *
- * Every build reads the keys `page/0` to `page/<count - 1>` and replays the log. So no address is in two pages, and an
+ * A start reads the keys `page/0` to `page/<count - 1>` and replays the log. So no address is in two pages, and an
  * unused slot below `count` holds an empty page.
  *
  * Limits: one record per page.

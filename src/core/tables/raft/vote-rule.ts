@@ -1,6 +1,6 @@
 /**
- * The cluster's `tableVotes` setting. It is stored as a row, because builds of protocol 3 replicate every row but drop
- * unknown fields. Tables created before the setting existed have no such row.
+ * The cluster's `tableVotes` setting. It is stored as a row.
+ * Tables created before the setting existed have no such row.
  */
 
 import { addressOf } from "../rows/address.ts";

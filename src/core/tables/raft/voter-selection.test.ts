@@ -3,13 +3,12 @@ import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { TableVotes } from "./public-terms.ts";
 import { selectVoters } from "./voter-selection.ts";
 
-/** Members are written `name@zone`. Those named s, t and u are servers, and a `!` marks an older build. */
+/** Members are written `name@zone`. Those named s, t and u are servers. */
 function selected(rule: TableVotes | undefined, members: string, incumbents = ""): string {
   const eligible = members.split(" ").map((word) => ({
     node: word[0] as NodeId,
     zone: word.split("@")[1] ?? word,
     isServer: "stu".includes(word[0]!),
-    isOlder: word.includes("!"),
     isKeeper: false,
     acquaintance: "acquainted" as const,
     isHidden: false,
@@ -25,8 +24,7 @@ test('with "servers", one or three servers vote, and a second server becomes a l
   expect(selected("servers", "a b c s t u")).toBe("s t u | a b");
 });
 
-test('with "servers", an older server gets no vote, and tabs vote while no server is available', () => {
-  expect(selected("servers", "s! t", "s")).toBe("t | s");
+test('with "servers", tabs vote while no server is available', () => {
   expect(selected("servers", "a b c")).toBe("a b c | ");
 });
 

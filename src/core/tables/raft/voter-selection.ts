@@ -46,14 +46,13 @@ export function selectVoters(
   rule: TableVotes | undefined,
 ): Selection {
   const ranked = rankedOf(eligible, incumbents);
-  // Exclude older builds: as the leader, one would choose the voters by the "shared" policy again.
-  const servers = ranked.filter(({ isServer, isOlder }) => isServer && !isOlder);
+  const servers = ranked.filter(({ isServer }) => isServer);
   return rule === "servers" && servers.length > 0 ? amongServers(servers, ranked) : shared(ranked, rule !== undefined);
 }
 
 /** The servers that belong to the cluster, whether or not they are running. */
 export const serversAmong = (members: readonly GroupMember[]): GroupMember[] =>
-  members.filter(({ isServer, isOlder, isLeaving }) => isServer && !isOlder && !isLeaving);
+  members.filter(({ isServer, isLeaving }) => isServer && !isLeaving);
 
 /** Gives the votes to the eligible servers, and those that are left over to the first of `others`. */
 export function selectThreeServers(
@@ -115,15 +114,12 @@ function spreadOverZones(members: readonly GroupMember[]): GroupMember[] {
   return [...firsts, ...members.filter((member) => !firsts.includes(member))];
 }
 
-/** The incumbents, then the best newcomers: servers first, then new zones, then current builds, then visible tabs. */
+/** The incumbents, then the best newcomers: servers first, then new zones, then visible tabs. */
 function rankedOf(eligible: readonly GroupMember[], incumbents: readonly NodeId[]): GroupMember[] {
   const ranked = [...new Set(incumbents)].flatMap((node) => eligible.filter((member) => member.node === node));
   const others = eligible.filter((member) => !ranked.includes(member));
-  const merit = ({ isServer, zone, isOlder, isHidden }: GroupMember): number =>
-    8 * Number(isServer) +
-    4 * Number(ranked.every((member) => member.zone !== zone)) +
-    2 * Number(!isOlder) +
-    Number(!isHidden);
+  const merit = ({ isServer, zone, isHidden }: GroupMember): number =>
+    4 * Number(isServer) + 2 * Number(ranked.every((member) => member.zone !== zone)) + Number(!isHidden);
   for (let i = 0; i < CHOSEN_MAX && others.length > 0; i++)
     ranked.push(others.sort((a, b) => merit(b) - merit(a)).shift()!);
   return ranked;

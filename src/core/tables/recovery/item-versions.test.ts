@@ -4,7 +4,7 @@ import { bumpRows } from "./item-versions.ts";
 function bumpOf(self: string, wall: number): number {
   const log = { last: { index: 7 }, commitIndex: 7, rows: { between: () => [] } };
   const members = () => ["b", "a"].map((node) => ({ node, isServer: true }));
-  const host = { self, wall, members, incarnation: 2, allKnowBumps: () => true };
+  const host = { self, wall, members, incarnation: 2 };
   return Number(bumpRows({ log, host } as unknown as Parameters<typeof bumpRows>[0])[0]![1]);
 }
 

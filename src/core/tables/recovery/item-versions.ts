@@ -4,8 +4,7 @@
  * has a **bump**: a row that gives this index a version derived from the wall clock, from which later entries count on.
  * Two histories then share no version. etcd bumps its revision after a restore for the same reason.
  *
- * The log, the rows and the disk keep plain indexes, so older builds replicate a bump like any other row. They report
- * plain indexes, though, so the first bump waits until every member speaks protocol 5.
+ * The log, the rows and the disk keep plain indexes.
  *
  * Limits: a group keeps one row for each such term. It must commit fewer than PER_MS entries per millisecond. Two
  * concurrent histories share versions once the earlier has PER_MS entries for each millisecond between their bumps. If
@@ -55,7 +54,7 @@ export function bumpRows({ log, host }: Replica): Row[] {
   for (let at = log.commitIndex + 1; at < index; at++) latest = log.entry(at)!.rows.find(isBump) ?? latest;
   const servers = host.members().flatMap(({ node, isServer }) => (isServer ? [node] : []));
   const isServer = servers.includes(host.self);
-  if (latest === undefined && !(isServer && host.incarnation > 1 && host.allKnowBumps?.() === true)) return [];
+  if (latest === undefined && !(isServer && host.incarnation > 1)) return [];
   // Servers that start together can lead rival histories from the same millisecond on, so each takes a part of it.
   const offset = isServer
     ? Math.floor((servers.filter((node) => node < host.self).length * PER_MS) / servers.length)
@@ -67,7 +66,7 @@ export function bumpRows({ log, host }: Replica): Row[] {
 }
 
 /** Replaces the versions in a request's conditions by indexes. One that this history has not issued matches no row. */
-export function withIndexes<Request extends TableRequest>(request: Request, { log: { rows }, host }: Replica): Request {
+export function withIndexes<Request extends TableRequest>(request: Request, { log: { rows } }: Replica): Request {
   if (!writesItems(request) || request.writes.every(({ version, readVersion }) => !version && !readVersion))
     return request;
   const indexOf = (version: number | undefined): number | undefined => {
@@ -78,9 +77,7 @@ export function withIndexes<Request extends TableRequest>(request: Request, { lo
       index = version - Number(bump[1]) + bump[2];
       break;
     }
-    if (versionAt(rows, index) === version) return index;
-    // An older member may have joined since, and have read the plain index from its own copy.
-    return host.allKnowBumps?.() === true ? NO_INDEX : version;
+    return versionAt(rows, index) === version ? index : NO_INDEX;
   };
   const writes = request.writes.map((write) => ({
     ...write,

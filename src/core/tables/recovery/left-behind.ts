@@ -105,14 +105,9 @@ function readable(left: LeftItem, rowAt: RowAt): LeftItem {
   return { ...left, table: name, key: typedKeyOf(key, rowAt(settingsAddress(table))?.[1]) ?? key, typed: true };
 }
 
-/**
- * Splits the items into the pages that a node hands in, last page first. Typed items get pages of their own, so that a
- * leader of protocol 3, which cannot take them, still gets all others.
- */
+/** Splits the items into the pages that a node hands in. */
 export function leftPages(items: readonly LeftItem[]): LeftItem[][] {
-  return [items.filter(({ typed }) => typed), items.filter(({ typed }) => !typed)].flatMap((some) =>
-    batchesOf(some, (item) => JSON.stringify(item).length, PAGE_WEIGHT),
-  );
+  return batchesOf(items, (item) => JSON.stringify(item).length, PAGE_WEIGHT);
 }
 
 /** The rows of the log entry that stores these items. */
@@ -120,7 +115,7 @@ export function leftRows(items: readonly LeftItem[], index: number, wall: Millis
   return items
     .filter(({ table, typed }) => typed === true || isOfApplication(table))
     .map((given) => {
-      // A node of protocol 3 hands in typed rows as it finds them.
+      // A log replica, which may lack a table's settings, hands in typed rows as it finds them.
       const left = readable(given, (address) => view.at(address));
       const table = left.typed === true ? TYPED + left.table : left.table;
       // Keep every distinct state of an item. The hash is needed because two branches can reuse a version.

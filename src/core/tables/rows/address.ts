@@ -11,19 +11,19 @@ import type { KeyPart } from "../table-request.ts";
 /** The reserved tables for table settings and for left-behind items. No application table can have these names. */
 export const SETTINGS = "";
 export const LEFT_BEHIND = "~";
-/** The reserved table for declared key types. Builds of protocol 3 replicate its rows without reading them. */
+/** The reserved table for declared key types. */
 export const KEY_TYPES = "@";
-/** The reserved table for the definitions of secondary indexes, which those builds treat likewise. */
+/** The reserved table for the definitions of secondary indexes. */
 export const INDEXES = "%";
-/** The reserved table for the capacity of tables, which those builds treat likewise. */
+/** The reserved table for the capacity of tables. */
 export const CAPACITY = "=";
-/** The reserved table for the `history` setting of tables, which those builds treat likewise. */
+/** The reserved table for the `history` setting of tables. */
 export const HISTORY = "^";
-/** The reserved table for the bumps of versions (`item-versions.ts`), which builds of protocol 4 treat likewise. */
+/** The reserved table for the bumps of versions (`item-versions.ts`). */
 export const BUMPS = "*bump";
 /** Precedes the name of a typed table (`core/dynamodb`), so that requests for plain tables cannot refer to it. */
 export const TYPED = "+";
-/** The address of the rows that carry a reply in a log entry. They have version 0, so no build applies them. */
+/** The address of the rows that carry a reply in a log entry. They have version 0, so no replica applies them. */
 export const REPLY_ADDRESS = "?\0";
 /** Sorts after every encoded part and every hash. */
 export const END = "t";

@@ -23,14 +23,14 @@ export interface Entry {
   readonly seats?: Configuration | undefined;
   readonly checkpoint?: Checkpoint | undefined;
   readonly operation?: string | undefined;
-  /** A hash of the request that used this operation id; see `operations.ts`. Builds of protocol 3 drop it. */
+  /** A hash of the request that used this operation id; see `operations.ts`. Stored entries may lack it. */
   readonly digest?: number | undefined;
   /** Rejections are logged too. Otherwise a delayed duplicate could succeed after the caller was told it failed. */
   readonly failed?: number | undefined;
   readonly failure?: TableFailure | undefined;
 }
 
-/** The whole state at an earlier, committed position; see `raft/checkpoint.ts`. Builds before protocol 6 drop it. */
+/** The whole state at an earlier, committed position; see `raft/checkpoint.ts`. */
 export interface Checkpoint extends Omit<Page, "entries"> {
   readonly at: LogPosition;
   readonly seats: Configuration & { readonly index: number };

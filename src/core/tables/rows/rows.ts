@@ -35,7 +35,7 @@ export class Rows {
   readonly streamBytes = new Map<string, number>();
   /** Counts the changes to the settings of tables, so that what is derived from them can be cached. */
   settingsChanges = 0;
-  /** The sum of the rows' hashes, which replicas compare. It is part of protocol 6. */
+  /** The sum of the rows' hashes, which replicas compare. It is part of the protocol. */
   digest = 0;
   /** Whether the rows are too large for a tab to keep a copy. */
   isLarge = false;
@@ -158,7 +158,7 @@ export class Rows {
     return this.#outcomes.get(operation)?.outcome;
   }
 
-  /** Returns 0 if the operation is unknown, or if a build of protocol 3 has dropped its digest. */
+  /** Returns 0 if the operation is unknown, or if it was stored without a digest. */
   digestOf(operation: string): number {
     return this.#outcomes.get(operation)?.digest ?? 0;
   }

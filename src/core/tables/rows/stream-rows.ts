@@ -1,7 +1,4 @@
-/**
- * The addresses of the rows that DynamoDB's streams store (`core/dynamodb/streams`). Older builds replicate these rows
- * and delete them when they expire, without reading them.
- */
+/** The addresses of the rows that DynamoDB's streams store (`core/dynamodb/streams`). */
 
 import { tablePrefix } from "./address.ts";
 import type { Row } from "./entry.ts";

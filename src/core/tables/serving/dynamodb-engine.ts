@@ -32,7 +32,7 @@ export interface WriteContext {
 
 /** `read` and `write` never throw: an invalid request has an error as its reply. */
 export interface DynamoDbEngine {
-  read(call: DynamoDbCall & { readonly isEventual?: boolean }, context: ReadContext): DynamoDbReply;
+  read(call: DynamoDbCall, context: ReadContext): DynamoDbReply;
   write(call: DynamoDbCall, context: WriteContext): { readonly rows: readonly Row[]; readonly reply: DynamoDbReply };
   /** The addresses of items whose time to live has passed by `clock`. Called for every eventual read. */
   expired(rows: Rows, clock: Millis, countMax?: number): readonly string[];
@@ -44,7 +44,7 @@ export interface DynamoDbEngine {
   restoredTable(archived: ArchivedTable): RestoredTable;
 }
 
-/** Well below the limit on a row's text, which builds of protocol 3 enforce too. */
+/** Well below the limit on a row's text. */
 const REPLY_PART_LENGTH = 2 ** 20;
 const EMPTY_REPLY = "{}";
 

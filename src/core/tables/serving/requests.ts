@@ -28,18 +28,7 @@ import type { Replica } from "../raft/replica.ts";
 import { SLICE_PAUSE_MS } from "../rows/rows.ts";
 import { type Service, mayNeedNoEntry } from "./serving.ts";
 import { QUEUED_MS, REQUEST_LANES, SILENCE_MS, linksOf } from "../raft/slow-links.ts";
-import {
-  has,
-  isDynamoDbCall,
-  isEventual,
-  isPage,
-  isChecked,
-  isPoll,
-  isWrite,
-  mayBeInDoubt,
-  protocolOf,
-  writesItems,
-} from "../request-kinds.ts";
+import { has, isDynamoDbCall, isEventual, isPage, isPoll, isWrite, mayBeInDoubt } from "../request-kinds.ts";
 import type { RequestOf, TableFailure, TableRequest, TableResult, VoteCount } from "../table-request.ts";
 
 const REQUESTS_MAX = 10_000;
@@ -56,7 +45,6 @@ const LINKING_MS = 3_000;
 const EARLIEST_MS = 300;
 const SEEN_MAX = 4_096;
 const EXPIRED_MAX = 1_000;
-const THROUGH_OLDER = "The table is partitioned, and the request came from or through an older version of Tabring";
 
 type Caller =
   | { readonly kind: "client"; readonly request: RequestId; readonly limitMs: Millis }
@@ -84,10 +72,6 @@ interface Pending {
   /** The nodes tried since the request last started over with the leader. */
   readonly tried: Set<NodeId>;
   mayTakeEffect: boolean;
-  /** Set once an older node has turned out to be unable to serve it. */
-  avoidsOlder?: true;
-  /** An older leader's "no-table". It is the answer once no other attempt can take effect. */
-  noTable?: TableResult;
   /** The last "no-majority" failure from another node, with that node's vote count. */
   refusal: NoMajority | undefined;
   /** A voter that has replied that it cannot write. */
@@ -194,23 +178,12 @@ export class Requests {
       const mayTakeEffect = failure.mayTakeEffect || this.#mayTakeEffect(pending);
       return this.#end(pending, failed({ ...failure, mayTakeEffect }));
     }
-    const isThroughOlder = failure?.code === "invalid" && failure.fault === THROUGH_OLDER;
-    // An older build rejects a partitioned table without knowing what another attempt has written to it.
-    const isUnreliable = isThroughOlder || (failure?.code === "no-table" && this.#mayTakeEffect(pending));
-    if (isUnreliable && this.#replica.host.isOlder(from)) {
-      pending.avoidsOlder = true;
-      if (failure?.code === "no-table") pending.noTable = result;
-      return this.#wake(pending, this.#replica.host.now);
-    }
-    if (isThroughOlder) return this.#rejectAsThroughOlder(pending);
-    if (failure?.code === "older-node") return this.#refuseAsOlder(pending, failure.node);
     if (failure?.code !== "no-majority" && failure?.code !== "not-ready" && failure?.code !== "overloaded") {
       if ("report" in result && result.report.proof !== "copy") this.#lastResponder = result.report.by;
       return this.#end(pending, result);
     }
     // "overloaded" promises that nothing was written, so report it only if no earlier attempt can take effect.
-    if (failure.code === "overloaded" && !this.#mayTakeEffect(pending))
-      return this.#end(pending, pending.noTable ?? result);
+    if (failure.code === "overloaded" && !this.#mayTakeEffect(pending)) return this.#end(pending, result);
     if (failure.code === "no-majority") {
       pending.mayTakeEffect ||= failure.mayTakeEffect;
       if (from !== this.#replica.host.self) pending.refusal = { ...failure, countedBy: failure.countedBy ?? from };
@@ -343,23 +316,13 @@ export class Requests {
     if (isPoll(request) && open.size > 0 && isGuestId(host.self)) return this.#wake(pending, Infinity);
     const queuedUntil = this.#movedAt(pending) + QUEUED_MS;
     if (host.now < queuedUntil) return this.#wake(pending, queuedUntil);
-    const isReadable = (node: NodeId): boolean =>
-      isChecked(request)
-        ? host.passesWriters?.(node) === true
-        : (protocolOf(request) === 3 && !pending.avoidsOlder) || !host.isOlder(node);
-    const targets = this.#targets(hops, isReadable);
-    if (replica.reachesLeader && !isReadable(replica.leader!)) return this.#refuseAsOlder(pending, replica.leader!);
-    const isFounder = replica.era === "" && !host.isLight && bootstrap.founder === host.self;
-    const mayBeServed = host.isLight || isEnough(this.count);
-    const [older] = targets.length === 0 && mayBeServed && !replica.mayLead && !isFounder ? this.#targets(hops) : [];
-    if (older !== undefined && host.now >= this.#linkedAt) return this.#refuseAsOlder(pending, older);
     const waitedMs = host.now - pending.startedAt;
     if (replica.era === "" && !host.isLight) bootstrap.begin();
     else election.schedule(waitedMs >= INSIST_MS && !isPoll(request));
     // If this node is about to bootstrap the group or to campaign, do not ask other nodes at first.
     const canServe = replica.era === "" ? bootstrap.wakeAt < Infinity : replica.mayLead && !replica.reachesLeader;
     const isAlone = hops > 0 || (waitedMs < RETRY_MS && election.via === undefined) || replica.era === "";
-    const target = canServe && isAlone ? undefined : targets.find((node) => !pending.tried.has(node));
+    const target = canServe && isAlone ? undefined : this.#targets(hops).find((node) => !pending.tried.has(node));
     if (target !== undefined) return this.#send(pending, target);
     const isEarly = hops === 0 && (host.now < this.#linkedAt || waitedMs < EARLIEST_MS);
     const isHopeless = !canServe && open.size === 0 && (hops > 0 || !isEnough(pending.refusal ?? this.count));
@@ -371,25 +334,14 @@ export class Requests {
     this.#wake(pending, host.now + RETRY_MS);
   }
 
-  /** An older build's recovery concerns only group 0, because it would drop the plans of the other groups. */
-  #mayHandOver({ request, caller }: Pending): boolean {
+  #mayHandOver({ request }: Pending): boolean {
     // A light client has no router. Its member routes for it, and so never replies "elsewhere".
-    if (this.#replica.host.isLight) return false;
-    const isOlderPlan = request.kind === "plan-recovery" && this.#isOlder(caller);
-    return this.#replica.group === 0 && request.route === undefined && !isOlderPlan;
-  }
-
-  #isOlder(caller: Caller): boolean {
-    return caller.kind === "peer" && this.#replica.host.isOlder(caller.from);
+    return !this.#replica.host.isLight && this.#replica.group === 0 && request.route === undefined;
   }
 
   /** Passes a request for a partitioned table to this node's router. */
   #handOver(pending: Pending): void {
     const { caller, request, deadline } = pending;
-    // Older builds send no `since`, which still shows after a member without the catalog has forwarded the write.
-    const isFromOlder = pending.hops > 1 && writesItems(request) && request.since === undefined;
-    // An older build would mistake a partition's log index for one of group 0.
-    if (isFromOlder || this.#isOlder(caller)) return this.#rejectAsThroughOlder(pending);
     const isInDoubt = this.#mayTakeEffect(pending);
     this.#forget(pending);
     this.#routed.add(pending);
@@ -397,12 +349,6 @@ export class Requests {
       if (!this.#routed.delete(pending)) return;
       this.#end(pending, isInDoubt && result.outcome === "failed" ? withEffect(result, true) : result);
     });
-  }
-
-  #rejectAsThroughOlder(pending: Pending): void {
-    // "invalid" promises that nothing was written, but this node may have sent the write on before the table was split.
-    if (this.#mayTakeEffect(pending)) this.#wake(pending, this.#replica.host.now + RETRY_MS);
-    else this.#end(pending, failed({ code: "invalid", fault: THROUGH_OLDER }));
   }
 
   /** Serves an eventual read from this node's replica. Returns undefined if the leader has to be asked instead. */
@@ -428,18 +374,11 @@ export class Requests {
     return reply.isError ? undefined : { outcome: "dynamodb", ...reply, report };
   }
 
-  /** A node of protocol 3 would drop part of this request and serve the rest, so the request is never sent to it. */
-  #refuseAsOlder(pending: Pending, node: NodeId): void {
-    // "older-node" promises that nothing was written, so keep waiting if an earlier attempt may take effect.
-    if (this.#mayTakeEffect(pending)) this.#wake(pending, this.#replica.host.now + RETRY_MS);
-    else this.#end(pending, pending.noTable ?? failed({ code: "older-node", node }));
-  }
-
-  #targets(hops: number, suits = (_node: NodeId) => true): NodeId[] {
+  #targets(hops: number): NodeId[] {
     const { host, leader, knownSeats, era } = this.#replica;
     if (hops >= HOPS_MAX) return [];
     const isOthers = (node: NodeId | undefined): node is NodeId =>
-      node !== undefined && node !== host.self && host.reachable(node) && suits(node);
+      node !== undefined && node !== host.self && host.reachable(node);
     const voters = votersOf(knownSeats);
     const first = era === "" && !host.isLight ? this.#parts.bootstrap.founder : leader;
     if (hops > 1 || (hops === 1 && voters.includes(host.self))) return [first].filter(isOthers);
@@ -484,8 +423,7 @@ export class Requests {
       return this.#end(pending, { outcome: "archive", body: JSON.stringify(archiveServers(host)) });
     if (server === host.self && host.archive !== undefined)
       return this.#end(pending, { outcome: "archive", body: host.archive.poll(id, job) });
-    const suits = (node: NodeId): boolean =>
-      node !== host.self && host.reachable(node) && !host.isOlder(node) && !pending.tried.has(node);
+    const suits = (node: NodeId): boolean => node !== host.self && host.reachable(node) && !pending.tried.has(node);
     const target = [server, ...(pending.hops === 0 ? this.#targets(0) : [])].find(suits);
     if (target !== undefined) return this.#send(pending, target);
     if (pending.open.size === 0 && host.now >= this.#linkedAt) return this.#end(pending, failed({ code: "not-ready" }));
@@ -552,7 +490,6 @@ export class Requests {
 
   #fail(pending: Pending): void {
     const mayTakeEffect = this.#mayTakeEffect(pending);
-    if (!mayTakeEffect && pending.noTable !== undefined) return this.#end(pending, pending.noTable);
     // A light client knows the voters only through members. Also prefer a peer's count if it lacks a quorum and ours
     // does not: a voter with fewer links than this node explains the failure.
     const { refusal, failedDisk } = pending;
@@ -562,16 +499,8 @@ export class Requests {
     else this.#end(pending, failed({ ...told, mayTakeEffect, ...(failedDisk && { failedDisk }) }));
   }
 
-  /** A node of protocol 3 would drop "throttled", so it gets the nearest failure that makes the same promise. */
-  #readableBy(caller: Caller, result: TableResult): TableResult {
-    if (result.outcome !== "failed" || result.failure.code !== "throttled") return result;
-    if (caller.kind !== "peer" || !this.#replica.host.isOlder(caller.from)) return result;
-    return result.failure.mayTakeEffect ? this.#noMajority(true) : failed({ code: "overloaded" });
-  }
-
-  #end(pending: Pending, given: TableResult): void {
+  #end(pending: Pending, result: TableResult): void {
     const { caller } = pending;
-    const result = this.#readableBy(caller, given);
     this.#forget(pending);
     if (caller.kind === "client") this.#replica.host.answer(caller.request, result);
     else if ("reply" in caller) caller.reply(result);

@@ -289,7 +289,7 @@ export class Service {
     return this.#sweeper.expireTyped(() => this.#leader.clockOf(clocks)) ? undefined : this.#pause(SLICE_PAUSE_MS);
   }
 
-  /** A denial is not logged: followers of protocol 3 could not parse it, and a later attempt may be allowed. */
+  /** A denial is not logged, because a later attempt may be allowed. */
   #authorize({ request }: Turn): Verdict {
     if (!has(request, "guests", "items")) return undefined;
     const failure = guardFailure(request, (address) => this.#pending.view.at(address));

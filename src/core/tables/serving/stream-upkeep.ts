@@ -57,8 +57,8 @@ export function renewedMark(log: Log): Row | undefined {
 }
 
 /**
- * Whether typed items may have changed without records since the mark was written. A leader of 0.3.0 writes neither
- * records nor a mark, so the terms after the mark's own are searched for such changes.
+ * Whether typed items may have changed without records since the mark was written. A stored log can have terms
+ * with neither records nor a mark, so the terms after the mark's own are searched for such changes.
  */
 function mayLackRecords(log: Log, markedAt: number): boolean {
   const { starts } = log.history;
