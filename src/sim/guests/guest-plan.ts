@@ -30,6 +30,9 @@ export function sampleGuestSeed(
   const isSparse = prng.chance(1 / 40);
   const members = isSparse ? 9 : prng.pick([1, 2, 3, 3, 3, 4, 4, 5])!;
   const faultsUntil = WORKLOAD_FROM + prng.between(8_000, 16_000);
+  // One draw could give the same share, but would change the course of the seeds that mutants name.
+  const encoding = prng.fork();
+  const isEncoded = prng.chance(0.6) && encoding.chance(0.4);
   const hasTables = prng.chance(0.4) || hasTableWorkload;
   const share = prng.pick([0.1, 0.25, 0.5])!;
   const classes = new Set(faultClasses.filter(() => prng.chance(share)));
@@ -57,7 +60,7 @@ export function sampleGuestSeed(
     },
     workloadFrom: WORKLOAD_FROM,
     faultsUntil,
-    usesCodec: prng.chance(0.4),
+    usesCodec: prng.chance(0.25) || isEncoded,
     large: false,
   };
   const plan: SeedPlan = {

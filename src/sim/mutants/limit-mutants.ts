@@ -4,6 +4,10 @@ import { type Mutant, mutantsIn } from "./mutants.ts";
 
 const by = (scenario: string) => ({ caughtBy: ["scenario"], scenario }) as const;
 const LARGE_KEY = by("siblings-merge-beyond-the-limit");
+const OVERSIZED = {
+  caughtBy: ["test"],
+  test: { file: "sim/oversized-key.test.ts", title: "keeps a key that no message can carry" },
+} as const;
 const COSTS = by("guest-pays-for-its-costs");
 const IMPORTS = by("guest-imports");
 const FORKS = by("guest-forks-in-silence");
@@ -30,21 +34,21 @@ export const limitMutants = mutantsIn<Mutant>({
     "oversized-page-sent-whole": {
       trap: "One large key blocks the other keys of its page.",
       bug: "The size of a page is not checked.",
-      ...LARGE_KEY,
+      ...OVERSIZED,
       find: "return isPage ? message.records : [];",
       replace: "return [];",
     },
     "part-covers-the-whole": {
       trap: "Siblings that did not fit into a message are lost.",
       bug: "A part keeps the clock of the whole record.",
-      ...LARGE_KEY,
+      ...OVERSIZED,
       find: "return { clock, siblings };",
       replace: "return { clock: set.clock, siblings };",
     },
     "part-handed-over": {
       trap: "A node drops a record of which the new owner has only a part.",
       bug: "A `replica-put` is cut like a page.",
-      ...LARGE_KEY,
+      ...OVERSIZED,
       find: "cut(large.set, large.key);\n      return undefined;",
       replace: "return { ...message, set: cut(large.set, large.key) };",
     },
@@ -53,7 +57,7 @@ export const limitMutants = mutantsIn<Mutant>({
     "oversized-record-counts-as-sent": {
       trap: "A node drops a record that the new owner could not receive.",
       bug: "An exchange that has skipped a record ends as settled.",
-      ...LARGE_KEY,
+      ...OVERSIZED,
       find: "(mayBeOversized(set)) exchange.unreadable = true;",
       replace: "(mayBeOversized(set)) exchange.differing++;",
     },

@@ -69,10 +69,12 @@ export function samplePlan(prng: Prng, allFaults: readonly string[], without: re
   const servers = prng.chance(1 / 3) && isOn("second-server") ? 2 : 1;
   const types = Array.from({ length: prng.between(2, 3) }, () => prng.pick(["login", "link", "light"] as const)!);
   const hasMember = prng.chance(1 / 4) && isOn("member");
+  // Most browsers then reach only the first server, as on a network that blocks WebRTC.
+  const isFirewalled = prng.chance(1 / 4);
   const browsers = [...types, ...(hasMember ? (["member"] as const) : [])].map((type, i) => ({
     name: "ABCD"[i]!,
     type,
-    hasOneLink: prng.chance(1 / 4) && type !== "member",
+    hasOneLink: [prng.chance(0.7) && isFirewalled, prng.chance(1 / 4)].includes(true) && type !== "member",
     hasLocks: prng.chance(3 / 4) || type === "member",
     diskMs: prng.pick([1, 5, 20])!,
     aheadMs: (isOn("clock-skew") && [skewMs, -skewMs][i]) || 0,
