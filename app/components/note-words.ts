@@ -1,7 +1,6 @@
 /** Describes a node's trace events as sentences, for the shop's event list. */
 
 import type { AdmissionReason, Note } from "../../src/core/dynamo/protocol/note.ts";
-import type { Message } from "../../src/core/dynamo/protocol/message.ts";
 import { count } from "../shared/words.ts";
 
 /** Delimits a node id, so that the page can render the node's letter and colour there. No valid key contains it. */
@@ -26,12 +25,6 @@ const REAP_WORDS: Readonly<Record<Extract<Note, { what: "reap-blocked" }>["why"]
   "not-reaping": "was started without reapAfterMs",
   "too-large": "has too many members for a link to each",
   unknown: "wrote a deleted value, but is not a known member",
-};
-
-const OLDER_WORDS: Partial<Record<Message["kind"], string>> = {
-  "recent-request": "the log of its recent writes; trees are compared instead",
-  "archive-request": "its part of the archive",
-  "light-hello": "it: a light client asks others",
 };
 
 const TABLE_WORDS: Readonly<Record<Extract<Note, { what: "table" }>["change"], string>> = {
@@ -141,13 +134,6 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   horizon: () => "Counts the days after which the cluster forgets deleted keys.",
   "epochs-renewed": () => "Starts a new epoch on all links: messages from before will no longer count.",
   "reap-blocked": ({ by, why }) => `Keeps its tombstones (notes of deleted keys): ${tab(by)} ${REAP_WORDS[why]}.`,
-  "protocol-shared": ({ version }) =>
-    `All members can use version ${version} of the protocol now, which is the newest that they share.`,
-  "older-peer": ({ peer, message }) =>
-    `${tab(peer)} runs an older version of this page: done without ` +
-    `${OLDER_WORDS[message] ?? "what it does not know"}.`,
-  "not-read": ({ by, message }) =>
-    `${tab(by)} runs an older version of this page, which cannot read a ${message}, so none was sent.`,
   damaged: ({ key }) => `The copy of ${key} on this disk is damaged; the others still have it.`,
   "gather-began": ({ partition, attempt }) =>
     `Collects the cluster’s data of partition ${partition}${attempt > 1 ? `, attempt ${attempt}` : ""}.`,

@@ -40,7 +40,7 @@ test("a leaving node keeps a key that no message can carry, and a newcomer gets 
 
   const c = simulator.add({ name: "c", config: { ...defaultConfig, zone: "c" }, seeds: [a] });
   wait(3_000);
-  simulator.leave(a);
+  simulator.changeMembership(a, { kind: "leave", planned: undefined }, () => undefined);
   wait(5_000);
   expect(siblingsAt(a)).toBe(SIBLINGS);
   expect(siblingsAt(c)).toBeGreaterThan(1);

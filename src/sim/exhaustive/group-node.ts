@@ -56,7 +56,7 @@ export type GroupEffect =
   | { readonly kind: "store" }
   | { readonly kind: "answer"; readonly request: RequestId; readonly result: TableResult };
 
-/** A visible tab or a server that runs the current build and is acquainted with the cluster. */
+/** A visible tab or a server that is acquainted with the cluster. */
 export function plainMember(zone: string, isServer = false): Omit<GroupMember, "node"> {
   return {
     zone,

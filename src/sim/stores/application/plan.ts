@@ -71,14 +71,17 @@ export function samplePlan(prng: Prng, allFaults: readonly string[], without: re
   const hasMember = prng.chance(1 / 4) && isOn("member");
   // Most browsers then reach only the first server, as on a network that blocks WebRTC.
   const isFirewalled = prng.chance(1 / 4);
-  const browsers = [...types, ...(hasMember ? (["member"] as const) : [])].map((type, i) => ({
-    name: "ABCD"[i]!,
-    type,
-    hasOneLink: [prng.chance(0.7) && isFirewalled, prng.chance(1 / 4)].includes(true) && type !== "member",
-    hasLocks: prng.chance(3 / 4) || type === "member",
-    diskMs: prng.pick([1, 5, 20])!,
-    aheadMs: (isOn("clock-skew") && [skewMs, -skewMs][i]) || 0,
-  }));
+  const browsers = [...types, ...(hasMember ? (["member"] as const) : [])].map((type, i) => {
+    const isBehindFirewall = prng.chance(0.7) && isFirewalled;
+    return {
+      name: "ABCD"[i]!,
+      type,
+      hasOneLink: (prng.chance(1 / 4) || isBehindFirewall) && type !== "member",
+      hasLocks: prng.chance(3 / 4) || type === "member",
+      diskMs: prng.pick([1, 5, 20])!,
+      aheadMs: (isOn("clock-skew") && [skewMs, -skewMs][i]) || 0,
+    };
+  });
   const drawn = prng.shuffled(SHARED).slice(0, prng.between(1, 3));
   const kinds = new Set<KindName>(drawn.filter(isOn));
   const owners = prng.chance(1 / 2) || kinds.size === 0 ? GUESTS : [];
