@@ -143,8 +143,8 @@ function shownTables({ state, reason = "", list = [] }: TablesSummary): string {
   return `${state}${names}. ${harmless(reason)}`;
 }
 
-function summaryOf({ node, zone, state, capacity, partitionsHeld, lastContact, label }: NodeInfo) {
-  const kind = zone === "seed" || zone.startsWith("keeper:") ? "server" : "tab";
+function summaryOf({ node, isServer, state, capacity, partitionsHeld, lastContact, label }: NodeInfo) {
+  const kind = isServer ? "server" : "tab";
   return { node, kind, state, capacity, partitionsHeld, lastContact, label };
 }
 

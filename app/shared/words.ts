@@ -6,9 +6,9 @@ import type { NodeInfo } from "../../src/client/api.ts";
 const EUROS = new Intl.NumberFormat("en-IE", { style: "currency", currency: "EUR" });
 const CLOCK_TIME = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
 
-/** A server either has no capacity, or has a "keeper:" zone, which marks a server that keeps data. */
-export function isServer({ capacity, zone }: NodeInfo): boolean {
-  return capacity === 0 || zone.startsWith("keeper:");
+/** The pages also show a tab without capacity as a server, because it holds no data. */
+export function isServer(node: NodeInfo): boolean {
+  return node.isServer || node.capacity === 0;
 }
 
 export function price(cents: number): string {

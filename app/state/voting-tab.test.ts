@@ -5,7 +5,7 @@ import { fragmentOf, newInvite, parseInvite } from "../shared/invite.ts";
 import { replacement, spareShortage, voterShortage, votingZoneIn, withVotingZone } from "./voting-tab.ts";
 
 const node = (zone: string, reachability = "up"): NodeInfo => ({ zone, capacity: 1, reachability }) as NodeInfo;
-const [SERVER, TAB] = [node("keeper:a"), node("browser")];
+const [SERVER, TAB] = [{ ...node("keeper:a"), isServer: true }, node("browser")];
 
 test("without a server, a majority needs three open tabs in any zone", () => {
   expect(voterShortage([TAB, node("browser", "down")], "shared")).toEqual({ tabs: 2, zone: undefined });

@@ -20,7 +20,7 @@ async function fullServer(reserveBytes: number) {
         return [...rows.keys()].map((key) => ({ store, key, value: rows.get(key)! }));
       }),
     );
-  cluster.partsOf = () => ({ zone: "keeper:1" });
+  cluster.partsOf = () => ({ zone: "keeper:1", isServer: true });
   cluster.storageOf = (n) => {
     const storage = new MemoryStorage({ disk: disks.get(n)! });
     const commit = storage.commit.bind(storage);

@@ -41,7 +41,13 @@ async function visit(role: "light client" | "guest", older: Older, viewDelayMs =
     return later(() => handlers.relay(seed, payload));
   };
   const room = { listen: (given: SeedListeners) => (listeners = given), send, bufferedBytes: () => 0, detach: nothing };
-  const parts = () => ({ ...common, storage: new MemoryStorage(), zone: "keeper:1", secretBytes: common.secret });
+  const parts = () => ({
+    ...common,
+    storage: new MemoryStorage(),
+    zone: "keeper:1",
+    isServer: true,
+    secretBytes: common.secret,
+  });
   const transport = new SeedTransport({ ...common, self: seed, room });
   const server = new TabringStore({ ...parts(), node: seed, transport });
   await clock.during(server.open(defaultParameters).then(() => server.ready()));

@@ -27,7 +27,7 @@ async function rollBack(folder: string, servers: readonly TabringServer[]): Prom
     const extras = { setCut: () => undefined, setServerCut: () => undefined, seedState: "none" as const };
     const transport = Object.assign(new RELEASE_0_4.MemoryTransport(hub, link), extras);
     const storage = new FileStorage({ folder: join(folder, "abc"[i]!) });
-    const parts = { ...common, node, transport, storage, zone: `keeper:${node}`, capacity: 1 };
+    const parts = { ...common, node, transport, storage, zone: `keeper:${node}`, isServer: true, capacity: 1 };
     return { transport, store: new RELEASE_0_4.TabringStore(parts) };
   });
   try {

@@ -10,6 +10,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 test("set-aside lists the values, restores one by its id, and discards the rest only with --all", async () => {
   const cluster = await TableCluster.bare(1, () => ({
     zone: "keeper:1",
+    isServer: true,
     invite: { cluster: "tables", secret: "" } as never,
   }));
   const store = cluster.at(1);

@@ -135,7 +135,7 @@ test("following the guide shows a cut in both tabs, writes on the ring, and the 
 
   await click(second, inCart(second, removed).getByText("Remove"));
   await expect(guide(second)).toContainText("then press “Heal”");
-  const server = (await first.nodes()).find(({ zone }) => zone.startsWith("keeper:"))!.node;
+  const server = (await first.nodes()).find(({ isServer }) => isServer)!.node;
   await Promise.all([
     first.page.waitForSelector(`[data-testid=ring-message][data-from="${here}"][data-to="${server}"]`, {
       state: "attached",

@@ -96,7 +96,7 @@ test("the case opens in all tabs, and a phone's double click and reload buy one 
   }
   await cluster.settled({ members: 4 });
   const [first] = cluster.tabs as [Tab];
-  server = (await first.nodes()).find(({ zone }) => zone.startsWith("keeper:"))!.node;
+  server = (await first.nodes()).find(({ isServer }) => isServer)!.node;
   expect((await first.status())?.tables, "nobody has used the table").toBeUndefined();
   await portray(first, "rare-closed", "rare-book");
   await first.page.bringToFront();

@@ -1,6 +1,6 @@
 /**
  * The parts of a member that only a keeping server uses. A server imports this file itself. A page loads it as a lazy
- * chunk, and only if it gives itself a "keeper:" zone.
+ * chunk, and only if it is configured as a server.
  */
 
 export { DiskWipe } from "./extensions/forgetting/disk-wipe.ts";

@@ -22,13 +22,12 @@ import { Prng } from "../base/prng.ts";
 import { isGuestId } from "./dynamo/protocol/person.ts";
 import type { PartitionReader } from "./extensions/backup/partition-reader.ts";
 import { type Generation, horizonOf } from "./dynamo/horizon/horizon.ts";
-import { purgeEntries } from "./dynamo/horizon/settings.ts";
+import { purgeChange } from "./dynamo/horizon/settings.ts";
 import { dependsOnSender, refusalOf, refusedPage, staleLeases } from "./dynamo/load/refusals.ts";
 import type { MemberAccess } from "./member-access.ts";
-import { bucketNamed, MERGE_MARK } from "./dynamo/membership/buckets.ts";
 import { isSmall } from "./dynamo/membership/gossip.ts";
 import { isGone, isKeeper, memberOf, type View } from "./dynamo/membership/membership.ts";
-import { restartEntries } from "./dynamo/membership/server-starts.ts";
+import { restartChange } from "./dynamo/membership/server-starts.ts";
 import { viewReplyTo } from "./dynamo/membership/view-server.ts";
 import { type NodeOptions, NodeParts } from "./node-parts.ts";
 import { type NodeView, memoryOf, viewOf } from "./node-view.ts";
@@ -579,7 +578,7 @@ export class MemberNode {
   }
 
   #purge(since: Generation): void {
-    this.#parts.membership.setReserved(purgeEntries(this.view, since, this.#id));
+    this.#parts.membership.setState(purgeChange(this.view, since));
   }
 
   /** Ends the phase "starting" once the disk has answered everything that `#start` asked. */
@@ -595,7 +594,7 @@ export class MemberNode {
     this.#timers.set("detector", this.#now);
     const view = this.#parts.membership.ring?.view;
     if (view !== undefined) {
-      if (bucketNamed(view.buckets, MERGE_MARK) !== undefined) this.#parts.merge.restart();
+      if (view.state?.merge !== undefined) this.#parts.merge.restart();
       if (horizonOf(view) !== undefined) this.#parts.scrub.jump();
       this.#parts.release.onStarted();
       this.#ringChanged = true;
@@ -638,7 +637,7 @@ export class MemberNode {
   #announceRestart(view: View): void {
     if (this.#isFirstStart || this.#hasAnnouncedRestart || !isKeeper(this.#config)) return;
     this.#hasAnnouncedRestart = true;
-    this.#parts.membership.setReserved(restartEntries(view, this.#config, this.#id, this.#wallAtZero + this.#now));
+    this.#parts.membership.setState(restartChange(view, this.#config, this.#id, this.#wallAtZero + this.#now));
   }
 
   #onProtocol(version: number): void {

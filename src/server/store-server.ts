@@ -234,7 +234,7 @@ async function start(
     const { capacity, history, label, save: saveOptions } = await storedOptions(storage, node, own, notice);
     const reactions = await openReactions(storage, privateKey, own, notice);
     stuckReactions = reactions.stuck;
-    const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0, own.writesProtocol);
+    const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0);
     const { clock, close: closeClock } = await openServerClock(dataFolder, own.acceptClock, notice);
     closeNode = () => closeClock().finally(() => storage.close());
     await recordAddress(own, server);

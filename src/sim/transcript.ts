@@ -265,6 +265,7 @@ const notes: Formats<Note, "what"> = {
   hedged: (note, names) => `hedged ${note.key} to ${names.node(note.to)}`,
   "owners-unreachable": (note) => `owners-unreachable ${note.key}`,
   bucket: (note, names) => `bucket ${note.bucket} version ${note.version} by ${names.node(note.setBy)}`,
+  "cluster-state": ({ part }) => `cluster-state ${part}`,
   "stand-in": (note) => `stand-in ${note.key}`,
   damaged: (note) => `damaged ${note.key}`,
   "gather-began": (note) => `gather-began partition=${note.partition} attempt=${note.attempt}`,

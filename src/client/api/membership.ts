@@ -29,6 +29,8 @@ export interface NodeInfo {
   readonly capacity: number;
   /** The member's failure domain. */
   readonly zone: string;
+  /** True for a server, whether or not it keeps data. */
+  readonly isServer: boolean;
   /**
    * True if the member reports that its tab is in the background. Other nodes then wait longer before they consider it
    * unreachable, and prefer other coordinators.

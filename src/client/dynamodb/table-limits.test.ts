@@ -54,7 +54,11 @@ test("a test cluster of one holds more than a tab, unless its option says otherw
 test.each([1, 2, 3])("the lowest limit among three servers applies, if server %i has it", async (smallest) => {
   const cluster = new TableCluster("limits");
   onTestFinished(() => cluster.close());
-  cluster.partsOf = (n) => ({ zone: `keeper:${nodeId(n)}`, tableBytesMax: n === smallest ? MIB : 512 * MIB });
+  cluster.partsOf = (n) => ({
+    zone: `keeper:${nodeId(n)}`,
+    isServer: true,
+    tableBytesMax: n === smallest ? MIB : 512 * MIB,
+  });
   for (const n of [1, 2, 3]) await cluster.open(n);
   await cluster.clock.pass(10_000);
   await cluster.run(call(cluster.at(1), "CreateTable", COUNTERS));

@@ -532,7 +532,7 @@ describe("the cache", () => {
 test("with one keeping server, a file that the server has is reached", async () => {
   const memory = new MemoryCluster("test");
   onTestFinished(() => memory.close());
-  memory.partsOf = (n) => (n === 1 ? { zone: "keeper:1" } : {});
+  memory.partsOf = (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {});
   const server = await memory.open(1);
   await memory.clock.during(server.setRole("writer", ROLE));
   const grant = await memory.clock.during(server.grant({ role: "writer", expiresMs: 3_600_000 }));

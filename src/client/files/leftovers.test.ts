@@ -25,6 +25,7 @@ async function world() {
   const [device, switches] = [new MemoryDevice(), { isRemoving: true }];
   const serverParts = (): Partial<StoreParts> => ({
     zone: "keeper:1",
+    isServer: true,
     forgetAfterMs: 30_000,
     device: undefined,
     onLeftovers: (...given) => (switches.isRemoving ? removeLeftovers(...given) : undefined),

@@ -13,7 +13,7 @@ async function world() {
   const { clock } = cluster;
   onTestFinished(() => cluster.close());
   const onQuotaReached = vi.fn(reviewQuota);
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", onQuotaReached } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", isServer: true, onQuotaReached } : {});
   const server = await cluster.open(1);
   const role = { write: ["notes/", "photos/", "groups/{scope}/"], limits: { storedBytes: 50_000 } };
   await clock.during(server.setRole("user", role));

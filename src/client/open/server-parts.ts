@@ -25,7 +25,8 @@ export function serverParts(inputs: ServerInputs) {
     ...inputs,
     memberCode,
     keeperCode,
-    // The "keeper:" zone tells the ring to place keys on this node before any tab.
+    isServer: true,
+    // Each keeping server is a failure domain of its own.
     zone: inputs.capacity > 0 ? `keeper:${inputs.node}` : "seed",
     tableBytesMax: inputs.tableBytesMax ?? defaultTableBytes(),
     // The operating system caches the database, so a larger cache saves little, and would dominate the memory use.

@@ -8,12 +8,12 @@ import { decodeRecord } from "../../host/wire/record.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { horizonOf } from "../../core/dynamo/horizon/horizon.ts";
-import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
+import { BUCKETS_MAX } from "../../core/dynamo/membership/buckets.ts";
 
 const HORIZON_MS = 120_000;
 /** A record is marked in one round of the scrub and pruned in another, and generations are 4 s long. */
 const SLACK_MS = 45_000;
-const keeper = (n: number, forgetAfterMs?: number) => ({ zone: `keeper:${n}`, forgetAfterMs });
+const keeper = (n: number, forgetAfterMs?: number) => ({ zone: `keeper:${n}`, isServer: true, forgetAfterMs });
 const notes = (store: TabringStore) => store.bucket<string>("notes");
 const horizon = (store: TabringStore) => horizonOf(store.inspector.view?.view);
 
@@ -152,13 +152,13 @@ test("a bucket with history keeps its tombstones for that much longer", async ()
   expect(disk(1)).toEqual({});
 });
 
-test("the horizon's entries never displace the settings of a bucket", async () => {
+test("a cluster in which every possible bucket has settings can still forget", async () => {
   const { clock, open } = world();
   let server = await open(1, { zone: "seed", capacity: 1 });
-  const names = Array.from({ length: BUCKETS_BESIDE_HORIZON_MAX + 1 }, (_, i) => `b${i}`);
+  const names = Array.from({ length: BUCKETS_MAX }, (_, i) => `b${i}`);
   await clock.during(Promise.all(names.map((name) => server.setBucket(name, { r: 1 }))));
   await server.close();
   server = await open(1, keeper(1, HORIZON_MS));
-  expect(server.status.forgetting).toEqual({ afterMs: Infinity, blockedBy: [{ node: nodeId(1), why: "buckets" }] });
+  expect(server.status.forgetting).toEqual({ afterMs: HORIZON_MS, blockedBy: [] });
   expect(server.buckets()).toHaveLength(names.length);
 });

@@ -13,7 +13,7 @@ async function idleCluster(size: number): Promise<{ cluster: MemoryCluster; gues
   const cluster = new MemoryCluster("idle");
   onTestFinished(() => cluster.close());
   // Test clusters are never quiet, so restore the default of real stores.
-  cluster.partsOf = (n) => ({ quietAfterMs: undefined, ...(n === 1 && { zone: "keeper:server" }) });
+  cluster.partsOf = (n) => ({ quietAfterMs: undefined, ...(n === 1 && { zone: "keeper:server", isServer: true }) });
   for (let n = 1; n <= size; n++) await cluster.open(n);
   const member = cluster.stores.at(-1)!;
   await cluster.clock.during(member.setRole("pupil", { write: ["notes/"], tables: { write: ["seats"] } }));

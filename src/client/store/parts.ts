@@ -45,6 +45,7 @@ export interface StoreTransport extends Transport {
 
 const CONFIGURABLE = [
   "capacity",
+  "isServer",
   "expects",
   "durability",
   "reapAfterMs",

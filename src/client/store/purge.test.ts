@@ -7,7 +7,7 @@ import { MemoryCluster } from "../../memory-cluster.ts";
 function world() {
   const cluster = new MemoryCluster("purge", { partitions: 4 });
   onTestFinished(() => cluster.close());
-  cluster.partsOf = (n) => ({ zone: `keeper:${n}`, tableVotes: "servers" });
+  cluster.partsOf = (n) => ({ zone: `keeper:${n}`, isServer: true, tableVotes: "servers" });
   return { cluster, clock: cluster.clock };
 }
 

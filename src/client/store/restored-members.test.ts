@@ -16,7 +16,7 @@ test.each([
   ["started once more", 1],
   ["started twice more", 2],
 ])("both histories merge if the server %s after its backup", async (_, starts) => {
-  const cluster = await TableCluster.bare(2, (n) => (n === 1 ? { zone: "keeper:1" } : {}));
+  const cluster = await TableCluster.bare(2, (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {}));
   const [server, page] = [() => cluster.at(1), cluster.at(2)];
   const put = async (key: string, value: string) => {
     const { context } = await server().get(key, { r: 1 });

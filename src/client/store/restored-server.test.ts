@@ -28,7 +28,7 @@ const TABLES: [string, Partial<TableSettings>][] = [
 
 /** Node 1 is the server. The page is a guest, or a light client without a cache. */
 async function theatre(isGuest: boolean, settings: Partial<TableSettings> = {}) {
-  const cluster = await TableCluster.bare(1, (n) => (n === 1 ? { zone: "keeper:1" } : {}));
+  const cluster = await TableCluster.bare(1, (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {}));
   const server = () => cluster.at(1);
   await cluster.run(server().setTable("seats", { partition: "show", sort: "seat", ...settings }));
   const all = ["notes/"];

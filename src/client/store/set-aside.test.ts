@@ -6,7 +6,7 @@ import { backupOf } from "../testing/disk-backup.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
-const server = (n: number) => (n === 1 ? { zone: "keeper:1", forgetAfterMs: 30_000 } : {});
+const server = (n: number) => (n === 1 ? { zone: "keeper:1", isServer: true, forgetAfterMs: 30_000 } : {});
 
 test("values that a restored server has lost are set aside, and can be restored or discarded on any node", async () => {
   const cluster = await TableCluster.bare(2, server);

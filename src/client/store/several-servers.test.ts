@@ -17,7 +17,8 @@ async function world(forgetAfterMs?: number, count = SERVERS.length) {
   onTestFinished(() => cluster.close());
   /** How long a scan of a server's disk takes. */
   const scanMs = new Map<number, number>();
-  cluster.partsOf = (n) => (n < 10 ? { zone: `keeper:${n}`, forgetAfterMs, tableVotes: "servers" } : {});
+  cluster.partsOf = (n) =>
+    n < 10 ? { zone: `keeper:${n}`, isServer: true, forgetAfterMs, tableVotes: "servers" } : {};
   cluster.storageOf = (n) => {
     const storage = new MemoryStorage({ disk: disks.get(n)! });
     const scan = storage.scan.bind(storage);

@@ -100,6 +100,7 @@ export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link
       lastContact: lastContactOf(member),
       capacity: member.capacity,
       zone: member.zone,
+      isServer: member.isServer,
       hidden: member.hidden,
       protocol: member.protocolMax,
       leaving: member.departure?.standing === "leaving",

@@ -57,7 +57,7 @@ import {
 } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, validateCanaryInterval, clientKey } from "./canary.ts";
 import type { RunningCanary } from "../../host/driver/running-canary.ts";
-import { type BucketEntry, isReservedEntry } from "../../core/dynamo/membership/buckets.ts";
+import type { BucketEntry } from "../../core/dynamo/membership/buckets.ts";
 import { holds, memberOf } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import { type ClusterParameters, defaultParameters } from "../../core/dynamo/protocol/config.ts";
@@ -361,7 +361,7 @@ export class TabringStore implements Store {
   }
 
   buckets(): readonly BucketEntry[] {
-    return plainCopy(this.#driver.view?.buckets.filter(({ name }) => !isReservedEntry(name)) ?? []);
+    return plainCopy(this.#driver.view?.buckets ?? []);
   }
 
   listBuckets: Store["listBuckets"] = async (given) => {

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
 import type { StoreParts } from "./parts.ts";
 
-const KEEPER = { zone: `keeper:${nodeId(1)}` };
+const KEEPER = { zone: `keeper:${nodeId(1)}`, isServer: true };
 
 /** Node 1 is the server. A key has been deleted. */
 async function clusterWith(server: Partial<StoreParts>) {
@@ -23,7 +23,7 @@ async function clusterWith(server: Partial<StoreParts>) {
 
 test.each([
   ["keeps data", KEEPER],
-  ["keeps none", { zone: "seed", capacity: 0 }],
+  ["keeps none", { zone: "seed", isServer: true, capacity: 0 }],
 ])("a server that %s is named until it is restarted with reapAfterMs", async (_, server) => {
   const { cluster, keptBy, isReaped } = await clusterWith({ ...server, reapAfterMs: undefined });
   await cluster.clock.pass(40_000);

@@ -174,7 +174,7 @@ test("one of two servers only counts unused uploads, even with force", async () 
 test.each(["joined", "returned"])("one of two servers rewinds, but not to before it %s", async (how) => {
   const cluster = new MemoryCluster("test", { partitions: 4 }, { history: { notes: { keepMs: 3_600_000 } } });
   onTestFinished(() => cluster.close());
-  cluster.partsOf = (n) => ({ zone: `keeper:${n}`, device: undefined });
+  cluster.partsOf = (n) => ({ zone: `keeper:${n}`, isServer: true, device: undefined });
   const { clock } = cluster;
   const settled = <Result>(call: Promise<Result>) => clock.during(call).finally(() => clock.pass(10_000));
   const first = await cluster.open(1);

@@ -20,7 +20,7 @@ import { EventQueue } from "../../sim/world/event-queue.ts";
 import { WALL_START } from "../../sim/world/host.ts";
 import type { StoreParts } from "../store/parts.ts";
 import { TabringStore } from "../store/store.ts";
-import { encodeMeta } from "../../host/wire/record.ts";
+import { encodeMeta } from "../../host/wire/node-meta.ts";
 
 /** The one-way latency of a frame or a signal. */
 const LATENCY_MS = 5;

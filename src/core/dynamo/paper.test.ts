@@ -37,6 +37,8 @@ function member(n: number, change: Partial<Member> = {}): Member {
     zone: "z",
     holders: allHolders(256),
     tokens: [],
+    isServer: false,
+    acquaintance: "acquainted",
     protocolMin: 1,
     protocolMax: 1,
     hidden: false,

@@ -1,7 +1,7 @@
 /** What a group needs from its node. The interface is small, so that groups can be model-checked in isolation. */
 
 import type { ValueChecks } from "../extensions/access/value-checks.ts";
-import type { Acquaintance } from "../dynamo/membership/acquaintance.ts";
+import type { Acquaintance } from "../dynamo/membership/membership.ts";
 import type { Millis, NodeId, RequestId, Ticket } from "../dynamo/protocol/identifiers.ts";
 import type { DynamoDbEngine } from "./serving/dynamodb-engine.ts";
 import type { LogPosition, Page } from "./rows/entry.ts";

@@ -9,7 +9,7 @@ import { toHex } from "../../base/bytes.ts";
 import { defaultParameters } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { META_KEY } from "../driver/node-disk.ts";
-import { encodeMeta } from "../wire/record.ts";
+import { encodeMeta } from "../wire/node-meta.ts";
 import { heldHere } from "./held-locks.ts";
 import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./identity.ts";
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";

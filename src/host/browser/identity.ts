@@ -17,7 +17,7 @@ import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { memberOf } from "../../core/dynamo/membership/membership.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { asError } from "../driver/request-errors.ts";
-import { decodeMeta } from "../wire/record.ts";
+import { decodeMeta } from "../wire/node-meta.ts";
 import { inTime, retried } from "./database-calls.ts";
 import {
   MissingDatabaseError,

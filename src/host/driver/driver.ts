@@ -828,11 +828,11 @@ export class Driver {
   }
 
   /** A record that exceeds the maximum message size is not sent, and the request waiting for it times out. */
-  #send({ to, epoch, lane, message, protocol }: Effect & { kind: "send" }): void {
+  #send({ to, epoch, lane, message }: Effect & { kind: "send" }): void {
     try {
       const { transport } = this.#options;
       const encode = transport.borrowsBytes === true ? this.codec.lendMessage : this.codec.encodeMessage;
-      transport.send(to, encode(message, epoch, protocol), lane, streamOf(message));
+      transport.send(to, encode(message, epoch), lane, streamOf(message));
     } catch (error) {
       if (!(error instanceof OversizedError)) throw error;
       this.#options.onRefused?.(error, to);

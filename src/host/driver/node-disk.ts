@@ -10,7 +10,8 @@ import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts"
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
-import { decodeMeta, decodeRecord, encodeMeta, lendRecord } from "../wire/record.ts";
+import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
+import { decodeRecord, lendRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";

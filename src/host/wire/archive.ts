@@ -67,12 +67,11 @@ import {
   writeByte,
   writeUint,
 } from "./primitives.ts";
-import { clusterParameters, digest, nodeId, nodeIds, partition, records } from "./values.ts";
+import { digest, nodeId, nodeIds, partition, records } from "./values.ts";
+import { clusterParameters } from "./view-fields.ts";
 
 /** The newest format that this build writes and reads. */
 export const ARCHIVE_FORMAT = 2;
-/** The version in which fields are encoded. It is the same in both formats. */
-const FIELD_FORM = 1;
 const MAGIC = utf8Encode("TABRING ARCHIVE\n");
 const CHECK_BYTES = 16;
 const HEADER_BYTES = 4 + CHECK_BYTES;
@@ -84,7 +83,7 @@ const KIND = { head: 0, records: 1, manifest: 2, table: 3, items: 4 } as const;
 
 export interface ArchiveHead {
   readonly format: number;
-  /** The newest protocol version that the exporter supports. */
+  /** The protocol version of the exporter. */
   readonly protocol: number;
   /** 32 random hexadecimal digits, new for each archive. */
   readonly id: string;
@@ -244,7 +243,7 @@ export class ArchiveWriter {
     const encoder = startEncoding();
     writeByte(encoder, kind);
     writeUint(encoder, this.#chunks++);
-    field.write(encoder, content, FIELD_FORM, undefined);
+    field.write(encoder, content, undefined);
     assert(lengthOf(encoder) <= CHUNK_BYTES_MAX, "a chunk is within its limit");
     const body = finishEncoding(encoder);
     this.#check = checkOf(this.#check, body);
@@ -364,27 +363,27 @@ export class ArchiveReader {
     if (this.#itemsDue > 0 && kind !== KIND.items) throw malformed(`a table lacks ${this.#itemsDue} of its items`);
     switch (kind) {
       case KIND.head: {
-        const head = archiveHead.read(decoder, FIELD_FORM, undefined);
+        const head = archiveHead.read(decoder, undefined);
         this.#head = head;
         this.#expect("length", HEADER_BYTES);
         return { kind: "head", head };
       }
       case KIND.table: {
         if (this.#head?.format === 1) throw malformed("an archive of format 1 has a table");
-        const table = tableChunk.read(decoder, FIELD_FORM, undefined);
+        const table = tableChunk.read(decoder, undefined);
         this.#itemsDue = table.items;
         this.#expect("length", HEADER_BYTES);
         return { kind: "table", table };
       }
       case KIND.items: {
-        const items = itemsChunk.read(decoder, FIELD_FORM, undefined);
+        const items = itemsChunk.read(decoder, undefined);
         if (this.#itemsDue === 0 || items.length > this.#itemsDue) throw malformed("its items belong to no table");
         this.#itemsDue -= items.length;
         this.#expect("length", HEADER_BYTES);
         return { kind: "items", items };
       }
       case KIND.records: {
-        const piece = recordsChunk.read(decoder, FIELD_FORM, undefined);
+        const piece = recordsChunk.read(decoder, undefined);
         const count = this.#counts.get(piece.partition) ?? new PartCount();
         this.#counts.set(piece.partition, count);
         count.add(piece.records, chunkBytes);
@@ -392,7 +391,7 @@ export class ArchiveReader {
         return { kind: "records", ...piece };
       }
       case KIND.manifest: {
-        const manifest = archiveManifest.read(decoder, FIELD_FORM, undefined);
+        const manifest = archiveManifest.read(decoder, undefined);
         this.#verifyManifest(manifest);
         this.#manifest = manifest;
         this.#expect("over", 0);

@@ -54,4 +54,4 @@ const MEMBER_IDS = [
 ];
 
 /** A member may send such a message before it learns that its peer is a client, which ignores it. */
-export const isForMembers = (bytes: Uint8Array): boolean => MEMBER_IDS.includes(bytes[1]! & ~STAMPED);
+export const isForMembers = (bytes: Uint8Array): boolean => MEMBER_IDS.includes(bytes[0]! & ~STAMPED);

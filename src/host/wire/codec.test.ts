@@ -8,24 +8,23 @@ import { toHex } from "../../base/bytes.ts";
 import { crc32 } from "../../base/crc32.ts";
 import { BUCKETS_MAX, type BucketEntry, type BucketProperties } from "../../core/dynamo/membership/buckets.ts";
 import type { Dot, DvvSet, Sibling } from "../../core/dynamo/replica/dvvset.ts";
-import {
-  MalformedMessageError,
-  OversizedError,
-  ProtocolVersionError,
-  TabringError,
-  UnknownMessageError,
-} from "../../base/errors.ts";
+import { MalformedMessageError, OversizedError, TabringError, UnknownMessageError } from "../../base/errors.ts";
 import type { Actor, Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type Claim, type Member, unclaimed } from "../../core/dynamo/membership/membership.ts";
 import { allHolders } from "../../core/dynamo/membership/member-entries.ts";
-import type { ClientWrite, GossipNews, Message, ReplicaPut } from "../../core/dynamo/protocol/message.ts";
-import { FORMS, PROTOCOL_VERSION, formOf, reads } from "../../core/dynamo/protocol/protocol-versions.ts";
-import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
+import type {
+  ClientWrite,
+  GossipNews,
+  Message,
+  ReplicaPut,
+  RoutableMessage,
+} from "../../core/dynamo/protocol/message.ts";
 import { decodeMessage, encodeMessage } from "./codec.ts";
 import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { message, messageOfKind, mutated } from "./testing/message-arbitraries.ts";
 import { finishEncoding, startEncoding, writeByte, writeRaw, writeUint } from "./primitives.ts";
-import { clusterParameters, nodeId, view } from "./values.ts";
+import { nodeId } from "./values.ts";
+import { clusterParameters, view } from "./view-fields.ts";
 
 const alice = "a".repeat(32) as NodeId;
 const bob = "b".repeat(32) as NodeId;
@@ -69,6 +68,8 @@ function member(changes: Partial<Member> = {}): Member {
     zone: "z",
     holders: allHolders(4),
     tokens: [],
+    isServer: false,
+    acquaintance: "acquainted",
     ...versions,
     hidden: false,
     ...changes,
@@ -105,10 +106,10 @@ function expectTotal(bytes: Uint8Array): void {
   try {
     decoded = decodeMessage(bytes);
   } catch (error) {
-    expect(error instanceof MalformedMessageError || error instanceof ProtocolVersionError, String(error)).toBe(true);
+    expect(error instanceof MalformedMessageError, String(error)).toBe(true);
     return;
   }
-  expect(encodeMessage(decoded.message, decoded.epoch, bytes[0])).toEqual(bytes);
+  expect(encodeMessage(decoded.message, decoded.epoch)).toEqual(bytes);
 }
 
 describe("round trip", () => {
@@ -129,14 +130,14 @@ describe("round trip", () => {
   test("each kind has its own byte", async () => {
     const arbitraries = Object.values<fc.Arbitrary<Message>>(messageOfKind);
     const samples = (await Promise.all(arbitraries.map((arbitrary) => fc.sample(arbitrary, { numRuns: 1 })))).flat();
-    const kinds = samples.map((message) => encodeMessage(message, 1)[1]);
+    const kinds = samples.map((message) => encodeMessage(message, 1)[0]);
     expect(new Set(kinds).size).toBe(samples.length);
   });
 
-  test("the bytes of version 1 never change", () => {
-    expect(toHex(encodeMessage({ kind: "ping", sequence: 300, epoch: 5 }, 1))).toBe("010101ac0205");
-    expect(toHex(encodeMessage(put(), 9, 1))).toBe(
-      "010809" +
+  test("the bytes of a ping and of a put are as documented", () => {
+    expect(toHex(encodeMessage({ kind: "ping", sequence: 300, epoch: 5 }, 1))).toBe("0101ac0205");
+    expect(toHex(encodeMessage(put(), 9))).toBe(
+      "0809" +
         "07efbeadde8827" +
         "00" +
         "0963617274732f616461" +
@@ -201,13 +202,11 @@ describe("round trip", () => {
     expect(equalBytes(decoded.set.siblings[0]!.value!, value)).toBe(true);
   });
 
-  test("a message over its receiver's limit is refused with a typed error when it is encoded", () => {
+  test("a record may exceed the size of a page, but a message over the limit is refused with a typed error", () => {
     const value = new Uint8Array(1_048_576);
-    const siblings = Array.from("0123456789abcdef", (digit) => sibling({ operation: operation(digit), value }));
-    const put = putOf([dot("1", 2)], ...siblings);
-    expect(() => encodeMessage(put, 1, 4)).toThrow(OversizedError);
-    expect(() => encodeMessage(put, 1, 4)).toThrow(/over protocol 4.s limit/);
-    expect(encodeMessage(put, 1).length).toBeGreaterThan(MESSAGE_BYTES_MAX);
+    const withSiblings = (length: number) => putOf([dot("1", 2)], ...Array.from({ length }, () => sibling({ value })));
+    expect(encodeMessage(withSiblings(16), 1).length).toBeGreaterThan(MESSAGE_BYTES_MAX);
+    expect(() => encodeMessage(withSiblings(256), 1)).toThrow(OversizedError);
   });
 });
 
@@ -220,9 +219,7 @@ describe("fuzz", () => {
   test("random bytes after a known kind decode canonically or are refused", async () => {
     const random = fc.tuple(fc.integer({ min: 0, max: 18 }), fc.uint8Array({ maxLength: 80 }));
     await fc.assert(
-      fc.property(random, ([kind, rest]) =>
-        expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
-      ),
+      fc.property(random, ([kind, rest]) => expectTotal(Uint8Array.of(kind, 0, ...rest))),
       { numRuns: sample(3_000) },
     );
   });
@@ -230,9 +227,7 @@ describe("fuzz", () => {
   test("random small numbers, which get further into the decoder, decode canonically or are refused", async () => {
     const random = fc.tuple(fc.integer({ min: 1, max: 16 }), fc.array(fc.nat(4), { maxLength: 120 }));
     await fc.assert(
-      fc.property(random, ([kind, rest]) =>
-        expectTotal(Uint8Array.of(1 + (rest.length % PROTOCOL_VERSION), kind, 0, ...rest)),
-      ),
+      fc.property(random, ([kind, rest]) => expectTotal(Uint8Array.of(kind, 0, ...rest))),
       { numRuns: sample(3_000) },
     );
   });
@@ -292,8 +287,6 @@ describe("refused", () => {
       news({ members: [member({ holders: Uint8Array.of(16) })] }),
       /does not exist/,
     ],
-    "protocol versions that are not a range": [news({ members: [member({ protocolMin: 2 })] }), /not a valid range/],
-    "protocol version 0": [news({ members: [member({ protocolMin: 0 })] }), /not a valid range/],
     "a repeated member": [news({ members: [member(), member()] }), /repeats one/],
     "a repeated wanted node": [news({ wanted: [alice, alice] }), /repeats one/],
     "more tokens of a node than slots": [
@@ -340,19 +333,19 @@ describe("refused", () => {
   });
 
   const raw: Record<string, [readonly number[], RegExp]> = {
-    "nothing at all": [[], /protocol version/],
-    "a number in a longer form": [[1, 1, 0x80, 0, 5, 5], /shortest form/],
-    "a number of 2^53": [[1, 1, 0, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10, 5], /must be from 0/],
-    "a number without end": [[1, 1, ...Array<number>(200).fill(0x80), 0], /shortest form|too large/],
-    "a number of only 1 bits": [[1, 1, ...Array<number>(200).fill(0xff), 1], /too large/],
-    "a boolean of 2": [[1, 5, 0, 2], /must be 0 or 1/],
-    "an unknown choice": [[2, 8, 0, 7, 1, 2, 3, 4, 1, 6], /must be below 6/],
-    "an unknown durability": [[2, 9, 0, 7, 1, 2, 3, 4, 12], /must be from 0 to 11/],
-    "a key that is not valid UTF-8": [[1, 10, 0, 7, 1, 2, 3, 4, 9, 2, 0xc3, 0x28], /UTF-8/],
-    "a list longer than the bytes": [[1, 6, 0, 0xff, 7, 1, 2, 3], /ends in the middle of the list of members/],
-    "a list over its limit": [[1, 6, 0, 0x81, 8, 1, 2, 3], /1025, over/],
+    "nothing at all": [[], /kind of the message/],
+    "a number in a longer form": [[1, 0x80, 0, 5, 5], /shortest form/],
+    "a number of 2^53": [[1, 0, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x10, 5], /must be from 0/],
+    "a number without end": [[1, ...Array<number>(200).fill(0x80), 0], /shortest form|too large/],
+    "a number of only 1 bits": [[1, ...Array<number>(200).fill(0xff), 1], /too large/],
+    "a boolean of 2": [[5, 0, 2], /must be 0 or 1/],
+    "an unknown choice": [[8, 0, 7, 1, 2, 3, 4, 1, 7], /must be below 7/],
+    "an unknown durability": [[9, 0, 7, 1, 2, 3, 4, 12], /must be from 0 to 11/],
+    "a key that is not valid UTF-8": [[10, 0, 7, 1, 2, 3, 4, 9, 2, 0xc3, 0x28], /UTF-8/],
+    "a list longer than the bytes": [[6, 0, 0xff, 7, 1, 2, 3], /ends in the middle of the list of members/],
+    "a list over its limit": [[6, 0, 0x81, 8, 1, 2, 3], /1025, over/],
     "a value longer than the bytes": [
-      [2, 13, 0, 7, 1, 2, 3, 4, 9, 1, 1, 65, 1, 0xff, 0xff, 3, 1],
+      [13, 0, 7, 1, 2, 3, 4, 9, 1, 1, 65, 1, 0xff, 0xff, 3, 1],
       /ends in the middle of a value/,
     ],
   };
@@ -364,153 +357,31 @@ describe("refused", () => {
     });
   }
 
-  test("other protocol versions and unknown kinds", () => {
-    expect(refusal(Uint8Array.of(0, 1, 0, 0, 0))).toBeInstanceOf(ProtocolVersionError);
-    expect(refusal(Uint8Array.of(PROTOCOL_VERSION + 1, 1, 0, 0, 0)).message).toContain(
-      `protocol ${PROTOCOL_VERSION + 1}`,
-    );
-    for (const kind of [0, 99, 255]) expect(refusal(Uint8Array.of(1, kind, 0))).toBeInstanceOf(UnknownMessageError);
+  test("unknown kinds", () => {
+    for (const kind of [0, 99, 255]) expect(refusal(Uint8Array.of(kind, 0))).toBeInstanceOf(UnknownMessageError);
   });
 });
 
-describe("forms", () => {
-  const kinds = Object.entries<fc.Arbitrary<Message>>(messageOfKind);
+describe.each(["link", "route"])("over a %s", (way) => {
+  const sender = { node: alice, version: 1, epoch: 1 };
+  const wrap = (message: RoutableMessage): Message =>
+    way === "link" ? message : { kind: "routed", to: bob, epoch: 1, sender, relays: [], lane: "foreground", message };
+  const received = (message: RoutableMessage) => decodeMessage(encodeMessage(wrap(message), 7)).message;
 
-  /** "same" is the reply to a digest, and older peers never send one. */
-  const isSent = (sent: Message, version: number) =>
-    sent.kind === "routed"
-      ? FORMS[sent.message.kind][0] <= version
-      : version >= 3 || !("outcome" in sent && sent.outcome === "same");
-
-  test("a stamp reaches a peer of protocol 5, also over a route, and is left out for an older one", () => {
+  test("a message keeps its stamp", () => {
     const message = stamped(put(), { synced: 1_800_000_000, floor: 7, position: 2 ** 50 });
-    const sender = { node: "1".repeat(32) as NodeId, version: 1, epoch: 1 };
-    const routed = { kind: "routed", to: sender.node, epoch: 1, sender, relays: [], lane: "foreground" } as const;
-    for (const wrap of [
-      (inner: typeof message): Message => inner,
-      (inner: typeof message) => ({ ...routed, message: inner }),
-    ]) {
-      expect(decodeMessage(encodeMessage(wrap(message), 7)).message).toEqual(wrap(message));
-      expect(encodeMessage(wrap(message), 7, 4)).toEqual(encodeMessage(wrap(put()), 7, 4));
-    }
+    expect(received(message)).toEqual(wrap(message));
   });
 
-  test.each(["link", "route"])(
-    "over a %s, a put that spares siblings is conditional only from protocol 6 on",
-    (way) => {
-      const operation = "1".repeat(32) as OperationId;
-      const spared = ["2".repeat(32) as OperationId];
-      const putWith = (terms: Partial<ClientWrite>): Message => {
-        const write = { value: null, context: [], operation, at: 1, w: 1, ...terms };
-        const message = {
-          kind: "coordinate-put",
-          request: 1,
-          ring: 1,
-          ttlMs: 1,
-          hops: 1,
-          key: put().key,
-          write,
-        } as const;
-        const sender = { node: alice, version: 1, epoch: 1 };
-        return way === "link"
-          ? message
-          : { kind: "routed", to: bob, epoch: 1, sender, relays: [], lane: "foreground", message };
-      };
-      const read = (terms: Partial<ClientWrite>, version: number) =>
-        decodeMessage(encodeMessage(putWith(terms), 7, version)).message;
-      expect(read({ siblingsMax: 1, spared, isPinned: true }, 6)).toEqual(putWith({ siblingsMax: 1, spared }));
-      expect(read({ siblingsMax: 1, spared }, 5)).toEqual(putWith({}));
-      expect(read({ siblingsMax: 1, spared: [] }, 5)).toEqual(putWith({ siblingsMax: 1 }));
-      // Without its limit, a put whose value is omitted would store an empty value.
-      expect(read({ siblingsMax: 0, spared }, 5)).toEqual(putWith({ siblingsMax: 0 }));
-      expect(() => read({ spared: Array.from({ length: 4_097 }, () => operation) }, 6)).toThrow(/spared siblings/);
-    },
-  );
-
-  test('an older peer is asked for "strict" instead of "soon", gets no digest, and cannot say "same"', () => {
-    const read = (sent: Message, version: number) => decodeMessage(encodeMessage(sent, 7, version)).message;
-    expect(read(put({ durability: "soon" }), 2)).toMatchObject({ durability: "strict" });
-    const { request, ring, ttlMs, key } = put();
-    const get = { kind: "replica-get", request, ring, ttlMs, key, counts: true, has: 5 } as const;
-    expect([read(get, 2), read(get, 3)]).toEqual([{ ...get, has: undefined }, get]);
-    const same: Message = {
-      kind: "replica-get-reply",
-      request,
-      ring,
-      outcome: "same",
-      owner: true,
-      counted: [],
-      set: undefined,
+  test("a put keeps the siblings that it spares, up to a limit, but is not pinned", () => {
+    const putWith = (terms: Partial<ClientWrite>): RoutableMessage => {
+      const write = { value: null, context: [], operation: operation("1"), at: 1, w: 1, ...terms };
+      return { kind: "coordinate-put", request: 1, ring: 1, ttlMs: 1, hops: 1, key: put().key, write };
     };
-    expect(refusal(encodeMessage(same, 7).fill(1, 0, 1))).toBeInstanceOf(MalformedMessageError);
-  });
-
-  test("a message is written in the newest form that its receiver reads", async () => {
-    for (const [, arbitrary] of kinds)
-      await fc.assert(
-        fc.property(arbitrary, (original) => {
-          for (let version = 1; version <= PROTOCOL_VERSION; version++) {
-            if (!isSent(original, version)) continue;
-            if (reads(version, original.kind))
-              expect(encodeMessage(original, 7, version)[0]).toBe(formOf(original.kind, version));
-            else expect(() => encodeMessage(original, 7, version)).toThrow(/reads up to version/);
-          }
-        }),
-        { numRuns: sample(10) },
-      );
-  });
-
-  test("bytes of an older form decode, and encode to the same bytes in that form", async () => {
-    for (const [, arbitrary] of kinds)
-      await fc.assert(
-        fc.property(arbitrary, (original) => {
-          for (const form of FORMS[original.kind]) {
-            if (!isSent(original, form)) continue;
-            const bytes = encodeMessage(original, 7, form);
-            const { message: decoded } = decodeMessage(bytes);
-            expect(encodeMessage(decoded, 7, form)).toEqual(bytes);
-          }
-        }),
-        { numRuns: sample(20) },
-      );
-  });
-
-  test('a replica says "large" only in form 5', () => {
-    const reply = { kind: "replica-get-reply", request: 1, ring: 2, owner: true, counted: [], set: undefined } as const;
-    const large = { ...reply, outcome: "large" } as const;
-    expect(decodeMessage(encodeMessage(large, 7, 5)).message).toEqual(large);
-    expect(() => encodeMessage(large, 7, 4)).toThrow();
-  });
-
-  test("a request read in form 1 is not forwarded again", async () => {
-    await fc.assert(
-      fc.property(messageOfKind["coordinate-get"], (original) => {
-        const { message: decoded } = decodeMessage(encodeMessage(original, 7, 1));
-        expect(decoded.kind === "coordinate-get" && decoded.hops).toBeGreaterThanOrEqual(HOPS_MAX);
-      }),
-    );
-  });
-
-  test("counts that came with version 2 are 0 when read from form 1", async () => {
-    await fc.assert(
-      fc.property(messageOfKind["statistics-reply"], ({ kind, request, statistics }) => {
-        const counts = { ...statistics.counts, "tombstones-reaped": 0 };
-        const { message: decoded } = decodeMessage(encodeMessage({ kind, request, statistics }, 7, 1));
-        expect(decoded).toEqual({ kind, request, statistics: { ...statistics, counts } });
-      }),
-    );
-  });
-
-  test("a kind with a version in which it has no form is malformed", async () => {
-    for (const [, arbitrary] of kinds) {
-      const [original] = await fc.sample(arbitrary, { numRuns: 1 });
-      const bytes = encodeMessage(original!, 7);
-      for (let version = 1; version <= PROTOCOL_VERSION; version++) {
-        if (FORMS[original!.kind].includes(version)) continue;
-        bytes[0] = version;
-        expect(refusal(bytes)).toBeInstanceOf(MalformedMessageError);
-      }
-    }
+    const terms = { siblingsMax: 1, spared: [operation("2")] };
+    expect(received(putWith({ ...terms, isPinned: true }))).toEqual(wrap(putWith(terms)));
+    const many = Array.from({ length: 4_097 }, () => operation("1"));
+    expect(() => received(putWith({ spared: many }))).toThrow(/spared siblings/);
   });
 });
 
@@ -521,27 +392,27 @@ describe("placements", () => {
     const written = finishEncoding(encoder).length;
     const whole = startEncoding();
     const all = { parameters: cluster, members: [member({ tokens })], claims: unclaimed(4), buckets: [] };
-    view.write(whole, all, 2, undefined);
+    view.write(whole, all, undefined);
     const bytes = finishEncoding(whole);
     return { cluster: [...bytes.subarray(0, written)], rest: bytes.subarray(written) };
   };
 
-  test("placement 3 adds no byte, so that older builds can read it", () => {
+  test("placement 3 adds no byte to the parameters, which archives store", () => {
     const encoder = startEncoding();
     clusterParameters.write(encoder, parameters);
     expect([...finishEncoding(encoder)]).toEqual([3, 2, 2, 4]);
   });
 
-  test("placements 1 and 2 are written in n's byte, and tokens at the end of a member", () => {
+  test("placements 1 and 2 are written in n's byte, and tokens follow a member's other fields", () => {
     expect(bytesOf(first, [])).toMatchObject({ cluster: [32 + 3, 2, 2, 4, 2] });
     expect(bytesOf(second, [])).toMatchObject({ cluster: [64 + 3, 2, 2, 4, 2] });
-    expect([...bytesOf(first, [0, 1, 3]).rest.subarray(-5)]).toEqual([3, 0, 0, 1, 0]);
-    expect([...bytesOf(second, [1, 0x0102_0304]).rest.subarray(-10)]).toEqual([2, 1, 0, 0, 0, 4, 3, 2, 1, 0]);
+    expect(toHex(bytesOf(first, [0, 1, 3]).rest)).toContain("03000001");
+    expect(toHex(bytesOf(second, [1, 0x0102_0304]).rest)).toContain("020100000004030201");
   });
 
   test("an unknown placement is refused", () => {
     const bytes = encodeMessage(news({ members: [] }), 0);
-    bytes[3]! |= 96;
+    bytes[2]! |= 96;
     expect(refusal(bytes).message).toContain("placement is written as 3");
   });
 });
@@ -552,7 +423,7 @@ describe("claims", () => {
   /** A gossip-news for four partitions whose claims have these owners and these (owner, version) pairs. */
   function claimsOf(owners: readonly NodeId[], pairs: readonly (readonly [number, number])[]): Uint8Array {
     const encoder = startEncoding();
-    writeRaw(encoder, Uint8Array.of(4, 7, 0));
+    writeRaw(encoder, Uint8Array.of(7, 0));
     clusterParameters.write(encoder, parameters);
     writeRaw(encoder, Uint8Array.of(0, 1));
     writeUint(encoder, owners.length);
@@ -561,7 +432,7 @@ describe("claims", () => {
       writeUint(encoder, place);
       writeUint(encoder, version);
     }
-    for (const byte of [0, 0, 1, 0]) writeByte(encoder, byte);
+    for (const byte of [0, 0, 0, 1, 0]) writeByte(encoder, byte);
     return finishEncoding(encoder);
   }
   const one = (...places: number[]) => places.map((place) => [place, 1] as const);

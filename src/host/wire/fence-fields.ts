@@ -30,7 +30,7 @@ export const syncReply = message<SyncReply>("sync-reply", {
 
 const witness = struct<Witness>({ keeper: nodeId, from: position, to: position });
 
-export const savedFence = struct<SavedFence>({
+const savedFence = struct<SavedFence>({
   synced: generation,
   position,
   confirmed: position,
@@ -38,3 +38,6 @@ export const savedFence = struct<SavedFence>({
   alone: optional("whether the node wrote alone", struct({ from: position, incarnation: uint("an incarnation") })),
   gaps: list("gaps", GAPS_MAX, 2, span),
 });
+
+export const optionalFence = optional("whether the cluster forgets", savedFence);
+export const generationAges = list("the ages of generations", 1_024, 2, struct({ generation, ageMs: uint("an age") }));

@@ -3,8 +3,7 @@
  * are composed of smaller ones. The declaration of a message is thus its grammar, and writer and reader cannot
  * disagree.
  *
- * `form` is the version of the format. For a message, it is the protocol version in which the body last changed. Any
- * bytes that `read` accepts, `write` reproduces exactly.
+ * Any bytes that `read` accepts, `write` reproduces exactly.
  *
  * The constructors of fields are marked as free of side effects, so that bundlers drop the messages that a page does
  * not use.
@@ -37,11 +36,11 @@ import {
 
 /** `whole` is the enclosing struct. During reading it contains only the fields that precede this one. */
 export interface Field<T, Whole = unknown> {
-  write(encoder: Encoder, value: T, form: number, whole: Whole): void;
-  read(decoder: Decoder, form: number, whole: Whole): T;
+  write(encoder: Encoder, value: T, whole: Whole): void;
+  read(decoder: Decoder, whole: Whole): T;
 }
 
-/** A field that depends neither on the form nor on other fields. */
+/** A field that does not depend on other fields. */
 export interface PlainField<T> extends Field<T> {
   write(encoder: Encoder, value: T): void;
   read(decoder: Decoder): T;
@@ -93,22 +92,11 @@ export function choice<T>(what: string, choices: readonly T[]): PlainField<T> {
 /* @__NO_SIDE_EFFECTS__ */
 export function optional<T, Whole>(what: string, field: Field<T, Whole>): Field<T | undefined, Whole> {
   return {
-    write(encoder, value, form, whole) {
+    write(encoder, value, whole) {
       writeBoolean(encoder, value !== undefined);
-      if (value !== undefined) field.write(encoder, value, form, whole);
+      if (value !== undefined) field.write(encoder, value, whole);
     },
-    read: (decoder, form, whole) => (readBoolean(decoder, what) ? field.read(decoder, form, whole) : undefined),
-  };
-}
-
-/** A field that was added in form `first`. Reading an older form yields `before`. */
-/* @__NO_SIDE_EFFECTS__ */
-export function fromForm<T, Whole>(first: number, field: Field<T, Whole>, before: T): Field<T, Whole> {
-  return {
-    write(encoder, value, form, whole) {
-      if (form >= first) field.write(encoder, value, form, whole);
-    },
-    read: (decoder, form, whole) => (form >= first ? field.read(decoder, form, whole) : before),
+    read: (decoder, whole) => (readBoolean(decoder, what) ? field.read(decoder, whole) : undefined),
   };
 }
 
@@ -120,11 +108,11 @@ export function when<T, Whole, Empty extends undefined | readonly never[]>(
   empty: Empty,
 ): Field<T | Empty, Whole> {
   return {
-    write(encoder, value, form, whole) {
-      if (hasBytes(whole)) return field.write(encoder, value as T, form, whole);
+    write(encoder, value, whole) {
+      if (hasBytes(whole)) return field.write(encoder, value as T, whole);
       assert(value === undefined || (Array.isArray(value) && value.length === 0), "a value that would not be written");
     },
-    read: (decoder, form, whole) => (hasBytes(whole) ? field.read(decoder, form, whole) : empty),
+    read: (decoder, whole) => (hasBytes(whole) ? field.read(decoder, whole) : empty),
   };
 }
 
@@ -135,9 +123,9 @@ export function checked<T, Whole>(
   validate: (value: T, whole: Whole) => string | undefined,
 ): Field<T, Whole> {
   return {
-    write: (encoder, value, form, whole) => field.write(encoder, value, form, whole),
-    read(decoder, form, whole) {
-      const value = field.read(decoder, form, whole);
+    write: (encoder, value, whole) => field.write(encoder, value, whole),
+    read(decoder, whole) {
+      const value = field.read(decoder, whole);
       const fault = validate(value, whole);
       if (fault !== undefined) throw malformed(fault);
       return value;
@@ -152,14 +140,14 @@ export function checked<T, Whole>(
 /* @__NO_SIDE_EFFECTS__ */
 export function list<T>(what: string, countMax: number, bytesEach: number, item: Field<T>): Field<readonly T[]> {
   return {
-    write(encoder, items, form) {
+    write(encoder, items) {
       writeCount(encoder, items.length);
-      for (const each of items) item.write(encoder, each, form, undefined);
+      for (const each of items) item.write(encoder, each, undefined);
     },
-    read(decoder, form) {
+    read(decoder) {
       const count = readCount(decoder, what, countMax, bytesEach);
       const items: T[] = [];
-      while (items.length < count) items.push(item.read(decoder, form, undefined));
+      while (items.length < count) items.push(item.read(decoder, undefined));
       return items;
     },
   };
@@ -169,11 +157,11 @@ export function list<T>(what: string, countMax: number, bytesEach: number, item:
 /* @__NO_SIDE_EFFECTS__ */
 export function paged<T>(countMax: number, items: Field<readonly T[]>): Field<readonly T[]> {
   return {
-    write(encoder, page, form, whole) {
+    write(encoder, page, whole) {
       assert(page.length <= countMax, `a page has ${page.length} items, over ${countMax}`);
-      items.write(encoder, page, form, whole);
+      items.write(encoder, page, whole);
     },
-    read: (decoder, form, whole) => items.read(decoder, form, whole),
+    read: (decoder, whole) => items.read(decoder, whole),
   };
 }
 
@@ -200,12 +188,12 @@ export function struct<T extends object>(fields: Fields<T>): Field<T> {
   const names = Object.keys(fields) as (keyof T)[];
   const parts: readonly Field<T[keyof T], T>[] = names.map((name) => fields[name]);
   return {
-    write(encoder, value, form) {
-      for (let i = 0; i < names.length; i++) parts[i]!.write(encoder, value[names[i]!], form, value);
+    write(encoder, value) {
+      for (let i = 0; i < names.length; i++) parts[i]!.write(encoder, value[names[i]!], value);
     },
-    read(decoder, form) {
+    read(decoder) {
       const value = {} as T;
-      for (let i = 0; i < names.length; i++) value[names[i]!] = parts[i]!.read(decoder, form, value);
+      for (let i = 0; i < names.length; i++) value[names[i]!] = parts[i]!.read(decoder, value);
       return value;
     },
   };
@@ -231,14 +219,14 @@ export function variant<T extends object, Tag extends keyof T>(
   const names = Object.keys(variants) as (T[Tag] & string)[];
   const structs = new Map(names.map((name) => [name, struct(variants[name]) as Field<object>]));
   return {
-    write(encoder, value, form) {
+    write(encoder, value) {
       const name = value[tag] as T[Tag] & string;
       writeChoice(encoder, names, name);
-      structs.get(name)!.write(encoder, value, form, undefined);
+      structs.get(name)!.write(encoder, value, undefined);
     },
-    read(decoder, form) {
+    read(decoder) {
       const name = readChoice(decoder, what, names);
-      return { [tag]: name, ...structs.get(name)!.read(decoder, form, undefined) } as T;
+      return { [tag]: name, ...structs.get(name)!.read(decoder, undefined) } as T;
     },
   };
 }

@@ -14,34 +14,10 @@ import type {
   KnownRanges,
   WindowBounds,
 } from "../../core/dynamo/protocol/message.ts";
-import {
-  type Field,
-  boolean,
-  choice,
-  fromForm,
-  list,
-  message,
-  optional,
-  struct,
-  text,
-  uint,
-  uint32,
-} from "./fields.ts";
+import { type Field, boolean, choice, list, message, optional, struct, text, uint, uint32 } from "./fields.ts";
 import { malformed } from "./primitives.ts";
 import { PAGE_RECORDS_MAX } from "./archive-messages.ts";
-import {
-  clock,
-  digest,
-  dvvSet,
-  key,
-  nodeIds,
-  partitions,
-  recordDigests,
-  records,
-  request,
-  logId,
-  position,
-} from "./values.ts";
+import { clock, digest, dvvSet, key, nodeIds, recordDigests, records, request, logId, position } from "./values.ts";
 
 const prefix = text("the start of keys", 0, KEY_BYTES_MAX);
 const isOneKey = boolean("whether one key is wanted");
@@ -66,24 +42,22 @@ const known = struct<KnownRanges>({
 const runs = list("runs of partitions", PARTITIONS_MAX, 2, struct({ gap: uint("a gap"), length: uint("a run", 1) }));
 
 /**
- * Layout from form 5 on: `(gap length)*`. Most nodes serve all partitions or none, and an idle page repeats that in
+ * Layout: `(gap length)*`. Most nodes serve all partitions or none, and an idle page repeats that in
  * every renewal. Runs do not touch, so a gap counts from the second partition after the previous run.
  */
 const partitionRuns: Field<readonly Partition[]> = {
-  write(encoder, some, form, whole) {
-    if (form < 5) return partitions.write(encoder, some, form, whole);
+  write(encoder, some, whole) {
     const found: { gap: number; length: number }[] = [];
     for (const [i, partition] of some.entries()) {
       const gap = partition - (some[i - 1] ?? -2) - 2;
       if (gap < 0) found.at(-1)!.length++;
       else found.push({ gap, length: 1 });
     }
-    runs.write(encoder, found, form, whole);
+    runs.write(encoder, found, whole);
   },
-  read(decoder, form, whole) {
-    if (form < 5) return partitions.read(decoder, form, whole);
+  read(decoder, whole) {
     const some: Partition[] = [];
-    for (const { gap, length } of runs.read(decoder, form, whole)) {
+    for (const { gap, length } of runs.read(decoder, whole)) {
       const first = (some.at(-1) ?? -2) + 2 + gap;
       if (first + length > PARTITIONS_MAX) throw malformed("a run of partitions ends beyond the last one");
       for (let i = 0; i < length; i++) some.push(first + i);
@@ -99,28 +73,24 @@ export const followRequest = message<FollowRequest>("follow-request", {
   after: followedTo,
   since: optional("whether a position is known", struct<NonNullable<FollowRequest["since"]>>({ log: logId, position })),
   window: bounds,
-  known: fromForm(5, optional("whether records are known", known), undefined),
-  omitsDeleted: fromForm(5, optional("whether tombstones may be omitted", boolean("whether they are")), undefined),
+  known: optional("whether records are known", known),
+  omitsDeleted: optional("whether tombstones may be omitted", boolean("whether they are")),
 });
 
 const outcome = choice<FollowPage["outcome"]>("the outcome of a page", ["page", "restart", "refused"]);
 
 export const followPage = message<FollowPage>("follow-page", {
   request,
-  outcome: {
-    read: (decoder) => outcome.read(decoder),
-    // A route through an older member loses `same`, and the follower would take the missing records for absent.
-    write: (encoder, given, form, { same }) => outcome.write(encoder, form < 5 && same ? "restart" : given),
-  },
+  outcome,
   records: records(PAGE_RECORDS_MAX),
   next: optional("whether there is a next page", followedTo),
   serves: partitionRuns,
   log: logId,
   upTo: position,
-  until: fromForm(4, until, undefined),
-  unreached: fromForm(4, nodeIds("holders that were not reached"), []),
-  isFull: fromForm(4, boolean("whether all leases are taken"), false),
-  same: fromForm(5, optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))), undefined),
+  until: until,
+  unreached: nodeIds("holders that were not reached"),
+  isFull: boolean("whether all leases are taken"),
+  same: optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))),
 });
 
 const omitted = struct<NonNullable<FollowNews["omitted"]>>({ at: uint("a sibling"), checksum: uint32("a checksum") });
@@ -128,7 +98,7 @@ const omitted = struct<NonNullable<FollowNews["omitted"]>>({ at: uint("a sibling
 export const followNews = message<FollowNews>("follow-news", {
   key,
   set: dvvSet,
-  omitted: fromForm(5, optional("whether a value is omitted", omitted), undefined),
+  omitted: optional("whether a value is omitted", omitted),
 });
 
 export const followVersion = message<FollowVersion>("follow-version", { key, clock });

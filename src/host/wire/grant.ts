@@ -119,7 +119,7 @@ export function issueGrant(issuer: GrantIssuer, terms: GrantTerms, issuedAt?: Mi
   assert(isValid(terms), "a grant needs a valid role name and valid scopes");
   const { publicKey, macKey, datedMacKey } = memberKeys(issuer);
   const encoder = startEncoding();
-  grantFields.write(encoder, { ...terms, pin: pinOf(publicKey) }, FORMAT, undefined);
+  grantFields.write(encoder, { ...terms, pin: pinOf(publicKey) }, undefined);
   const body = finishEncoding(encoder);
   if (issuedAt === undefined) return textOf(concatBytes(body, hmac(sha256, macKey, body).subarray(0, MAC_BYTES)));
   const dated = concatBytes(body, new Uint8Array(DATE_BYTES));
@@ -135,7 +135,7 @@ export function readGrant(grant: string): GrantContents | undefined {
   if (textOf(bytes) !== grant) return undefined;
   try {
     const decoder = startDecoding(bytes);
-    const contents = grantFields.read(decoder, FORMAT, undefined);
+    const contents = grantFields.read(decoder, undefined);
     return decoder.at + MAC_BYTES === bytes.length && isValid(contents) ? contents : undefined;
   } catch (error) {
     if (error instanceof MalformedMessageError) return undefined;

@@ -99,7 +99,7 @@ const routeFields = struct<Route>({
 export function encodeRoute(route: Route): Uint8Array {
   const encoder = startEncoding();
   writeByte(encoder, ROUTE);
-  routeFields.write(encoder, route, ROUTE, undefined);
+  routeFields.write(encoder, route, undefined);
   return finishEncoding(encoder);
 }
 
@@ -109,7 +109,7 @@ export function decodeLinkPayload(message: Uint8Array): LinkPayload {
   const decoder = startDecoding(message);
   const kind = readByte(decoder, "the kind of a link message");
   if (kind !== ROUTE) throw malformed(`kind ${kind} of a link message is unknown`);
-  const route = routeFields.read(decoder, ROUTE, undefined);
+  const route = routeFields.read(decoder, undefined);
   finishDecoding(decoder);
   return { kind: "route", route };
 }

@@ -31,18 +31,8 @@ import {
   uint32,
   when,
 } from "./fields.ts";
-import {
-  buckets,
-  claims,
-  clusterParameters,
-  inNodeOrder,
-  members,
-  NODE_BYTES,
-  nodeId,
-  request,
-  ring,
-  sortedNodeIds,
-} from "./values.ts";
+import { inNodeOrder, NODE_BYTES, nodeId, request, ring, sortedNodeIds } from "./values.ts";
+import { buckets, claims, clusterParameters, clusterState, members } from "./view-fields.ts";
 
 const sequence = uint("a sequence number");
 const senderEpoch = uint("the sender's epoch");
@@ -98,6 +88,7 @@ const news: Fields<News> = {
   members,
   claims: optional("whether there are claims", claims),
   buckets: optional("whether there are buckets", buckets),
+  state: clusterState,
 };
 export const gossipNews = message<GossipNews>("gossip-news", {
   ...news,

@@ -5,7 +5,8 @@ import { EMPTY } from "../../core/dynamo/replica/dvvset.ts";
 import { MalformedMessageError, NewerFormatError } from "../../base/errors.ts";
 import type { Actor } from "../../core/dynamo/protocol/identifiers.ts";
 import { meta, mutated, storedRecord } from "./testing/message-arbitraries.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "./record.ts";
+import { decodeMeta, encodeMeta } from "./node-meta.ts";
+import { decodeRecord, encodeRecord } from "./record.ts";
 
 function expectDamaged(decode: () => unknown): void {
   let thrown: unknown;
@@ -37,7 +38,7 @@ test("records are read as they were written", async () => {
 
 // Paper: D30, D33.
 test("the node's own state is read as it was written", async () => {
-  await fc.assert(fc.property(meta, (state) => void expect(decodeMeta(encodeMeta(state))).toStrictEqual(state)));
+  await fc.assert(fc.property(meta, (state) => void expect(decodeMeta(encodeMeta(state))).toEqual(state)));
 });
 
 // Paper: E11.
@@ -73,43 +74,9 @@ test("a record is refused as the state of a node", () => {
   expectDamaged(() => decodeRecord(new Uint8Array(0)));
 });
 
-test("a state from before buckets existed is read as one without buckets", async () => {
-  await fc.assert(
-    fc.property(meta, ({ incarnation, view: some, unopened }) => {
-      const view = some === undefined ? undefined : { ...some, buckets: [] };
-      const state = { incarnation, view, unopened };
-      const now = encodeMeta(state);
-      // The older format has no count of buckets before the count of partitions that do not serve reads yet.
-      const none =
-        encodeMeta({ ...state, view: undefined }).length -
-        encodeMeta({ ...state, view: undefined, unopened: [] }).length;
-      const at = now.length - none - 2;
-      const then = view === undefined ? now.slice() : Uint8Array.of(...now.subarray(0, at), ...now.subarray(at + 1));
-      then[0] = 1;
-      expect(decodeMeta(resealed(then))).toStrictEqual({ ...state, buffering: undefined });
-    }),
-  );
-});
-
-test("the older format is written as long as it can express the state", async () => {
-  await fc.assert(
-    fc.property(meta, (state) => {
-      const buffered = state.view?.buckets.some(({ properties }) => properties.buffered === true) === true;
-      const isNew = state.caughtUp !== undefined || state.buffering === true || buffered;
-      expect(encodeMeta(state)[0]).toBe(isNew ? 3 : 2);
-      // Development builds before version 2 wrote the logs under format 2, without what is acknowledged from
-      // memory.
-      if (state.view !== undefined || state.caughtUp === undefined) return;
-      const between = encodeMeta(state).slice(0, -1);
-      between[0] = 2;
-      expect(decodeMeta(resealed(between))).toStrictEqual({ ...state, buffering: undefined });
-    }),
-  );
-});
-
 test("a state from a newer build is refused with an error that gives both formats", () => {
   const bytes = encodeMeta({ incarnation: 1, view: undefined, unopened: [] });
-  bytes[0] = 6;
+  bytes[0] = 7;
   expect(() => decodeMeta(bytes)).toThrow(NewerFormatError);
-  expect(() => decodeMeta(bytes)).toThrow(/format 6, and this build reads up to 5\. Nothing was changed/);
+  expect(() => decodeMeta(bytes)).toThrow(/format 7, and this build reads up to 6\. Nothing was changed/);
 });

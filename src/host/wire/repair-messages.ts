@@ -30,7 +30,6 @@ import {
   choice,
   exactly,
   type Field,
-  fromForm,
   hex,
   list,
   message,
@@ -121,7 +120,7 @@ const knownValues = struct<NonNullable<FetchRequest["known"]>>({
 export const fetchRequest = message<FetchRequest>("fetch-request", {
   request,
   keys: list("keys", LISTED_RECORDS_MAX, 2, key),
-  known: fromForm(5, optional("whether values are known", knownValues), undefined),
+  known: optional("whether values are known", knownValues),
 });
 
 export const fetchReply = message<FetchReply>("fetch-reply", {

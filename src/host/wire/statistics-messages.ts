@@ -3,7 +3,6 @@
 import { BUCKETS_MAX, type HistogramData, VALUE_MAX } from "../../base/histogram.ts";
 import {
   COUNTED,
-  type Counted,
   FAILURE_CODES,
   type MinuteStatistics,
   type OperationStatistics,
@@ -17,18 +16,7 @@ import type {
   StatisticsReply,
   StatisticsRequest,
 } from "../../core/dynamo/protocol/message.ts";
-import {
-  exactly,
-  type Field,
-  type Fields,
-  fromForm,
-  list,
-  message,
-  millis,
-  type PlainField,
-  struct,
-  uint,
-} from "./fields.ts";
+import { exactly, type Field, type Fields, list, message, millis, type PlainField, struct, uint } from "./fields.ts";
 import { readCount, readUint, writeCount, writeUint } from "./primitives.ts";
 import { partitions, request } from "./values.ts";
 
@@ -37,19 +25,19 @@ export const sizesRequest = message<SizesRequest>("sizes-request", { request, pa
 const size = struct<Omit<SizesReply["sizes"][number], "partition">>({
   keys: uint("a number of keys"),
   bytes: uint("a number of bytes"),
-  servedPerMinute: fromForm(2, uint("a number of requests"), 0),
+  servedPerMinute: uint("a number of requests"),
 });
 export const sizesReply = message<SizesReply>("sizes-reply", {
   request,
   /** Layout: `partition*`, then the size of each. */
   sizes: {
-    write(encoder, sizes, form, whole) {
+    write(encoder, sizes, whole) {
       const named = sizes.map(({ partition }) => partition);
-      partitions.write(encoder, named, form, whole);
-      for (const each of sizes) size.write(encoder, each, form, whole);
+      partitions.write(encoder, named, whole);
+      for (const each of sizes) size.write(encoder, each, whole);
     },
-    read: (decoder, form, whole) =>
-      partitions.read(decoder, form, whole).map((partition) => ({ partition, ...size.read(decoder, form, whole) })),
+    read: (decoder, whole) =>
+      partitions.read(decoder, whole).map((partition) => ({ partition, ...size.read(decoder, whole) })),
   },
 });
 
@@ -61,14 +49,8 @@ function total(what: string): PlainField<number> {
   return { ...field, write: (encoder, sum) => field.write(encoder, Math.min(sum, Number.MAX_SAFE_INTEGER)) };
 }
 
-/** Counts that form 1 does not contain. */
-const COUNTED_SINCE_2: readonly string[] = ["tombstones-reaped"] satisfies Counted[];
-
 function counts<Name extends string>(names: readonly Name[]): Field<Readonly<Record<Name, number>>> {
-  const fields = names.map((name) => {
-    const count = total(`the number of ${name}`);
-    return [name, COUNTED_SINCE_2.includes(name) ? fromForm(2, count, 0) : count];
-  });
+  const fields = names.map((name) => [name, total(`the number of ${name}`)]);
   return struct(Object.fromEntries(fields) as Fields<Readonly<Record<Name, number>>>);
 }
 

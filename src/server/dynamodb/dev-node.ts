@@ -99,6 +99,7 @@ export async function openDevNode(options: DevNodeOptions): Promise<DevNode> {
       random,
       // As a keeping server, the node may hold large tables.
       zone: `keeper:${NODE}`,
+      isServer: true,
       capacity: 1,
       tableBytesMax,
       // Setting this also has the engine loaded together with the tables.

@@ -1,14 +1,11 @@
 /** Notifies the operator when members keep the cluster from forgetting deleted data, and when they no longer do. */
 
 import type { Store } from "../../client/api.ts";
-import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
 import type { ForgettingObstacle } from "../../core/dynamo/protocol/note.ts";
 
 const REASONS: Readonly<Record<ForgettingObstacle, string>> = {
   unreachable: "keeps data and cannot be reached; start it, or remove it",
   "not-quiet": "is still comparing its records",
-  older: "runs an older release; reload it, or remove it",
-  buckets: `cannot switch forgetting on, because more than ${BUCKETS_BESIDE_HORIZON_MAX} buckets have settings`,
 };
 
 export function noticeForgetting(store: Store, notice: (text: string) => void): void {

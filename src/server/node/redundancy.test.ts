@@ -8,8 +8,8 @@ function mayFail(servers: string, faulty: string, ...groups: string[]) {
     .split("")
     .map((node) =>
       node === "L"
-        ? { node, capacity: 0, zone: "seed", holders: new Uint8Array(1) }
-        : { node, capacity: 1, zone: `keeper:${node}`, holders: allHolders(1) },
+        ? { node, capacity: 0, zone: "seed", isServer: true, holders: new Uint8Array(1) }
+        : { node, capacity: 1, zone: `keeper:${node}`, isServer: true, holders: allHolders(1) },
     );
   const [shared, ...partitions] = groups.map((votes) => ({
     needed: Math.floor(votes.length / 2) + 1,

@@ -5,8 +5,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../../base/errors.ts";
-import { BUCKETS_BESIDE_HORIZON_MAX } from "../../core/dynamo/horizon/settings.ts";
-import { restartObstacle, startsOf } from "../../core/dynamo/membership/server-starts.ts";
+import { startsOf } from "../../core/dynamo/membership/server-starts.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import { recordedClock } from "../node/server-clock.ts";
 import type { Readable } from "./database.ts";
@@ -15,10 +14,6 @@ import { nodeStateOf } from "./lost-writes.ts";
 /** A file, unlike a flag, cannot stay in the configuration and roll the next restore back too. */
 const ROLLBACK_FILE = "tabring.rollback";
 const SAVING = { polls: 200, pollMs: 50 };
-const OBSTACLES = {
-  protocol: "--writes-protocol is below 5. Restore from a snapshot instead, or start once without the option",
-  buckets: `${BUCKETS_BESIDE_HORIZON_MAX} or more buckets have settings`,
-};
 
 interface Origin {
   readonly startsFrom: Config["startsFrom"];
@@ -27,25 +22,13 @@ interface Origin {
 }
 
 /** Call this before the server's clock is opened, because a snapshot is recognized by its lack of the clock's file. */
-export async function originOf(
-  folder: string,
-  disk: Readable,
-  keeps: boolean,
-  writesProtocol: number | undefined,
-): Promise<Origin> {
+export async function originOf(folder: string, disk: Readable, keeps: boolean): Promise<Origin> {
   const file = join(folder, ROLLBACK_FILE);
   const view = (await nodeStateOf(disk))?.view;
   const hasData = keeps && view !== undefined;
   if (!existsSync(file)) {
     const isBackup = hasData && (await recordedClock(folder)) === undefined;
-    const startsFrom = isBackup ? "backup" : undefined;
-    const obstacle = hasData ? restartObstacle(view, { writesProtocol, startsFrom }) : undefined;
-    const warn: Origin["onStarted"] = (notice) => {
-      if (obstacle !== undefined)
-        notice(`If this folder is a backup, devices will not bring back later writes, because ${OBSTACLES[obstacle]}.`);
-      return Promise.resolve();
-    };
-    return { startsFrom, onStarted: warn };
+    return { startsFrom: isBackup ? "backup" : undefined, onStarted: () => Promise.resolve() };
   }
   if (!hasData)
     throw new StorageError(
@@ -57,8 +40,7 @@ export async function originOf(
     for (let polls = 0; startsOf((await nodeStateOf(disk))?.view).rolledBack <= startsOf(view).latest; polls++) {
       if (polls === SAVING.polls)
         throw new StorageError(
-          `The rollback could not be saved, and ${file} remains. Check the disk, and that ` +
-            `fewer than ${BUCKETS_BESIDE_HORIZON_MAX} buckets have settings, and start again.`,
+          `The rollback could not be saved, and ${file} remains. Check the disk, and start again.`,
         );
       await setTimeout(SAVING.pollMs);
     }

@@ -195,6 +195,8 @@ export class SmallWorld implements Explorable<WorldState, Action> {
           zone,
           holders,
           tokens: [],
+          isServer: false,
+          acquaintance: "acquainted",
           protocolMin: PROTOCOL_MIN,
           protocolMax: PROTOCOL_VERSION,
           hidden: false,

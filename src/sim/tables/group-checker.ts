@@ -17,7 +17,6 @@ import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import { MERGE_MARK } from "../../core/dynamo/membership/buckets.ts";
 import { isGone } from "../../core/dynamo/membership/membership.ts";
 import type { GroupMessage } from "../../core/tables/group-message.ts";
 import { votersOf } from "../../core/tables/raft/quorum.ts";
@@ -431,10 +430,10 @@ export class GroupChecker {
    * because either gives up the tables that the other side may have.
    */
   #checkBootstrap(node: NodeId, replica: Replica): void {
-    const { members, buckets } = this.#simulator.viewOf(node)!;
+    const { members, state } = this.#simulator.viewOf(node)!;
     // An operator who recovers before any tables are known accepts that other nodes may be creating some.
     if (this.#plans.some(({ era }) => era === "")) return;
-    if (members.some(isGone) || buckets.some(({ name }) => name === MERGE_MARK)) return;
+    if (members.some(isGone) || state?.merge !== undefined) return;
     // A recovered era starts at a positive index, even if a crash erases it before it has elected a leader.
     const hadLeader = (era: string): boolean => [...this.#leaders.keys()].some((key) => key.startsWith(`${era} `));
     for (const [era, { index }] of this.tree.committed)

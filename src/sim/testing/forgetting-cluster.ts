@@ -19,7 +19,8 @@ import type { ClientResult, ClientWrite } from "../../core/dynamo/protocol/messa
 import { type DvvSet, values } from "../../core/dynamo/replica/dvvset.ts";
 import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { decodeMessage, encodeMessage } from "../../host/wire/codec.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../host/wire/record.ts";
+import { decodeMeta, encodeMeta } from "../../host/wire/node-meta.ts";
+import { decodeRecord, encodeRecord } from "../../host/wire/record.ts";
 import { idOf } from "../scenarios/scenario-words.ts";
 import { Simulator } from "../world/simulator.ts";
 import { calmNetwork } from "../world/virtual-network.ts";

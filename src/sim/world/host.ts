@@ -22,6 +22,7 @@ import type { EventQueue } from "./event-queue.ts";
 import type { HostOptions, SimulatedNode, SimulatorOptions } from "./simulator-options.ts";
 import type { VirtualNetwork } from "./virtual-network.ts";
 import { VirtualStorage } from "./virtual-storage.ts";
+import { isServerZone } from "./server-zones.ts";
 
 /** A node that takes more steps than this without time advancing must be in an infinite loop. */
 const STEPS_PER_MOMENT_MAX = 20_000;
@@ -113,7 +114,7 @@ export class Host {
     const id = options.id ?? drawn;
     this.id = id;
     this.#world = world;
-    this.#options = options;
+    this.#options = { ...options, config: { ...options.config, isServer: isServerZone(options.config) } };
     this.storage = new VirtualStorage(
       prng.fork(),
       storage,
@@ -223,7 +224,7 @@ export class Host {
 
   /** Sets the config for the node's next start. */
   reconfigure(config: Config): void {
-    this.#options = { ...this.#options, config };
+    this.#options = { ...this.#options, config: { ...config, isServer: isServerZone(config) } };
   }
 
   /** Stops the node immediately. Its disk keeps the durable data, and possibly some of the commits in flight. */

@@ -13,6 +13,7 @@ import { generateTokens } from "../../core/dynamo/ring/random-tokens.ts";
 import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { claimsAfterJoin } from "../../core/dynamo/ring/token-claims.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { isServerZone } from "./server-zones.ts";
 
 export interface StandingNode {
   readonly node: NodeId;
@@ -38,6 +39,8 @@ export function standingView(parameters: ClusterParameters, nodes: readonly Stan
       zone,
       holders: noHolders(partitions),
       tokens: generateTokens(parameters, capacity, view.members, random),
+      isServer: isServerZone({ capacity, zone }),
+      acquaintance: "acquainted",
       protocolMin: PROTOCOL_MIN,
       protocolMax: PROTOCOL_VERSION,
       hidden: false,

@@ -34,7 +34,8 @@ import type { ClientResult, Message } from "../../../../src/core/dynamo/protocol
 import type { NodeView } from "../../../../src/core/node.ts";
 import type { StatisticsSnapshot } from "../../../../src/core/dynamo/statistics/statistics.ts";
 import { decodeMessage, encodeMessage } from "../../../../src/host/wire/codec.ts";
-import { decodeMeta, decodeRecord, encodeMeta, encodeRecord } from "../../../../src/host/wire/record.ts";
+import { decodeMeta, encodeMeta } from "../../../../src/host/wire/node-meta.ts";
+import { decodeRecord, encodeRecord } from "../../../../src/host/wire/record.ts";
 import { CATCHABLE_KINDS, CATCHES, type PutContext } from "../worlds/actions.ts";
 import { isTraced } from "../trace/tracer.ts";
 

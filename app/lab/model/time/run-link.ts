@@ -59,7 +59,6 @@ export interface RunLink {
   readonly position: Millis;
 }
 
-const FORM = 1;
 const text = textField("a text", 0, TEXT_BYTES_MAX);
 const name = textField("a name", 1, 64);
 const names = list("nodes", NAMES_MAX, 1, name);
@@ -142,7 +141,7 @@ export function encodeRun({ run, position }: RunLink): string {
   if (fault !== undefined) throw badRun(fault);
   const acts = run.acts.map(({ at, act }, i) => ({ ticks: (at - (run.acts[i - 1]?.at ?? 0)) * TICKS_PER_MS, act }));
   const encoder = startEncoding();
-  content.write(encoder, { options: run.options, acts, ticks: Math.floor(position * TICKS_PER_MS) }, FORM, undefined);
+  content.write(encoder, { options: run.options, acts, ticks: Math.floor(position * TICKS_PER_MS) }, undefined);
   const body = finishEncoding(encoder);
   const sealed = startEncoding();
   writeRaw(sealed, body);
@@ -172,7 +171,7 @@ export function decodeRun(link: string): RunLink {
 }
 
 function readLink(decoder: Decoder): RunLink {
-  const { options, acts, ticks } = content.read(decoder, FORM, undefined);
+  const { options, acts, ticks } = content.read(decoder, undefined);
   finishDecoding(decoder);
   let at = 0;
   const run = { options, acts: acts.map((each) => ({ at: (at += each.ticks / TICKS_PER_MS), act: each.act })) };
@@ -196,8 +195,8 @@ function validateRun({ options, acts }: Run, position: Millis): string | undefin
 
 /** Each node is usually its own zone, which is encoded as an empty string. */
 const zone: Field<string, StartingNode> = {
-  write: (encoder, given, _, node) => writeText(encoder, given === node.name ? "" : given),
-  read(decoder, _, node) {
+  write: (encoder, given, node) => writeText(encoder, given === node.name ? "" : given),
+  read(decoder, node) {
     const given = readText(decoder, "a zone", 0, 256);
     if (given === node.name) throw badRun("its encoding is not canonical");
     return given === "" ? node.name : given;
@@ -224,13 +223,13 @@ const act: PlainField<LabAction> = {
   write(encoder, given) {
     const [byte, fields] = FORMS[given.do];
     writeByte(encoder, byte);
-    struct<object>(fields).write(encoder, given, FORM, undefined);
+    struct<object>(fields).write(encoder, given, undefined);
   },
   read(decoder) {
     const byte = readByte(decoder, "a kind of act");
     const kind = KINDS.get(byte);
     if (kind === undefined) throw badRun(`it has an action of kind ${byte}, which this build does not support`);
-    return { do: kind, ...struct<object>(FORMS[kind][1]).read(decoder, FORM, undefined) } as LabAction;
+    return { do: kind, ...struct<object>(FORMS[kind][1]).read(decoder, undefined) } as LabAction;
   },
 };
 type TimedAct = { ticks: number; act: LabAction };

@@ -19,7 +19,7 @@ async function withKeepingServer<Result>(open: () => Promise<Result>): Promise<R
   };
   const { assemble } = nodes;
   using _ = vi.spyOn(nodes, "assemble").mockImplementation(function (this: unknown, n, cluster, parts) {
-    return assemble.call(this, n, cluster, { ...parts, zone: `keeper:${n}` });
+    return assemble.call(this, n, cluster, { ...parts, zone: `keeper:${n}`, isServer: true });
   });
   return await open();
 }

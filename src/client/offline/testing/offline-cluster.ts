@@ -41,7 +41,8 @@ export class OfflineCluster {
     const memory = new MemoryCluster("offline");
     const cluster = new OfflineCluster(memory);
     for (let node = 1; node <= servers + members; node++) {
-      memory.partsOf = () => (node > servers ? {} : { zone: `keeper:${nodeId(node)}`, device: undefined });
+      memory.partsOf = () =>
+        node > servers ? {} : { zone: `keeper:${nodeId(node)}`, isServer: true, device: undefined };
       const store = await memory.open(node);
       const device = node > servers ? memory.devices.get(node) : undefined;
       cluster.tabs.push({ store, node, isLight: false, device, isOffline: false });

@@ -14,7 +14,7 @@ test("a burst that a server's disk cannot take in time is stored or refused, and
     return commit(...given);
   };
   cluster.storageOf = (n) => (n === 1 ? storage : new MemoryStorage());
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1" } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {});
   const server = await cluster.open(1);
   await clock.during(server.setRole("pupil", { write: ["answers/"] }));
   const { grant } = await clock.during(server.grant({ role: "pupil", expiresMs: 3_600_000 }));

@@ -228,7 +228,7 @@ test.for(["store", "relay"])("above a %s's limit, lists and live values fail, th
 
 test("a server that keeps data lists all keys right after the tabs close, and names unreached nodes", async () => {
   cluster = new MemoryCluster("test", {}, { dormantAfterMs: Infinity });
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server" } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server", isServer: true } : {});
   for (const n of [1, 2, 3, 4, 5]) await cluster.open(n);
   await fill(store(2), "notes", numbered(50));
   const whole = await during(store(1).bucket("notes").list({ limit: 60 }));
@@ -245,7 +245,7 @@ test("a server that keeps data lists all keys right after the tabs close, and na
 
 test("a live page and a live value keep updating while their holders become dormant and return", async () => {
   cluster = new MemoryCluster("test");
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server" } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:server", isServer: true } : {});
   for (const n of [1, 2, 3, 4, 5]) await cluster.open(n);
   await fill(store(2), "notes", numbered(30, 10));
   const notes = store(2).bucket<string>("notes");

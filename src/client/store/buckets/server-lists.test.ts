@@ -27,7 +27,7 @@ const fill = (prefix: string, count: number) =>
 
 async function startServers(count: number, parts: Partial<StoreParts> = {}) {
   cluster = new MemoryCluster("test");
-  cluster.partsOf = (n) => (n <= count ? { zone: `keeper:${n}`, ...parts } : {});
+  cluster.partsOf = (n) => (n <= count ? { zone: `keeper:${n}`, isServer: true, ...parts } : {});
   for (let n = 1; n <= count; n++) await cluster.open(n);
   await cluster.clock.pass(10_000);
 }

@@ -26,7 +26,7 @@ async function archiveOf(store: Store, options: Parameters<Store["export"]>[0]):
 /** Node 1 is a server that keeps data. */
 async function besideKeeper(tabs: number): Promise<Store[]> {
   cluster = new MemoryCluster("kept");
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1" } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {});
   for (let n = 1; n <= 1 + tabs; n++) await cluster.open(n);
   return cluster.stores;
 }
@@ -122,7 +122,7 @@ test("an operator can remove a dormant member", async () => {
 
 test("a light client follows the ring while members become dormant and are forgotten", async () => {
   cluster = new MemoryCluster("forgetful", {}, { dormantMax: 2 });
-  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1" } : {});
+  cluster.partsOf = (n) => (n === 1 ? { zone: "keeper:1", isServer: true } : {});
   const keeper = await cluster.open(1);
   const light = await cluster.open(99, true);
   for (let n = 2; n <= 6; n++) await run((await cluster.open(n)).close());

@@ -127,7 +127,7 @@ describe("a tab opened with `found: true`", () => {
 
   test("creates the cluster without a wait once the server's node has said that it knows none", async () => {
     seedNode = id(1);
-    await tab(1, { capacity: 0, zone: "seed" }, { founds: false }).opened;
+    await tab(1, { capacity: 0, zone: "seed", isServer: true }, { founds: false }).opened;
     room = [];
     const startedAt = clock.now();
     const founder = tab(2);

@@ -5,7 +5,7 @@ import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
 import type { StoreParts } from "../parts.ts";
 import type { TabringStore } from "../store.ts";
 
-const KEEPER = { zone: "keeper:1" };
+const KEEPER = { zone: "keeper:1", isServer: true };
 const KEYS = Array.from({ length: 60 }, (_, i) => `${100 + i}`);
 const notes = (store: TabringStore) => store.bucket<string>("notes");
 
@@ -34,7 +34,7 @@ test.each([
   [5, "only later"],
 ])("after %i browsers, new ones find every key if the server keeps data %s", async (count, since) => {
   const { clock, open, browsers } = world();
-  let server = await open(1, since === "only later" ? { zone: "seed", capacity: 0 } : KEEPER);
+  let server = await open(1, since === "only later" ? { zone: "seed", isServer: true, capacity: 0 } : KEEPER);
   const tabs = await browsers(count);
   await clock.during(Promise.all(KEYS.map((key) => notes(tabs[0]!).put(key, "day 0"))));
   await server.close();

@@ -13,7 +13,7 @@ async function server() {
     const storage = new MemoryStorage({ disk: disks.get(n)! });
     const commit = storage.commit.bind(storage);
     storage.commit = (...given) => (room.commits-- > 0 ? commit(...given) : Promise.reject(new Error("ENOSPC")));
-    return { zone: "keeper:1", storage };
+    return { zone: "keeper:1", isServer: true, storage };
   });
   return { cluster, store: cluster.at(1), room };
 }

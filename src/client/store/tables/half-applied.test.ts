@@ -8,7 +8,7 @@ import { TableCluster } from "./testing/table-cluster.ts";
 const TABLES = ["fees", "orders", "stock"];
 
 async function shop(tables = TABLES) {
-  const cluster = await TableCluster.bare(1, () => ({ zone: "keeper:1" }));
+  const cluster = await TableCluster.bare(1, () => ({ zone: "keeper:1", isServer: true }));
   const store = () => cluster.at(1);
   for (const name of TABLES)
     await cluster.run(store().setTable(name, { partition: "id", ...(name !== "stock" && { partitions: "auto" }) }));

@@ -22,7 +22,7 @@ async function loseSettings(cluster: TableCluster, isLost: (row: unknown[]) => b
   await cluster.clock.pass(20_000);
 }
 
-const server = () => TableCluster.bare(1, () => ({ zone: "keeper:1" }));
+const server = () => TableCluster.bare(1, () => ({ zone: "keeper:1", isServer: true }));
 
 test("requests say that the table does not exist, and `setTable` brings its items back", async () => {
   const cluster = await server();

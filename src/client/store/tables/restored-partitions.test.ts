@@ -19,7 +19,7 @@ async function bank(zone = "keeper:1") {
       if (isSlow && n === 1) await new Promise<void>((resolve) => void clock.after(1 + (commits++ % 7), resolve));
       return commit(...given);
     };
-    return { zone: n === 1 ? zone : "keeper:2", storage };
+    return { zone: n === 1 ? zone : "keeper:2", isServer: n > 1 || zone.startsWith("keeper:"), storage };
   });
   const accounts = (n: number) => cluster.at(n).table<{ id: number; cents: number }>("accounts");
   await cluster.run(cluster.at(1).setTable("accounts", { partition: "id", partitions: { splitAtBytes: 3_000 } }));

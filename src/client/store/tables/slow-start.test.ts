@@ -19,7 +19,7 @@ test.each([
       if (flushMs > 0 && n === 1) await new Promise<void>((resolve) => void clock.after(flushMs, resolve));
       return commit(...given);
     };
-    return { zone: n === 1 ? "keeper:1" : "tab", storage };
+    return { zone: n === 1 ? "keeper:1" : "tab", isServer: n === 1, storage };
   });
   for (let n = 0; n < tables; n++) {
     await cluster.run(cluster.at(1).setTable(`table-${n}`, { partition: "id", partitions: { splitAtBytes: 3_000 } }));

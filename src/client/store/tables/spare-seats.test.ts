@@ -45,7 +45,7 @@ test.each([1, 2, 3, 4, 5])("after all five tabs close, tab %i can read and becom
 });
 
 test("after a server restart, a non-voting tab can read, and the spare nodes close", async () => {
-  const cluster = await TableCluster.stocked(6, (n) => (n === 1 ? { zone: "seed", capacity: 0 } : {}));
+  const cluster = await TableCluster.stocked(6, (n) => (n === 1 ? { zone: "seed", isServer: true, capacity: 0 } : {}));
   await cluster.run(cluster.stock(1).put(A));
   const { seats } = cluster.votes(1);
   const tab = [2, 3, 4, 5, 6].findLast((n) => !seats.includes(n))!;
@@ -96,7 +96,7 @@ test("the first table is created although most members are closed tabs of this b
 });
 
 test("a spare that gives no majority stays open until a tab wants its slot or the store closes", async () => {
-  const cluster = await TableCluster.stocked(5, (n) => (n === 1 ? { zone: "seed", capacity: 0 } : {}));
+  const cluster = await TableCluster.stocked(5, (n) => (n === 1 ? { zone: "seed", isServer: true, capacity: 0 } : {}));
   const [, tab = 0, spare = 0] = cluster.votes(1).seats;
   const browser = await afterClosing(cluster, [spare]);
   await cluster.open(tab);

@@ -12,7 +12,7 @@ const emptied = (text: string): string => JSON.stringify({ ...(JSON.parse(text) 
 
 /** The first server has the book in its log. The others join later, and so have it in a page too. */
 async function servers(count: number, settings = {}) {
-  const cluster = await TableCluster.bare(1, (n) => ({ zone: `keeper:${n}` }));
+  const cluster = await TableCluster.bare(1, (n) => ({ zone: `keeper:${n}`, isServer: true }));
   const warnings = new Set<string>();
   const watch = (n: number) => cluster.at(n).on("warning", ({ kind }) => void warnings.add(`${n} ${kind}`));
   const open = async (n: number) => {

@@ -12,34 +12,13 @@
  *
  * A member that knows of tables publishes this in its entry, because a message on a link can be lost but gossip is
  * repeated. No node bootstraps tables while such a member belongs to the cluster.
- *
- * The state is encoded in the entry's version modulo 3, because older builds do not propagate new fields of an entry.
- * Members of protocol 3 publish no state, and count as acquainted.
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
-import { type Member, type View, hasDeparted, isKeeper } from "./membership.ts";
+import { type Acquaintance, type Member, type View, hasDeparted } from "./membership.ts";
 
-/** The zone of a server that stores no bucket data. */
-const SEED_ZONE = "seed";
-
-export const isServer = (member: Pick<Member, "capacity" | "zone">): boolean =>
-  isKeeper(member) || (member.capacity === 0 && member.zone === SEED_ZONE);
-
-const STATES = ["newcomer", "acquainted", "knows-tables"] as const;
-export type Acquaintance = (typeof STATES)[number];
-
-/** A build before protocol 3 does not support tables. It may have missed their creation, so it is a newcomer. */
-export function acquaintanceOf({ protocolMax, version }: Member): Acquaintance {
-  if (protocolMax < 4) return protocolMax === 3 ? "acquainted" : "newcomer";
-  return STATES[version % STATES.length]!;
-}
-
-/** Raises the entry's version as little as possible so that it encodes `state`. */
-export function withAcquaintance(member: Member, state: Acquaintance): Member {
-  if (member.protocolMax < 4 || acquaintanceOf(member) === state) return member;
-  return withAcquaintance({ ...member, version: member.version + 1 }, state);
-}
+export const isServer = (member: Pick<Member, "isServer">): boolean => member.isServer;
+export const acquaintanceOf = (member: Member): Acquaintance => member.acquaintance;
 
 /** The state that follows `before`. `knowsTables` is undefined until the node has read its table rows. */
 export function nextAcquaintance(
@@ -62,6 +41,6 @@ export function electorsAmong<M>(members: readonly M[], isServer: (member: M) =>
 
 /** The members whose confirmation counts for a newcomer. */
 export function electorsIn(view: View): NodeId[] {
-  const members = view.members.filter((member) => !hasDeparted(member) && acquaintanceOf(member) !== "newcomer");
+  const members = view.members.filter((member) => !hasDeparted(member) && member.acquaintance !== "newcomer");
   return electorsAmong(members, isServer).map(({ node }) => node);
 }

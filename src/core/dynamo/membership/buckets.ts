@@ -110,32 +110,9 @@ export function mergeNameOf(policy: BucketPolicy): string | undefined {
   return policy.startsWith("merge:") ? policy.slice("merge:".length) : undefined;
 }
 
-/**
- * The name of a reserved entry that changes whenever separately created clusters merge. Builds of every version
- * propagate it together with the members that arrived in the merge; see `cluster-merge.ts`.
- */
-export const MERGE_MARK = "$merge";
-/** The name of the reserved entry of `server-starts.ts`. */
-export const STARTS = "$tabring-started";
-
-/** Returns the next version of the merge mark. */
-export function nextMergeMark(buckets: readonly BucketEntry[], setBy: NodeId): BucketEntry {
-  return reservedEntry(MERGE_MARK, (bucketNamed(buckets, MERGE_MARK)?.version ?? 0) + 1, setBy);
-}
-
-/** Whether the entry of this name is the cluster's own state, and not a bucket; see also `horizon/horizon.ts`. */
-export function isReservedEntry(name: string): boolean {
-  return name === MERGE_MARK || name.startsWith("$tabring-");
-}
-
-export function reservedEntry(
-  name: string,
-  version: number,
-  setBy: NodeId,
-  policy: BucketPolicy = "siblings",
-): BucketEntry {
-  const properties = { r: undefined, w: undefined, pr: undefined, pw: undefined, dw: undefined, policy };
-  return { name, version, setBy, properties };
+/** Whether the cluster keeps records of its own under this name, such as the users' scopes. */
+export function isReservedName(name: string): boolean {
+  return name.startsWith("$tabring-");
 }
 
 /** Finds the bucket's entry in an array that is sorted by name. */
@@ -188,24 +165,18 @@ export function sameProperties(a: BucketProperties, b: BucketProperties): boolea
   return contentOf(a) === contentOf(b);
 }
 
-function contentOf(properties: BucketProperties): string {
-  return `${commonContentOf(properties)} ${properties.buffered === true}`;
-}
-
-/** Serializes the properties that every protocol version supports. */
-function commonContentOf({ r, w, pr, pw, dw, policy }: BucketProperties): string {
-  return JSON.stringify([r, w, pr, pw, dw, policy]);
+function contentOf({ r, w, pr, pw, dw, policy, buffered }: BucketProperties): string {
+  return JSON.stringify([r, w, pr, pw, dw, policy, buffered === true]);
 }
 
 const digests = new WeakMap<readonly BucketEntry[], number>();
 
-/** A 32-bit digest of all entries, equal in every protocol version; 0 when there are none. */
+/** A 32-bit digest of all entries; 0 when there are none. */
 export function bucketsDigest(buckets: readonly BucketEntry[]): number {
   let digest = digests.get(buckets);
   if (digest === undefined) {
     const lines = buckets.map(
-      ({ name, version, setBy, properties }) =>
-        `${JSON.stringify(name)} ${version} ${setBy} ${commonContentOf(properties)}`,
+      ({ name, version, setBy, properties }) => `${JSON.stringify(name)} ${version} ${setBy} ${contentOf(properties)}`,
     );
     digest = crc32(utf8Encode(lines.join("\n")));
     digests.set(buckets, digest);

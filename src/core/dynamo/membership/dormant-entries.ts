@@ -2,13 +2,10 @@
  * How a view records dormant members, and how it forgets them. `dormancy.ts` decides when either happens.
  *
  * A dormant entry is written by another member. It has the absent member's incarnation and a much higher version, so it
- * supersedes everything that the member wrote before. The member supersedes it in turn by restarting or refuting it. On
- * the wire and on disk, it is a "leaving" entry without partitions that another node has decided, so older builds
- * compute the same preference lists from it.
+ * supersedes everything that the member wrote before. The member supersedes it in turn by restarting or refuting it.
  */
 
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
-import { acquaintanceOf, withAcquaintance } from "./acquaintance.ts";
 import { type Member, NOBODY, type View, isDormant, memberOf } from "./membership.ts";
 import { noHolders } from "./member-entries.ts";
 
@@ -43,7 +40,7 @@ export function dormantEntries(
   const entries = verdicts.map(({ member, lastContact }) => {
     const entry = dormantEntry(
       member,
-      Math.max(version + 3, member.version + UNSEEN_VERSIONS),
+      Math.max(version + 1, member.version + UNSEEN_VERSIONS),
       declarer.node,
       lastContact,
     );
@@ -55,16 +52,8 @@ export function dormantEntries(
 }
 
 function dormantEntry(member: Member, version: number, by: NodeId, at: Millis): Member {
-  const entry: Member = {
-    ...member,
-    version,
-    holders: new Uint8Array(member.holders.length),
-    // A build of protocol 3 treats this entry as that of a present member. If the entry named an even older protocol,
-    // that build would not put servers that keep data first in its preference lists, whereas this build would.
-    protocolMax: member.protocolMax < 3 ? 4 : member.protocolMax,
-    departure: { standing: "dormant", by, at },
-  };
-  return withAcquaintance(entry, acquaintanceOf(member));
+  const holders = new Uint8Array(member.holders.length);
+  return { ...member, version, holders, departure: { standing: "dormant", by, at } };
 }
 
 /**
@@ -74,14 +63,16 @@ function dormantEntry(member: Member, version: number, by: NodeId, at: Millis): 
  */
 function watermark(view: View, forgotten: readonly Member[], by: NodeId): Member {
   const all = [...forgotten, memberOf(view, NOBODY) ?? []].flat();
-  const knowsTables = all.some((member) => acquaintanceOf(member) === "knows-tables");
+  const knowsTables = all.some((member) => member.acquaintance === "knows-tables");
   const [latest] = forgotten as [Member];
-  const entry: Member = {
+  return {
     node: NOBODY,
     incarnation: 1,
     version: latest.version,
     capacity: 0,
     zone: "forgotten",
+    isServer: false,
+    acquaintance: knowsTables ? "knows-tables" : "acquainted",
     holders: noHolders(view.parameters.partitions),
     tokens: [],
     protocolMin: 1,
@@ -89,7 +80,6 @@ function watermark(view: View, forgotten: readonly Member[], by: NodeId): Member
     hidden: false,
     departure: { standing: "dormant", by, at: latest.departure?.at ?? 0 },
   };
-  return withAcquaintance(entry, knowsTables ? "knows-tables" : "acquainted");
 }
 
 /** The version after which a member continues when it refutes this dormant entry of its own incarnation. */

@@ -7,7 +7,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../base/prng.ts";
 import { sample } from "../../../base/testing/sample.ts";
-import { type BucketEntry, MERGE_MARK, bucketNamed } from "./buckets.ts";
+import { type BucketEntry } from "./buckets.ts";
 import { defaultConfig, parametersFrom } from "../protocol/config.ts";
 import type { Note } from "../protocol/note.ts";
 import { Gossip } from "./gossip.ts";
@@ -63,9 +63,9 @@ class Talk {
 
   #node(n: number, env: StubEnvironment): Gossip {
     const { views } = this;
-    const learn: LocalMembership["learn"] = (whole, members, claims, buckets) => {
+    const learn: LocalMembership["learn"] = (whole, members, claims, buckets, state) => {
       const own = views[n];
-      const view = own === undefined ? whole : mergeView(own, members, claims, buckets);
+      const view = own === undefined ? whole : mergeView(own, members, claims, buckets, state);
       views[n] = view;
       env.ring = view === undefined ? undefined : new Ring(view);
     };
@@ -149,10 +149,9 @@ describe("gossip", () => {
         for (let i = 0; i < 10; i++) talk.round(loss);
         for (let i = 0; i < 60; i++) talk.round();
         // Views without a common member get the merge mark, which is compared separately.
-        const marks = talk.views.map((own) => bucketNamed(own!.buckets, MERGE_MARK));
+        const marks = talk.views.map((own) => own!.state?.merge);
         for (const mark of marks) expect(mark).toEqual(marks[0]);
-        for (const own of talk.views)
-          expect({ ...own, buckets: own!.buckets.filter(({ name }) => name !== MERGE_MARK) }).toEqual(all);
+        for (const own of talk.views) expect({ ...own, state: undefined }).toEqual(all);
         talk.sent = 0;
         talk.round();
         // One digest from each node, and no replies.
@@ -173,7 +172,7 @@ describe("gossip", () => {
     talk.peersOf = (n) => (n === 1 ? [0, 2] : n === 2 ? [1, 3] : half(n));
     for (let i = 0; i < 30; i++) talk.round();
     for (const own of talk.views) expect(own!.members).toHaveLength(4);
-    for (const own of talk.views) expect(bucketNamed(own!.buckets, MERGE_MARK)).toBeDefined();
+    for (const own of talk.views) expect(own!.state?.merge).toBeDefined();
     expect(new Set(talk.views.map((own) => new Ring(own!).digest)).size).toBe(1);
   });
 

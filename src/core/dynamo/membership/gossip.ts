@@ -23,11 +23,10 @@
  * EAGER_PEERS more rounds every `gossipMs`, until the electors have confirmed it.
  */
 
-import { acquaintanceOf } from "./acquaintance.ts";
-import { type BucketEntry, isReservedEntry, mergeBuckets, nextMergeMark } from "./buckets.ts";
+import { mergeBuckets } from "./buckets.ts";
+import { mergeState, nextMerge } from "./cluster-state.ts";
 import { parametersDifference } from "../protocol/config.ts";
 import { replacedUnseen } from "./dormant-entries.ts";
-import { readsProtocol } from "../protocol/protocol-versions.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 import type { Millis, NodeId, RingDigest } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "./local-membership.ts";
@@ -189,9 +188,10 @@ export class Gossip {
       else if (member.node === self) due.entry = isOwn = true;
       // In a ring with routing, the member has sent its entry only to its neighbours.
       else if (this.#env.isRouting === true) due.rounds = true;
-      else due.rounds ||= !this.#env.reachable(member.node) || !this.#env.reads(member.node, "gossip-entry");
+      else due.rounds ||= !this.#env.reachable(member.node);
     }
     due.rounds ||= (view.claims !== before?.claims && !hasIntroduction) || view.buckets !== before?.buckets;
+    due.rounds ||= view.state !== before?.state;
     // A new holder waits for its peers to store its entry. Nobody waits for other changes, so they are batched.
     if (config.isEager && isOwn && holdsMore(memberOf(before!, self)!, memberOf(view, self)!)) this.onSoonTimer();
     else if ((due.entry || due.rounds) && !timers.has("gossip-soon")) timers.set("gossip-soon", now + EAGER_MS);
@@ -211,8 +211,8 @@ export class Gossip {
     if (!config.isEager || ring === undefined || !isSmall(ring.view)) return false;
     const own = memberOf(ring.view, self);
     const member = memberOf(ring.view, peer);
-    const isNew = own !== undefined && own.incarnation === 1 && acquaintanceOf(own) === "newcomer";
-    if (!isNew || member === undefined || !stays(member) || !this.#env.reads(peer, "gossip-entry")) return false;
+    const isNew = own !== undefined && own.incarnation === 1 && own.acquaintance === "newcomer";
+    if (!isNew || member === undefined || !stays(member)) return false;
     this.#send(peer, { ...NO_NEWS, ...ring.view });
     return true;
   }
@@ -225,15 +225,14 @@ export class Gossip {
     if (entry || rounds) for (const peer of this.#env.random.shuffled(untold).slice(0, EAGER_PEERS)) this.greet(peer);
   }
 
-  /** Returns the peers that need a full round instead: older builds, and unknown nodes, which may be light clients. */
+  /** Returns the peers that need a full round instead: unknown nodes, which may be light clients. */
   #sendEntry(peers: readonly NodeId[]): NodeId[] {
     const { view } = this.#env.ring!;
     const members = view.members.filter(({ node }) => node === this.#env.self);
     const entry = { kind: "gossip-entry", parameters: view.parameters, members, known: versionsOf(view) } as const;
     const untold: NodeId[] = [];
     for (const peer of peers)
-      if (memberOf(view, peer) !== undefined && this.#env.reads(peer, "gossip-entry"))
-        this.#env.send(peer, entry, "foreground");
+      if (memberOf(view, peer) !== undefined) this.#env.send(peer, entry, "foreground");
       else untold.push(peer);
     return untold;
   }
@@ -345,8 +344,8 @@ export class Gossip {
     });
     // A cluster's first member stays in its view permanently, so views with no common member are of two clusters.
     const apart = message.members.length > 0 && message.members.every(({ node }) => memberOf(view, node) === undefined);
-    const buckets = apart ? mergeBuckets(view.buckets, [nextMergeMark(view.buckets, this.#env.self)]) : view.buckets;
-    const news = updatesFor(message, { ...view, buckets });
+    const state = apart ? mergeState(view.state, nextMerge(view.state, this.#env.self)) : view.state;
+    const news = updatesFor(message, { ...view, state });
     const wantsClaims = news.claims !== undefined && message.claims !== undefined;
     const wantsBuckets = news.buckets !== undefined && message.buckets !== undefined;
     if (news.members.length + wanted.length > 0 || news.claims !== undefined || news.buckets !== undefined)
@@ -355,8 +354,7 @@ export class Gossip {
 
   onNews(from: NodeId, message: GossipNews): void {
     this.#onGossipFrom(from);
-    const { members, claims, parameters } = message;
-    const buckets = this.#completeBucketEntries(from, message.buckets ?? []);
+    const { members, claims, parameters, buckets = [], state } = message;
     const whole = claims?.length === parameters.partitions;
     const own = this.#env.ring?.view;
     // Cluster parameters never change after creation, so a view with different parameters is not merged.
@@ -366,9 +364,9 @@ export class Gossip {
       return;
     }
     const complete = whole
-      ? { parameters, members: newest(members), claims, buckets: mergeBuckets([], buckets) }
+      ? { parameters, members: newest(members), claims, buckets: mergeBuckets([], buckets), ...(state && { state }) }
       : undefined;
-    this.#membership.learn(complete, members, claims, buckets);
+    this.#membership.learn(complete, members, claims, buckets, state);
     for (const entry of own === undefined ? [] : replacedUnseen(own, members))
       this.#send(entry.node, { ...NO_NEWS, parameters, members: [entry] });
     const view = this.#env.ring?.view;
@@ -379,21 +377,11 @@ export class Gossip {
       members: message.wanted.flatMap((node) => memberOf(view, node) ?? []),
       claims: message.wantsClaims ? view.claims : undefined,
       buckets: message.wantsBuckets ? view.buckets : undefined,
+      state: message.wantsBuckets ? view.state : undefined,
       wanted: [],
       wantsClaims: false,
       wantsBuckets: false,
     });
-  }
-
-  /**
-   * A peer that reads only version 1 does not know all properties of buckets that newer builds have set. Its copy of
-   * such an entry is ignored while the entry's author is linked and can send the complete one. Otherwise the copy may
-   * be the only one left, even if this node is the author. It lacks only `buffered`, so it is safe to use.
-   */
-  #completeBucketEntries(from: NodeId, buckets: readonly BucketEntry[]): readonly BucketEntry[] {
-    if (readsProtocol(this.#env, from, 2)) return buckets;
-    const newerPeers = this.#detector.up().filter((peer) => readsProtocol(this.#env, peer, 2));
-    return buckets.filter(({ name, setBy }) => isReservedEntry(name) || !newerPeers.includes(setBy));
   }
 
   /** A node without a view sends no versions, and gets the complete view in return. */

@@ -13,22 +13,19 @@
  */
 
 import { assert, unreachable } from "../../../base/assert.ts";
-import { horizonOf } from "../horizon/horizon.ts";
-import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../horizon/settings.ts";
-import { type Acquaintance, acquaintanceOf, electorsIn, nextAcquaintance, withAcquaintance } from "./acquaintance.ts";
+import { electorsIn, nextAcquaintance } from "./acquaintance.ts";
 import {
   BUCKETS_MAX,
   BUCKET_VERSION_MAX,
   type BucketEntry,
   type BucketProperties,
-  MERGE_MARK,
   validateBucket,
   bucketNamed,
   bucketSpelled,
-  isReservedEntry,
-  nextMergeMark,
+  isReservedName,
   sameProperties,
 } from "./buckets.ts";
+import { type ClusterState, STATE_PARTS, nextMerge } from "./cluster-state.ts";
 import { type Verdict, dormantEntries, mayBeForgotten, versionAfter } from "./dormant-entries.ts";
 import { type ClusterParameters, parametersFault, profileOf } from "../protocol/config.ts";
 import type { BucketRefusal } from "../protocol/answer.ts";
@@ -36,6 +33,7 @@ import type { DiskOwner } from "../protocol/disk-owner.ts";
 import type { NodeMeta } from "../protocol/effect.ts";
 import type { Millis, NodeId, Partition, RequestId, Ticket } from "../protocol/identifiers.ts";
 import {
+  type Acquaintance,
   type Claim,
   type Member,
   type View,
@@ -166,7 +164,7 @@ export class LocalMembership implements DiskOwner {
     }
     const departure = before?.departure;
     const kept = { holders: before?.holders ?? noHolders(view.parameters.partitions), ...(departure && { departure }) };
-    const entry = before === undefined ? [] : [{ ...this.#newEntry(view, acquaintanceOf(before)), ...kept }];
+    const entry = before === undefined ? [] : [{ ...this.#newEntry(view, before.acquaintance), ...kept }];
     this.#ring = new Ring(mergeView(view, entry, undefined));
     for (const partition of meta?.unopened ?? []) this.#unopened.set(partition, this.self?.version ?? Infinity);
   }
@@ -306,11 +304,8 @@ export class LocalMembership implements DiskOwner {
     if (this.#settingBuckets >= BUCKETS_MAX) return refuse({ code: "overloaded" });
     const fault =
       validateBucket(name, properties, view.parameters.n) ??
-      (isReservedEntry(name) ? "its name is reserved for the cluster" : undefined) ??
-      validateRoom(view.buckets, name) ??
-      (properties.buffered === true && this.protocol < 2
-        ? "it is buffered, which not all members support yet: upgrade them first"
-        : undefined);
+      (isReservedName(name) ? "its name is reserved for the cluster" : undefined) ??
+      validateRoom(view.buckets, name);
     if (fault !== undefined) return refuse({ code: "invalid", fault });
     const known = bucketSpelled(view.buckets, name);
     if (
@@ -333,10 +328,10 @@ export class LocalMembership implements DiskOwner {
     this.#onceDurable.push({ what: "bucket-set", request });
   }
 
-  /** Merges entries in which the cluster keeps its own state, such as the horizon; see `horizon/horizon.ts`. */
-  setReserved(entries: readonly BucketEntry[]): void {
+  /** Merges a change of the cluster's own state, such as its horizon. */
+  setState(change: ClusterState | undefined): void {
     const view = this.#ring?.view;
-    if (view !== undefined) this.#setView(mergeView(view, [], undefined, entries));
+    if (view !== undefined) this.#setView(mergeView(view, [], undefined, [], change));
   }
 
   /** The view as it is on disk. */
@@ -361,6 +356,7 @@ export class LocalMembership implements DiskOwner {
     members: readonly Member[],
     claims: readonly Claim[] | undefined,
     buckets: readonly BucketEntry[],
+    state?: ClusterState,
   ): void {
     const view = this.#ring?.view;
     if (view === undefined) {
@@ -370,12 +366,12 @@ export class LocalMembership implements DiskOwner {
     const own = this.self;
     const rumour = members.find((member) => member.node === this.#env.self);
     const others = members.filter((member) => member !== rumour || hasDeparted(member));
-    this.#setView(mergeView(view, others, claims, buckets));
+    this.#setView(mergeView(view, others, claims, buckets, state));
     if (rumour !== undefined && hasDeparted(rumour)) {
       this.#unopened.clear();
       return;
     }
-    this.#onMerge(view, others, buckets);
+    this.#onMerge(view, others, state?.merge);
     if (own === undefined) return;
     if (rumour !== undefined && newer(rumour, own)) this.#refute(rumour, own);
     if (rumour !== undefined && isDormant(rumour) ? this.#isNews(rumour) : mayBeForgotten(view, others)) this.#return();
@@ -439,15 +435,14 @@ export class LocalMembership implements DiskOwner {
   }
 
   /** Detects a merge: unknown members that arrive with a new merge mark come from a separately created cluster. */
-  #onMerge(before: View, members: readonly Member[], buckets: readonly BucketEntry[]): void {
-    const [old, mark] = [before.buckets, buckets].map((entries) => entries.find(({ name }) => name === MERGE_MARK));
+  #onMerge(before: View, members: readonly Member[], mark: ClusterState["merge"]): void {
+    const old = before.state?.merge;
     if (mark === undefined || (mark.version === old?.version && mark.setBy === old.setBy)) return;
     const strangers = members.filter(({ node }) => memberOf(before, node) === undefined).map(({ node }) => node);
     const view = this.#ring?.view;
     if (view === undefined || strangers.length === 0) return;
     // Members that already knew this node must see a changed mark, too.
-    if (bucketNamed(view.buckets, MERGE_MARK) === old)
-      this.#setView(mergeView(view, [], undefined, [nextMergeMark(view.buckets, this.#env.self)]));
+    if (view.state?.merge === old) this.setState(nextMerge(view.state, this.#env.self));
     this.#updateSelf({});
     this.#node.merged(new Set(strangers));
   }
@@ -579,8 +574,8 @@ export class LocalMembership implements DiskOwner {
   /** Publishes any change in this node's state in `acquaintance.ts`. `knowsTables` is undefined while unknown. */
   onGossipRound(knowsTables: boolean | undefined): void {
     const own = this.self;
-    if (own === undefined || own.protocolMax < 4) return;
-    if (this.#nextAcquaintance(own, knowsTables) !== acquaintanceOf(own)) this.#updateSelf({}, knowsTables);
+    if (own === undefined) return;
+    if (this.#nextAcquaintance(own, knowsTables) !== own.acquaintance) this.#updateSelf({}, knowsTables);
   }
 
   /** The electors that have not confirmed this node. Empty once it is acquainted. */
@@ -594,8 +589,7 @@ export class LocalMembership implements DiskOwner {
   }
 
   get #isNewcomer(): boolean {
-    const own = this.self;
-    return own !== undefined && own.protocolMax >= 4 && acquaintanceOf(own) === "newcomer";
+    return this.self?.acquaintance === "newcomer";
   }
 
   onPersistTimer(): void {
@@ -604,7 +598,7 @@ export class LocalMembership implements DiskOwner {
 
   /** This node has advanced in its peers' write logs. */
   onCaughtUp(): void {
-    if (this.protocol >= 2) this.#changed = true;
+    this.#changed = true;
   }
 
   /** The generations have aged. */
@@ -684,16 +678,18 @@ export class LocalMembership implements DiskOwner {
 
   /** The entry for this run, without any held partitions. A node generates its tokens once and keeps them. */
   #newEntry(view: View, acquaintance: Acquaintance): Member {
-    const { capacity, zone } = this.#env.config;
+    const { capacity, zone, isServer } = this.#env.config;
     const { parameters } = view;
     const before = memberOf(view, this.#env.self)?.tokens ?? [];
     const others = view.members.filter((member) => member.node !== this.#env.self);
-    const entry = {
+    return {
       node: this.#env.self,
       incarnation: this.#incarnation,
       version: 1 + this.#env.random.below(FIRST_VERSIONS),
       capacity,
       zone,
+      isServer,
+      acquaintance,
       holders: noHolders(parameters.partitions),
       tokens: before.length > 0 ? before : generateTokens(parameters, capacity, others, this.#env.random),
       protocolMin: PROTOCOL_MIN,
@@ -701,7 +697,6 @@ export class LocalMembership implements DiskOwner {
       hidden: this.#hidden,
       ...profileOf(this.#env.config),
     };
-    return withAcquaintance(entry, acquaintance);
   }
 
   #join(view: View): void {
@@ -733,12 +728,12 @@ export class LocalMembership implements DiskOwner {
     const own = this.self;
     if (view === undefined || own === undefined) return;
     const entry = { ...own, ...change };
-    const next = withAcquaintance({ ...entry, version: entry.version + 1 }, this.#nextAcquaintance(own, knowsTables));
+    const next = { ...entry, version: entry.version + 1, acquaintance: this.#nextAcquaintance(own, knowsTables) };
     this.#setView(mergeView(view, [next], undefined));
   }
 
   #nextAcquaintance(own: Member, knowsTables: boolean | undefined): Acquaintance {
-    return nextAcquaintance(acquaintanceOf(own), knowsTables, this.#ring!.view, this.#confirmedBy);
+    return nextAcquaintance(own.acquaintance, knowsTables, this.#ring!.view, this.#confirmedBy);
   }
 
   #setHolders(partitions: readonly Partition[], held: boolean): void {
@@ -754,6 +749,9 @@ export class LocalMembership implements DiskOwner {
       for (const entry of view.buckets)
         if (before === undefined || bucketNamed(before.buckets, entry.name) !== entry)
           this.#env.note({ what: "bucket", bucket: entry.name, version: entry.version, setBy: entry.setBy });
+    if (view.state !== before?.state)
+      for (const part of STATE_PARTS)
+        if (view.state?.[part] !== before?.state?.[part]) this.#env.note({ what: "cluster-state", part });
     this.#ring = new Ring(view, this.#ring);
     this.#changed = true;
     this.#node.changed();
@@ -761,9 +759,8 @@ export class LocalMembership implements DiskOwner {
 
   /** The metadata that the next run needs. */
   #meta(): NodeMeta {
-    // Builds that read only version 1 do not know this field.
-    const caughtUp = this.protocol >= 2 ? this.#node.caughtUp() : undefined;
-    const meta = this.protocol >= 4 ? this.#membership() : withoutProfiles(this.#membership());
+    const caughtUp = this.#node.caughtUp();
+    const meta = this.#membership();
     const ages = this.#node.ages?.() ?? [];
     const fence = this.#node.fence?.();
     return { ...meta, ...(caughtUp && { caughtUp }), ...(fence && { fence }), ...(ages.length > 0 && { ages }) };
@@ -787,21 +784,11 @@ export class LocalMembership implements DiskOwner {
 /** Returns an error message if the bucket cannot be set because of a limit; otherwise undefined. */
 function validateRoom(buckets: readonly BucketEntry[], name: string): string | undefined {
   const known = bucketSpelled(buckets, name);
-  const [count, max] =
-    horizonOf({ buckets }) === undefined
-      ? [buckets.length, BUCKETS_MAX]
-      : [userBucketsIn(buckets), BUCKETS_BESIDE_HORIZON_MAX];
-  if (known === undefined && count >= max) return `the cluster already has ${max} buckets, the maximum`;
+  if (known === undefined && buckets.length >= BUCKETS_MAX)
+    return `the cluster already has ${BUCKETS_MAX} buckets, the maximum`;
   if (known !== undefined && known.version >= BUCKET_VERSION_MAX)
     return `it was already set ${BUCKET_VERSION_MAX} times, the maximum`;
   return undefined;
-}
-
-/** Builds before protocol 4 could not read a stored view with profiles. */
-function withoutProfiles(meta: NodeMeta): NodeMeta {
-  const { view } = meta;
-  if (view?.members.some(({ profile }) => profile !== undefined) !== true) return meta;
-  return { ...meta, view: { ...view, members: view.members.map(({ profile: _, ...member }) => member) } };
 }
 
 function holdersWith(holders: Uint8Array, partitions: readonly Partition[], held: boolean): Uint8Array {

@@ -75,6 +75,8 @@ function changedView(view: View, change: PlannedChange, random: Prng): View {
     zone,
     holders: noHolders(view.parameters.partitions),
     tokens: generateTokens(view.parameters, capacity, view.members.filter(stays), random),
+    isServer: false,
+    acquaintance: "newcomer",
     protocolMin: PROTOCOL_MIN,
     protocolMax: PROTOCOL_VERSION,
     hidden: false,

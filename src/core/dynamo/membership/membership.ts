@@ -6,10 +6,12 @@
  *           member may declare it dormant, which it can refute, or removed, which is final
  *   claim   the higher (version, node id) wins
  *   bucket  see `buckets.ts`
+ *   state   see `cluster-state.ts`
  */
 
 import { hash52 } from "../../../base/hash52.ts";
 import { type BucketEntry, mergeBuckets } from "./buckets.ts";
+import { type ClusterState, mergeState } from "./cluster-state.ts";
 import type { ClusterParameters, Profile } from "../protocol/config.ts";
 import { DEPARTED_MAX, MEMBERS_MAX, type Millis, type NodeId, type Partition } from "../protocol/identifiers.ts";
 
@@ -31,6 +33,10 @@ export interface Departure {
   readonly at: Millis;
 }
 
+/** Whether a member may help to create the tables; see `acquaintance.ts`. */
+export const ACQUAINTANCES = ["newcomer", "acquainted", "knows-tables"] as const;
+export type Acquaintance = (typeof ACQUAINTANCES)[number];
+
 export interface Member {
   readonly node: NodeId;
   /** Incremented durably at each start, and when the node refutes a newer entry about itself. At least 1. */
@@ -41,6 +47,9 @@ export interface Member {
   readonly capacity: number;
   /** Failure domain: 1 to 64 characters. */
   readonly zone: string;
+  /** A server has an operator, so it never becomes dormant. If it has capacity, it owns keys before any tab. */
+  readonly isServer: boolean;
+  readonly acquaintance: Acquaintance;
   /** The partitions that this node holds completely: one bit for each, starting with the lowest bit of byte 0. */
   readonly holders: Uint8Array;
   /** In placements 1 and 2, the node's tokens in ascending order, generated once. Empty in placement 3. */
@@ -77,6 +86,8 @@ export interface View {
   readonly claims: readonly Claim[];
   /** Sorted by name. */
   readonly buckets: readonly BucketEntry[];
+  /** Absent until one of its parts is set. */
+  readonly state?: ClusterState | undefined;
 }
 
 /** A reserved id. It owns all unclaimed tokens, and its entry represents all forgotten dormant members. */
@@ -124,9 +135,9 @@ export function stays(member: Member): boolean {
   return member.departure === undefined;
 }
 
-/** True for a server that keeps data. The zone encodes this, because older builds do not propagate new fields. */
-export function isKeeper({ capacity, zone }: Pick<Member, "capacity" | "zone">): boolean {
-  return capacity > 0 && zone.startsWith("keeper:");
+/** True for a server that keeps data. */
+export function isKeeper({ capacity, isServer }: Pick<Member, "capacity" | "isServer">): boolean {
+  return capacity > 0 && isServer;
 }
 
 /** True for a member that has no part in the ring: it is dormant, has left or was removed. */
@@ -171,12 +182,13 @@ export function holds(member: Member, partition: Partition): boolean {
   return ((member.holders[partition >> 3] ?? 0) & (1 << (partition & 7))) !== 0;
 }
 
-/** Merges the newer entries of `members`, `claims` and `buckets` into `view`; the same object if none is newer. */
+/** Merges whatever is newer into `view`; the same object if nothing is. */
 export function mergeView(
   view: View,
   members: readonly Member[],
   claims: readonly Claim[] | undefined,
   buckets: readonly BucketEntry[] = [],
+  state?: ClusterState,
 ): View {
   const merged = new Map(view.members.map((member) => [member.node, member]));
   const taken: Member[] = [];
@@ -200,25 +212,21 @@ export function mergeView(
     });
   }
   const mergedBuckets = mergeBuckets(view.buckets, buckets);
-  if (!changed && mergedBuckets === view.buckets) return view;
+  const mergedState = mergeState(view.state, state);
+  if (!changed && mergedBuckets === view.buckets && mergedState === view.state) return view;
   return {
     parameters: view.parameters,
     members: [...kept].sort((a, b) => (a.node < b.node ? -1 : 1)),
     claims: mergedClaims,
     buckets: mergedBuckets,
+    ...(mergedState && { state: mergedState }),
   };
 }
 
-/**
- * Drops the dormant entries whose version is at most that of NOBODY's entry (`dormant-entries.ts`). A member with an
- * older build would reintroduce them in every round, so they are kept while such a member is present and the view has
- * room.
- */
+/** Drops the dormant entries whose version is at most that of NOBODY's entry (`dormant-entries.ts`). */
 function withoutForgotten(members: Member[]): Member[] {
   const mark = members.find(({ node }) => node === NOBODY);
   if (mark === undefined) return members;
-  if (members.length <= MEMBERS_MAX && members.some((member) => !isGone(member) && member.protocolMax < 4))
-    return members;
   return members.filter((member) => member === mark || !isDormant(member) || member.version > mark.version);
 }
 

@@ -6,25 +6,21 @@
  * acknowledges a write with two copies.
  */
 
-import { BUCKETS_BESIDE_HORIZON_MAX, userBucketsIn } from "../horizon/settings.ts";
 import type { HintIndex } from "../handoff/hint-index.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis } from "../protocol/identifiers.ts";
-import { bucketNamed, reservedEntry } from "./buckets.ts";
 import type { LocalMembership } from "./local-membership.ts";
 import { type View, holds, isKeeper, memberOf, presentMembers } from "./membership.ts";
-import { SOLE_SERVER, soleServerOf } from "./sole-server.ts";
+import { soleServerOf } from "./sole-server.ts";
 
 /** After this long on a link, gossip would have told this server that the other has continued alone. */
 const GOSSIP_MS: Millis = 2_000;
-/** Older builds would list the entry as a bucket. */
-const RESERVED_ENTRIES_SINCE = 5;
 
-const versionIn = ({ buckets }: View): number => bucketNamed(buckets, SOLE_SERVER)?.version ?? 0;
+const versionIn = ({ state }: View): number => state?.soleServer?.version ?? 0;
 
 export class ServerPair {
   readonly #env: Environment;
-  readonly #membership: Pick<LocalMembership, "setReserved">;
+  readonly #membership: Pick<LocalMembership, "setState">;
   readonly #hints: Pick<HintIndex, "count">;
   #isUpToDate = false;
   #linkedAt: Millis | undefined;
@@ -36,7 +32,7 @@ export class ServerPair {
   constructor(
     env: Environment,
     saved: View | undefined,
-    membership: Pick<LocalMembership, "setReserved">,
+    membership: Pick<LocalMembership, "setState">,
     hints: Pick<HintIndex, "count">,
   ) {
     this.#env = env;
@@ -71,8 +67,11 @@ export class ServerPair {
     this.#reviewHistory(view, this.#isUpToDate && sole !== self && version === this.#version);
     this.#version = version;
     if (sole === self) {
-      if (isLinked && others.every((node) => this.#hints.count(node) === 0)) this.#record(view, version + 1);
-    } else if (!isLinked && this.#isUpToDate && others.length === 1) this.#record(view, version + 1 + (version % 2));
+      if (isLinked && others.every((node) => this.#hints.count(node) === 0)) this.#record(version + 1, false);
+    } else if (!isLinked && this.#isUpToDate && others.length === 1) {
+      // A former sole server may be recording the next version at this moment, and must not win.
+      this.#record(version + (sole === undefined ? 1 : 2), true);
+    }
   }
 
   /** Hints and transfers carry no history, so a gap remains from before a server joined, and from each separation. */
@@ -84,11 +83,8 @@ export class ServerPair {
     this.#historyFrom = hasAll ? (this.#historyFrom ?? wall) : undefined;
   }
 
-  #record({ buckets }: View, version: number): void {
-    const mayBeAdded =
-      this.#env.protocol >= RESERVED_ENTRIES_SINCE && userBucketsIn(buckets) < BUCKETS_BESIDE_HORIZON_MAX;
-    const from = this.#historyFrom === undefined ? undefined : (`merge:${Math.ceil(this.#historyFrom)}` as const);
-    if (version > 1 || mayBeAdded)
-      this.#membership.setReserved([reservedEntry(SOLE_SERVER, version, this.#env.self, from)]);
+  #record(version: number, isAlone: boolean): void {
+    const historyFrom = Math.ceil(this.#historyFrom ?? Infinity);
+    this.#membership.setState({ soleServer: { version, setBy: this.#env.self, isAlone, historyFrom } });
   }
 }

@@ -1,23 +1,19 @@
 /**
  * Tells whether one of two keeping servers stands for both in lists and exports. `server-pair.ts` decides that, and
- * records it in a reserved entry of the view, so that all nodes learn of it and it survives a restart.
+ * records it in the view, so that all nodes learn of it and it survives a restart.
  */
 
 import type { Key, Millis, NodeId } from "../protocol/identifiers.ts";
-import { bucketNamed, bucketOf, mergeNameOf } from "./buckets.ts";
+import { bucketOf } from "./buckets.ts";
 import { type View, isKeeper, presentMembers } from "./membership.ts";
 
-/** An odd version means that the server `setBy` has continued alone, and an even one that the other has caught up. */
-export const SOLE_SERVER = "$tabring-sole-server";
-
-export function soleServerOf({ buckets }: View): NodeId | undefined {
-  const entry = bucketNamed(buckets, SOLE_SERVER);
-  return entry !== undefined && entry.version % 2 === 1 ? entry.setBy : undefined;
+export function soleServerOf({ state }: View): NodeId | undefined {
+  return state?.soleServer?.isAlone === true ? state.soleServer.setBy : undefined;
 }
 
-/** The time from which the sole server's history stands for both, or Infinity. The entry's policy carries it. */
-export function soleHistoryFrom({ buckets }: View): Millis {
-  return Number(mergeNameOf(bucketNamed(buckets, SOLE_SERVER)?.properties.policy ?? "siblings") ?? Infinity);
+/** The time from which the sole server's history stands for both, or Infinity. */
+export function soleHistoryFrom({ state }: View): Millis {
+  return state?.soleServer?.historyFrom ?? Infinity;
 }
 
 /**

@@ -239,7 +239,7 @@ export class ViewRefresh {
   }
 
   #learn(from: NodeId, digest: RingDigest, news: NonNullable<ViewReply["news"]>): void {
-    const { parameters, members, claims, buckets = [] } = news;
+    const { parameters, members, claims, buckets = [], state } = news;
     const before = this.#ring;
     const difference = parametersDifference(before?.view.parameters ?? this.#env.config.expects, parameters);
     const whole = claims?.length === parameters.partitions;
@@ -252,8 +252,8 @@ export class ViewRefresh {
     const takesOver = this.#asking?.whole === true && whole && digest === this.#older?.digest;
     const view =
       before === undefined || takesOver
-        ? { parameters, members: newest(members), claims: claims ?? [], buckets: mergeBuckets([], buckets) }
-        : mergeView(before.view, members, claims, buckets);
+        ? { parameters, members: newest(members), claims: claims ?? [], buckets: mergeBuckets([], buckets), state }
+        : mergeView(before.view, members, claims, buckets, state);
     const isNew = view !== before?.view;
     if (isNew) {
       this.#ring = new Ring(view, takesOver ? undefined : before);

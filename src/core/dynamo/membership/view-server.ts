@@ -5,10 +5,9 @@
  * the newer entries.
  */
 
-import { bucketsDigest } from "./buckets.ts";
 import { type View, newer } from "./membership.ts";
 import type { GossipVersions, ViewReply, ViewRequest } from "../protocol/message.ts";
-import { type Ring, claimsDigest } from "../ring/ring.ts";
+import { type Ring, claimsDigest, settingsDigest } from "../ring/ring.ts";
 
 type Versions = Omit<GossipVersions, "kind">;
 
@@ -17,15 +16,13 @@ export function versionsOf(view: View | undefined): Versions {
   return {
     members: (view?.members ?? []).map(({ node, incarnation, version }) => ({ node, incarnation, version })),
     claims: view === undefined ? undefined : claimsDigest(view.claims),
-    buckets: view === undefined ? undefined : bucketsDigest(view.buckets),
+    buckets: view === undefined ? undefined : settingsDigest(view),
   };
 }
 
-/** The entries that a node with these versions lacks. Claims and buckets rarely differ, so they are sent in full. */
-export function updatesFor(
-  known: Versions,
-  { parameters, members, claims, buckets }: View,
-): NonNullable<ViewReply["news"]> {
+/** The entries that a node with these versions lacks. All but the members rarely differ, and are sent in full. */
+export function updatesFor(known: Versions, view: View): NonNullable<ViewReply["news"]> {
+  const { parameters, members, claims, buckets, state } = view;
   const theirs = new Map(known.members.map((entry) => [entry.node, entry]));
   return {
     parameters,
@@ -34,7 +31,7 @@ export function updatesFor(
       return entry === undefined || newer(member, entry);
     }),
     claims: known.claims === claimsDigest(claims) ? undefined : claims,
-    buckets: known.buckets === bucketsDigest(buckets) ? undefined : buckets,
+    ...(known.buckets === settingsDigest(view) ? { buckets: undefined } : { buckets, state }),
   };
 }
 

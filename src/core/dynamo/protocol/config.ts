@@ -90,6 +90,8 @@ export interface Config {
   readonly capacity: number;
   /** Failure domain (paper: data centre), 1 to 64 characters. By default, one browser profile is one zone. */
   readonly zone: string;
+  /** See `Member.isServer`. */
+  readonly isServer: boolean;
   /**
    * How durably this node stores client writes. "relaxed": as each write requests. "strict": every write is flushed.
    * "buffered": in memory first, unless the write requests "strict" (`write-buffer.ts`).
@@ -292,7 +294,7 @@ export function configFault({ capacity, zone }: Pick<Config, "capacity" | "zone"
   return undefined;
 }
 
-/** Application settings that are published in a member's entry. Builds before protocol 4 do not propagate them. */
+/** Application settings that are published in a member's entry. */
 export interface Profile {
   readonly label?: string;
   readonly dormantAfterMs?: Millis;
@@ -349,6 +351,7 @@ export function graceFault({
 export const defaultConfig: Config = {
   capacity: 1,
   zone: "default",
+  isServer: false,
   durability: "relaxed",
   expects: {},
   writesProtocol: Number.POSITIVE_INFINITY,

@@ -74,11 +74,11 @@ export interface NodeMeta {
   /** True while acknowledged writes may exist only in memory. If set at startup, some writes may have been lost. */
   readonly buffering?: boolean | undefined;
   /** How far this node has read its peers' write logs; see `recent-writes.ts`. Sorted by peer, never empty. */
-  readonly caughtUp?: readonly CaughtUp[];
+  readonly caughtUp?: readonly CaughtUp[] | undefined;
   /** A keeper's generations that have not reached the floor; see `generations.ts`. Oldest first, never empty. */
-  readonly ages?: readonly GenerationAge[];
+  readonly ages?: readonly GenerationAge[] | undefined;
   /** In a cluster that forgets: how far this node has synchronized; see `extensions/forgetting/fence.ts`. */
-  readonly fence?: SavedFence;
+  readonly fence?: SavedFence | undefined;
 }
 
 export interface GenerationAge {

@@ -7,6 +7,7 @@
  */
 
 import type { BucketEntry } from "../membership/buckets.ts";
+import type { ClusterState } from "../membership/cluster-state.ts";
 import type { Clock, Dot, DvvSet } from "../replica/dvvset.ts";
 import type { Claim, Member } from "../membership/membership.ts";
 import type { ClusterParameters } from "./config.ts";
@@ -65,7 +66,7 @@ export interface GossipVersions {
   readonly members: readonly { readonly node: NodeId; readonly incarnation: number; readonly version: number }[];
   /** Digest of all claims; undefined from a node that has no view. */
   readonly claims: number | undefined;
-  /** Digest of all bucket entries; undefined from a node that has no view. */
+  /** Digest of all bucket entries and the cluster's state; undefined from a node that has no view. */
   readonly buckets: number | undefined;
 }
 /** Announces a change of the sender's own entry. Sent to all linked members, so that none has to propagate it. */
@@ -91,6 +92,8 @@ export interface GossipNews {
   readonly claims: readonly Claim[] | undefined;
   /** All entries, sorted by name; undefined if both nodes have the same. */
   readonly buckets: readonly BucketEntry[] | undefined;
+  /** Sent together with the buckets, if the sender has any state. */
+  readonly state?: ClusterState | undefined;
   readonly wanted: readonly NodeId[];
   readonly wantsClaims: boolean;
   readonly wantsBuckets: boolean;
@@ -117,7 +120,7 @@ export interface ViewReply {
   /** "differs": repeat the request with versions. "busy": ask another member. "unknown": the sender has no view. */
   readonly outcome: "same" | "differs" | "news" | "busy" | "unknown";
   /** With the outcome "news": the entries that are newer at the sender. */
-  readonly news: Pick<GossipNews, "parameters" | "members" | "claims" | "buckets"> | undefined;
+  readonly news: Pick<GossipNews, "parameters" | "members" | "claims" | "buckets" | "state"> | undefined;
 }
 
 /** Why a record is sent. It does not change how the record is merged; the trace and the statistics use it. */
@@ -791,7 +794,7 @@ export interface ClientWrite {
    * With `siblingsMax` 1: no node in the writer's zone may coordinate the put; see `key-reservations.ts`. Builds
    * before 0.6.0 ignore this field.
    */
-  readonly needsOtherDevice?: true;
+  readonly needsOtherDevice?: true | undefined;
   /**
    * The coordinator does not answer with the acknowledgements of one browser's tabs while a node elsewhere may still
    * reply. Builds before 0.6.0 ignore this field.

@@ -1,5 +1,6 @@
 /** The trace events of a node, and the terms that they use. All features share this one vocabulary. */
 
+import type { ClusterState } from "../membership/cluster-state.ts";
 import type { Leaf } from "../repair/merkle-forest.ts";
 import type { Clock } from "../replica/dvvset.ts";
 import type { Actor, Key, Millis, NodeId } from "./identifiers.ts";
@@ -52,6 +53,8 @@ export type Note =
   | { readonly what: "owners-unreachable"; readonly key: Key }
   /** This node has learned of a new version of a bucket's properties. */
   | { readonly what: "bucket"; readonly bucket: string; readonly version: number; readonly setBy: NodeId }
+  /** This node has set a part of the cluster's state, or has learned of a newer one. */
+  | { readonly what: "cluster-state"; readonly part: keyof ClusterState }
   | { readonly what: "stand-in"; readonly key: Key }
   /** The buffer is full, so a write waits for the disk. */
   | { readonly what: "buffer-full"; readonly key: Key }
@@ -194,10 +197,8 @@ export type ReapObstacle = "unreachable" | "dormant" | "silent" | "not-quiet" | 
  *
  *   unreachable  the member is a keeping server, and cannot be reached
  *   not-quiet    the member has not finished comparing its records with the servers
- *   older        the member's build does not know the horizon, and it has been in use within `forgetAfterMs`
- *   buckets      this server could not switch forgetting on, because too many buckets have settings
  */
-export type ForgettingObstacle = "unreachable" | "not-quiet" | "older" | "buckets";
+export type ForgettingObstacle = "unreachable" | "not-quiet";
 
 /**
  * What the note "table" reports. "elected" precedes "leading", which begins once the old lease has expired. "founded"

@@ -24,6 +24,8 @@ const member = (n: number, changes: Partial<Member> = {}): Member => ({
   zone: `zone ${n}`,
   holders: noHolders(64),
   tokens: [],
+  isServer: false,
+  acquaintance: "acquainted",
   protocolMin: 1,
   protocolMax: 1,
   hidden: false,

@@ -32,6 +32,8 @@ const members = fc.array(
       holders: held.reduce((bits, p) => withHolder(bits, p, true), noHolders(Q)),
       // Tokens change only by an explicit act, so they rarely do.
       tokens: version > 7 ? tokens.sort((a, b) => a - b) : [n],
+      isServer: false,
+      acquaintance: "acquainted",
       protocolMin: 1,
       protocolMax: 1,
       hidden: false,
@@ -112,41 +114,39 @@ test("a claim counts even if it arrives before its owner's entry", () => {
   });
 });
 
-test("a server that keeps data owns every partition, even without tokens, once all members support it", () => {
-  const member = (n: number, zone: string, protocolMax: number): Member => {
-    const rest = { incarnation: 1, capacity: 1, holders: noHolders(Q), tokens: [], protocolMin: 1, hidden: false };
-    return { ...rest, node: node(n), version: protocolMax, zone, protocolMax };
-  };
-  const mixed = new Ring({
+test("a server that keeps data owns every partition, even without tokens", () => {
+  const member = (n: number, isServer = false) =>
+    memberEntry(n, { node: node(n), zone: `z${n}`, holders: noHolders(Q), isServer });
+  const tabs = new Ring({
     parameters: parametersFrom({ partitions: Q }),
-    members: [member(1, "a", 2), member(2, "b", 3), member(3, "c", 3), member(4, "keeper:4", 3)],
+    members: [1, 2, 3, 4].map((n) => member(n)),
     claims: Array.from({ length: Q }, (_, p) => ({ owner: node(1 + (p % 3)), version: 1 })),
     buckets: [],
   });
   const owned = (ring: Ring) => ring.view.claims.filter((_, p) => ring.owns(node(4), p)).length;
-  expect(owned(mixed)).toBe(0);
-  expect(placementDigest(mixed.view)).toBe(claimsDigest(mixed.view.claims));
-  const upgraded = new Ring(mergeView(mixed.view, [member(1, "a", 3)], undefined), mixed);
-  expect(owned(upgraded)).toBe(Q);
-  expect(placementDigest(upgraded.view)).not.toBe(placementDigest(mixed.view));
+  expect(owned(tabs)).toBe(0);
+  expect(placementDigest(tabs.view)).toBe(claimsDigest(tabs.view.claims));
+  const kept = new Ring(mergeView(tabs.view, [{ ...member(4, true), version: 9 }], undefined), tabs);
+  expect(owned(kept)).toBe(Q);
+  expect(placementDigest(kept.view)).not.toBe(placementDigest(tabs.view));
 });
 
-test("more than N servers share the partitions once all members support it, and a new one only takes", () => {
-  const viewOf = (servers: number, tabReads: number) => ({
+test("more than N servers share the partitions, and a new one only takes", () => {
+  const viewOf = (servers: number) => ({
     parameters: parametersFrom({}),
     members: [
-      memberEntry(0, { zone: "tab", protocolMax: tabReads, version: tabReads }),
-      ...Array.from({ length: servers }, (_, n) => memberEntry(n + 1, { zone: `keeper:${n}`, protocolMax: 5 })),
+      memberEntry(0, { zone: "tab" }),
+      ...Array.from({ length: servers }, (_, n) => memberEntry(n + 1, { zone: `keeper:${n}`, isServer: true })),
     ],
     claims: Array.from({ length: 256 }, () => ({ owner: memberEntry(0).node, version: 1 })),
     buckets: [],
   });
   const owned = (ring: Ring) =>
     ring.view.members.map(({ node: id }) => ring.view.claims.filter((_, p) => ring.owns(id, p)).length);
-  const mixed = new Ring(viewOf(4, 4));
-  expect(owned(mixed)).toEqual([0, 256, 256, 256, 0]);
-  const four = new Ring(mergeView(mixed.view, viewOf(4, 5).members, undefined), mixed);
-  // Exact, because every release from now on must compute the same owners.
+  const three = new Ring(viewOf(3));
+  expect(owned(three)).toEqual([0, 256, 256, 256]);
+  const four = new Ring(mergeView(three.view, viewOf(4).members, undefined), three);
+  // Exact, because other owners in a new release would move data at the upgrade.
   expect(owned(four)).toMatchInlineSnapshot(`
     [
       0,
@@ -156,8 +156,8 @@ test("more than N servers share the partitions once all members support it, and 
       189,
     ]
   `);
-  expect(placementDigest(four.view)).not.toBe(placementDigest(mixed.view));
-  const five = new Ring(viewOf(5, 5));
+  expect(placementDigest(four.view)).not.toBe(placementDigest(three.view));
+  const five = new Ring(viewOf(5));
   expect(owned(five)).toMatchInlineSnapshot(`
     [
       0,

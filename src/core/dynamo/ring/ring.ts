@@ -17,8 +17,8 @@ import { crc32 } from "../../../base/crc32.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { rendezvousOrder } from "../../../base/rendezvous.ts";
 import { bucketsDigest } from "../membership/buckets.ts";
+import { stateDigest } from "../membership/cluster-state.ts";
 import { type Claim, type Member, type View, holds, isDormant, isKeeper, stays } from "../membership/membership.ts";
-import { sharedVersion } from "../protocol/protocol-versions.ts";
 import { partitionOfKey } from "./address.ts";
 import { type Placement, placementOf } from "./placement.ts";
 
@@ -155,15 +155,14 @@ export class Ring {
   }
 }
 
-/** The servers that keep data. Empty while any member's build predates them, because all must agree on every list. */
+/** The servers that keep data. */
 export function keepersOf(view: View): NodeId[] {
-  const keepers = view.members.filter((member) => isKeeper(member) && stays(member)).map((member) => member.node);
-  return keepers.length > 0 && sharedVersion(view, 3) === 3 ? keepers : [];
+  return view.members.filter((member) => isKeeper(member) && stays(member)).map((member) => member.node);
 }
 
-/** Builds before protocol 5 give every partition to the first N keepers, so all do that while one is a member. */
+/** Whether there are more keepers than replicas, so that they share the partitions. */
 export function isSharded(view: View): boolean {
-  return keepersOf(view).length > view.parameters.n && sharedVersion(view, 5) === 5;
+  return keepersOf(view).length > view.parameters.n;
 }
 
 const rings = new WeakMap<View, Ring>();
@@ -197,9 +196,14 @@ export function claimsDigest(claims: readonly Claim[]): number {
   return digest;
 }
 
-/** A 32-bit digest of all bucket entries and the versions of all members and claims. Equal for equal views. */
+/** A 32-bit digest of the buckets and the cluster's state, which gossip sends together. */
+export function settingsDigest({ buckets, state }: View): number {
+  return (bucketsDigest(buckets) ^ stateDigest(state)) >>> 0;
+}
+
+/** A 32-bit digest of all settings and the versions of all members and claims. Equal for equal views. */
 export function digestOf(view: View): RingDigest {
-  let sum = (claimsDigest(view.claims) ^ bucketsDigest(view.buckets)) >>> 0;
+  let sum = (claimsDigest(view.claims) ^ settingsDigest(view)) >>> 0;
   for (const member of view.members) sum = (Math.imul(sum, 0x01000193) + memberDigest(member)) >>> 0;
   return sum;
 }

@@ -28,6 +28,8 @@ const member = (n: number, capacity = 1): Member => ({
   zone: "z",
   holders: noHolders(256),
   tokens: [],
+  isServer: false,
+  acquaintance: "acquainted",
   protocolMin: 1,
   protocolMax: 1,
   hidden: false,

@@ -71,6 +71,8 @@ export function memberEntry(n: number, changes: Partial<Member> = {}): Member {
     zone: node,
     holders: noHolders(8),
     tokens: [],
+    isServer: false,
+    acquaintance: "acquainted",
     protocolMin: PROTOCOL_MIN,
     protocolMax: PROTOCOL_VERSION,
     hidden: false,

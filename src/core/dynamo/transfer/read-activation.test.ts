@@ -7,7 +7,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Config } from "../protocol/config.ts";
 import type { NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
-import { nextMergeMark } from "../membership/buckets.ts";
+import { nextMerge } from "../membership/cluster-state.ts";
 import { type Member, type View, memberOf } from "../membership/membership.ts";
 import { noHolders } from "../membership/member-entries.ts";
 import { LEAVES_PER_PARTITION, MerkleForest } from "../repair/merkle-forest.ts";
@@ -706,11 +706,11 @@ describe("when no holder serves reads", () => {
 });
 
 test.each([
-  ["after two clusters merge", {}, [nextMergeMark([], nodeNamed(1))]],
-  ["if members can return from dormancy", { dormantAfterMs: "auto" }, []],
-] as const)("%s, holders that serve no reads are also compared with", (_, config, buckets) => {
+  ["after two clusters merge", {}, nextMerge(undefined, nodeNamed(1))],
+  ["if members can return from dormancy", { dormantAfterMs: "auto" }, undefined],
+] as const)("%s, holders that serve no reads are also compared with", (_, config, state) => {
   const fixture = new Fixture(three, config);
-  fixture.see({ ...fixture.env.ring!.view, buckets });
+  fixture.see({ ...fixture.env.ring!.view, state });
   fixture.tell(5, [0]);
   const round = (isKnownTo: (node: NodeId) => boolean): void => {
     fixture.tick();

@@ -12,7 +12,6 @@
  */
 
 import type { Millis, NodeId, Partition, RequestId } from "../protocol/identifiers.ts";
-import { MERGE_MARK, bucketNamed } from "../membership/buckets.ts";
 import { isDormant, memberOf } from "../membership/membership.ts";
 import type { KnownReply } from "../protocol/message.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
@@ -194,7 +193,7 @@ export class ReadActivation {
    * of two merged clusters (`cluster-merge.ts`). It may then have acknowledged writes that the serving holders lack.
    */
   get #mayHaveOldHolders(): boolean {
-    const hasMerged = bucketNamed(this.#env.ring?.view.buckets ?? [], MERGE_MARK) !== undefined;
+    const hasMerged = this.#env.ring?.view.state?.merge !== undefined;
     return hasMerged || this.#env.config.dormantAfterMs !== undefined;
   }
 

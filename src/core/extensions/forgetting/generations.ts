@@ -15,31 +15,20 @@
  */
 
 import type { LocalMembership } from "../../dynamo/membership/local-membership.ts";
-import {
-  type Member,
-  NOBODY,
-  type View,
-  isDormant,
-  isGone,
-  isKeeper,
-  presentMembers,
-} from "../../dynamo/membership/membership.ts";
+import { type Member, isKeeper, presentMembers } from "../../dynamo/membership/membership.ts";
 import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { GenerationAge } from "../../dynamo/protocol/effect.ts";
 import type { ForgettingObstacle } from "../../dynamo/protocol/note.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
 import type { Millis, NodeId, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { DiskWipe } from "./disk-wipe.ts";
-import { type Generation, type Horizon, floorOf, horizonEntries, horizonOf } from "../../dynamo/horizon/horizon.ts";
+import { type Generation, type Horizon, floorOf, horizonOf } from "../../dynamo/horizon/horizon.ts";
 import {
-  BUCKETS_BESIDE_HORIZON_MAX,
   FORGET_AFTER_MS,
-  forgetAfterEntry,
+  forgetAfterChange,
   forgetAfterMsOf,
   purgeOf,
-  unpurgedEntry,
   unpurgedOf,
-  userBucketsIn,
 } from "../../dynamo/horizon/settings.ts";
 
 const GENERATIONS = 30;
@@ -48,10 +37,8 @@ const AGES_MAX = 128;
 const TICK_MS_MAX: Millis = 600_000;
 /** While a step waits for other members, it is checked after this time, which doubles up to a tick. */
 const RECHECK_MS: Millis = 250;
-/** A generation is the version of a bucket entry, which ends at 2^32. The rest is left for counting up by one. */
+/** Generations stay below 2^32. The rest is left for counting up by one. */
 const WALL_SECONDS_MAX = 2 ** 32 - 2 ** 24;
-/** The protocol version whose members follow the horizon. */
-const FORGETTING_SINCE = 5;
 
 export interface GenerationsActions {
   wall(): Millis;
@@ -76,7 +63,7 @@ interface Purge {
   isClosed: boolean;
 }
 
-type Membership = Pick<LocalMembership, "durableView" | "setReserved" | "onAged">;
+type Membership = Pick<LocalMembership, "durableView" | "setState" | "onAged">;
 
 export class Generations implements DiskOwner {
   readonly #env: Environment;
@@ -166,8 +153,7 @@ export class Generations implements DiskOwner {
 
   /** This node has just created the cluster. */
   onFounded(): void {
-    const { forgetAfterMs, writesProtocol } = this.#env.config;
-    if (forgetAfterMs === "if-new" && writesProtocol >= FORGETTING_SINCE) this.#apply(FORGET_AFTER_MS);
+    if (this.#env.config.forgetAfterMs === "if-new") this.#apply(FORGET_AFTER_MS);
   }
 
   onRing(): void {
@@ -204,10 +190,7 @@ export class Generations implements DiskOwner {
     if (ring === undefined) return;
     this.#hasApplied = true;
     if (forgetAfterMs === forgetAfterMsOf(ring.view)) return;
-    // A view has room for only so many entries, and a merge would drop the settings of the last buckets.
-    if (userBucketsIn(ring.view.buckets) > BUCKETS_BESIDE_HORIZON_MAX)
-      this.#blockedBy = [{ node: self, why: "buckets" }];
-    else this.#membership.setReserved([forgetAfterEntry(ring.view, forgetAfterMs, self)]);
+    this.#membership.setState(forgetAfterChange(ring.view, forgetAfterMs, self));
   }
 
   #advance(): void {
@@ -260,16 +243,14 @@ export class Generations implements DiskOwner {
 
   /** Returns false while the floor has to wait. */
   #raiseFloor(afterMs: Millis, present: readonly Member[]): boolean {
-    const { ring } = this.#env;
     const oldest = this.#ages.filter(({ ageMs }) => ageMs >= afterMs).at(-1);
     if (oldest !== undefined) this.#ages = this.#ages.slice(this.#ages.indexOf(oldest));
     const purged = this.#purgeFloor();
     const floor = Math.max(oldest?.generation ?? 0, purged);
     if (floor > this.#horizon.floor) {
       // A tab that cannot be reached need not be waited for, because it is fenced when it returns.
-      const awaited = present.filter((member) => isKeeper(member) || this.#reaches(member));
-      const isBlockedByOlder = this.#hasOlderMember(ring!.view, oldest?.generation ?? 0);
-      if (!this.#haveSynced(awaited, floor) || isBlockedByOlder) return false;
+      const awaited = present.filter((member) => isKeeper(member) || this.#env.reachable(member.node));
+      if (!this.#haveSynced(awaited, floor)) return false;
       this.#raise({ floor });
     }
     // Records are pruned only by a floor that is on the disk.
@@ -288,32 +269,15 @@ export class Generations implements DiskOwner {
     return purge.floor;
   }
 
-  #reaches({ node, protocolMax }: Member): boolean {
-    return protocolMax >= FORGETTING_SINCE && this.#env.reachable(node);
-  }
-
-  /**
-   * An older build cannot be fenced, so it stops the floor for as long as it is in use: until it has been dormant since
-   * before the generation `aged`, which is a whole `forgetAfterMs` ago.
-   */
-  #hasOlderMember({ members }: View, aged: Generation): boolean {
-    const older = members.filter((member) => {
-      if (member.protocolMax >= FORGETTING_SINCE || member.node === NOBODY) return false;
-      return isDormant(member) ? member.departure!.at / 1_000 >= aged : !isGone(member);
-    });
-    this.#blockedBy = [...this.#blockedBy, ...older.map(({ node }) => ({ node, why: "older" }) as const)];
-    return older.length > 0;
-  }
-
   #haveSynced(members: readonly Member[], generation: Generation): boolean {
     const late = members.filter(({ node }) => (this.#node.syncedOf(node) ?? 0) < generation);
     // The others cannot finish their passes without a server that is out of reach.
     const absent = late.filter(({ node }) => !this.#env.reachable(node));
     // Members need a moment to catch up with every step, which is no reason to name them.
     if (this.#recheckMs >= Math.min(this.#tickMs, 16 * RECHECK_MS) && (absent.length > 0 || !this.isPurging))
-      for (const { node, protocolMax } of absent.length > 0 ? absent : late) {
+      for (const { node } of absent.length > 0 ? absent : late) {
         if (this.#blockedBy.some((blocker) => blocker.node === node)) continue;
-        const why = absent.length > 0 ? "unreachable" : protocolMax < FORGETTING_SINCE ? "older" : "not-quiet";
+        const why = absent.length > 0 ? "unreachable" : "not-quiet";
         this.#blockedBy = [...this.#blockedBy, { node, why }];
       }
     return late.length === 0;
@@ -322,8 +286,6 @@ export class Generations implements DiskOwner {
   #startPurge(): void {
     const asked = purgeOf(this.#env.ring?.view);
     if (asked === 0 || asked < this.#horizon.floor || asked === this.#purge?.asked) return;
-    // A report on the current purge is no new request.
-    if (this.#purge !== undefined && unpurgedOf(this.#env.ring?.view) !== undefined) return;
     this.#purge = { asked, isMarked: false, pending: 0, refused: 0, floor: undefined, isClosed: false };
     this.#wipe = undefined;
     // A record is marked at most once in a generation, and it may have changed since.
@@ -340,12 +302,12 @@ export class Generations implements DiskOwner {
     if (wipe === undefined) return;
     this.#wipe = undefined;
     if (wipe === "failed" && unpurgedOf(ring?.view) === undefined)
-      this.#membership.setReserved([unpurgedEntry(purge.asked, purge.refused, self)]);
+      this.#membership.setState({ purge: { asked: purge.asked, unpurged: { server: self, count: purge.refused } } });
     purge.floor = this.#begin();
   }
 
   #raise(raised: Partial<Horizon>): void {
-    this.#membership.setReserved(horizonEntries(raised, this.#env.self));
+    this.#membership.setState({ horizon: { ...this.#horizon, ...raised } });
     this.#env.note({ what: "horizon", ...this.#horizon });
     this.#recheckMs = RECHECK_MS;
   }

@@ -1,11 +1,9 @@
 import { expect, test } from "vitest";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
-import type { NodeId } from "../../dynamo/protocol/identifiers.ts";
-import { horizonEntries } from "../../dynamo/horizon/horizon.ts";
 import { Sweep } from "./sweep.ts";
 
 test("busy pages are hurried for one pass in each generation, even if their changes never take effect", () => {
-  const env = { ring: { view: { buckets: horizonEntries({ begun: 1 }, "a" as NodeId) } } };
+  const env = { ring: { view: { state: { horizon: { begun: 1, generation: 0, floor: 0 } } } } };
   let isAsked = false;
   const scrub = { rounds: 0, restart: () => 0, onSlice: () => void (isAsked = true) };
   const actions = { mark: () => 100, swept: () => undefined };
@@ -21,6 +19,6 @@ test("busy pages are hurried for one pass in each generation, even if their chan
     return pages;
   };
   expect([pagesInARow(), pagesInARow()]).toEqual([6, 1]);
-  env.ring = { view: { buckets: horizonEntries({ begun: 2 }, "a" as NodeId) } };
+  env.ring = { view: { state: { horizon: { begun: 2, generation: 0, floor: 0 } } } };
   expect(pagesInARow()).toBe(6);
 });

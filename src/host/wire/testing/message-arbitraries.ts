@@ -20,7 +20,14 @@ import {
 import { LOAD_LEVEL_MAX, SLOW_NAMED_MAX } from "../../../core/dynamo/load/load.ts";
 import { TABLE_TOPICS } from "../../../core/dynamo/protocol/message.ts";
 import { LEAVES_MAX } from "../../../core/dynamo/repair/merkle-forest.ts";
-import { type Claim, type Member, type View, unclaimed } from "../../../core/dynamo/membership/membership.ts";
+import {
+  ACQUAINTANCES,
+  type Claim,
+  type Member,
+  type View,
+  unclaimed,
+} from "../../../core/dynamo/membership/membership.ts";
+import type { ClusterState } from "../../../core/dynamo/membership/cluster-state.ts";
 import { TOKEN_PLACES } from "../../../core/dynamo/ring/placement.ts";
 import type {
   ClientResult,
@@ -132,15 +139,15 @@ function members(fixed: ClusterParameters): fc.Arbitrary<Member[]> {
       .uint8Array({ minLength: holderBytes, maxLength: holderBytes })
       .map((bits) => (partitions < 8 ? bits.map((byte) => byte & (2 ** partitions - 1)) : bits)),
     tokens: tokens(fixed),
+    isServer: fc.boolean(),
+    acquaintance: fc.constantFrom(...ACQUAINTANCES),
     protocolMin: fc.integer({ min: 1, max: 9 }),
     protocolMax: fc.integer({ min: 9, max: 255 }),
     hidden: fc.boolean(),
   }).chain((fixed) =>
-    maybe(record({ standing: fc.constantFrom("leaving", "dormant", "left", "removed"), by: nodeId, at: uint }))
-      // Only a member itself decides to leave, and only others declare it dormant.
-      .filter((departure) => departure?.standing !== "dormant" || departure.by !== fixed.node)
-      .map((departure) => (departure?.standing === "leaving" ? { ...departure, by: fixed.node } : departure))
-      .map((departure): Member => (departure === undefined ? fixed : { ...fixed, departure })),
+    maybe(record({ standing: fc.constantFrom("leaving", "dormant", "left", "removed"), by: nodeId, at: uint })).map(
+      (departure): Member => (departure === undefined ? fixed : { ...fixed, departure }),
+    ),
   );
   return sortedBy(({ node }) => node, member, 4);
 }
@@ -181,12 +188,26 @@ export function buckets(n: number): fc.Arbitrary<BucketEntry[]> {
   return sortedBy(({ name }) => name, entry, 4);
 }
 
+const versioned = { version: fromOne, setBy: nodeId };
+const unbounded = fc.oneof(fc.nat(), fc.constant(Infinity));
+export const clusterState: fc.Arbitrary<ClusterState | undefined> = maybe(
+  record({
+    merge: maybe(record(versioned)),
+    restart: maybe(record({ ...versioned, restored: uint, rolledBack: uint })),
+    soleServer: maybe(record({ ...versioned, isAlone: fc.boolean(), historyFrom: unbounded })),
+    forgetting: maybe(record({ ...versioned, afterMs: unbounded })),
+    horizon: maybe(record({ begun: fromOne, generation: uint, floor: uint })),
+    purge: maybe(record({ asked: uint, unpurged: maybe(record({ server: nodeId, count: uint })) })),
+  }),
+);
+
 export const view: fc.Arbitrary<View> = parameters.chain((fixed) =>
   record({
     parameters: fc.constant(fixed),
     members: members(fixed),
     claims: claims(fixed),
     buckets: buckets(fixed.n),
+    state: clusterState,
   }),
 );
 
@@ -244,6 +265,8 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   since: maybe(fc.nat()),
   after: maybe(fc.nat()),
   lendAbove: maybe(fc.nat()),
+  needsOtherDevice: maybe(fc.constant(true as const)),
+  spansDevices: maybe(fc.constant(true as const)),
 });
 
 const lackOfRoom = fc.constantFrom("disk-full", "data-limit");
@@ -270,9 +293,13 @@ const report: fc.Arbitrary<RequestReport> = record({
 
 const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   record({ code: fc.constantFrom("quorum", "overloaded", "operation-reused") }),
-  record({ code: fc.constantFrom("not-ready", "storage"), isFinal: maybe(fc.constant(true)) }),
+  record({ code: fc.constantFrom("not-ready", "storage"), isFinal: maybe(fc.constant(true as const)) }),
   record({ code: fc.constant("too-old"), generation: maybe(fc.nat()) }),
-  record({ code: fc.constant("too-many-siblings"), siblings: fc.nat(4_096), isFinal: maybe(fc.constant(true)) }),
+  record({
+    code: fc.constant("too-many-siblings"),
+    siblings: fc.nat(4_096),
+    isFinal: maybe(fc.constant(true as const)),
+  }),
   record({ code: fc.constant("lent"), dot: record({ actor, counter: fc.integer({ min: 1 }) }) }),
   record({
     code: fc.constant("denied"),
@@ -351,6 +378,7 @@ const newsOf = (fixed: ClusterParameters) => ({
   members: members(fixed),
   claims: maybe(claims(fixed)),
   buckets: maybe(buckets(fixed.n)),
+  state: clusterState,
 });
 const refused = { outcome: fc.constant("refused" as const), records: fc.constant([]), next: fc.constant(undefined) };
 

@@ -24,7 +24,10 @@ export class ArchiveCluster extends TableCluster {
     onTestFinished(() => cluster.close());
     cluster.partsOf = (n) => {
       const tableArchive = cluster.#archives.get(n);
-      return { clock: cluster.#clock, ...(tableArchive && { tableArchive, tableVotes, zone: `keeper:${nodeId(n)}` }) };
+      return {
+        clock: cluster.#clock,
+        ...(tableArchive && { tableArchive, tableVotes, zone: `keeper:${nodeId(n)}`, isServer: true }),
+      };
     };
     await cluster.startServer(1);
     await cluster.run(cluster.at(1).setTable("stock", { partition: "isbn", history: { keepMs } }));

@@ -73,7 +73,7 @@ class RestoreSeed {
     this.#prng = Prng.fromNumber(seed);
     this.#cluster.partsOf = (n) => {
       const tableArchive = this.#archives.get(n);
-      return tableArchive ? { tableArchive, tableVotes: "shared", zone: `keeper:${nodeId(n)}` } : {};
+      return tableArchive ? { tableArchive, tableVotes: "shared", zone: `keeper:${nodeId(n)}`, isServer: true } : {};
     };
   }
 

@@ -19,7 +19,7 @@ import { placementOf } from "../../../core/dynamo/ring/placement.ts";
 import { generateTokens } from "../../../core/dynamo/ring/random-tokens.ts";
 import { claimsAfterJoin } from "../../../core/dynamo/ring/token-claims.ts";
 import { finishEncoding, startEncoding } from "../../../host/wire/primitives.ts";
-import { writeClaims, writeMembers } from "../../../host/wire/values.ts";
+import * as fields from "../../../host/wire/view-fields.ts";
 import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { keyChooser } from "./popular-keys.ts";
 
@@ -82,6 +82,8 @@ export function clusterOf(placement: PlacementStrategy, partitions: number, toke
       zone: node.slice(0, 8),
       holders: allHolders(partitions),
       tokens: generateTokens(parameters, 1, view.members, random),
+      isServer: false,
+      acquaintance: "acquainted",
       protocolMin: PROTOCOL_MIN,
       protocolMax: PROTOCOL_VERSION,
       hidden: false,
@@ -100,8 +102,10 @@ export function clusterOf(placement: PlacementStrategy, partitions: number, toke
 export function metadataBytes({ parameters, members, claims }: View): number {
   const length = (tokens: boolean, claimed: boolean) => {
     const encoder = startEncoding();
-    writeMembers(encoder, tokens ? members : members.map((member) => ({ ...member, tokens: [] })), parameters);
-    if (claimed) writeClaims(encoder, claims, parameters);
+    fields.members.write(encoder, tokens ? members : members.map((member) => ({ ...member, tokens: [] })), {
+      parameters,
+    });
+    if (claimed) fields.claims.write(encoder, claims, { parameters });
     return finishEncoding(encoder).length;
   };
   return length(true, true) - length(false, false);
