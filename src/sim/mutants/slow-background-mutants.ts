@@ -26,9 +26,9 @@ export const slowBackgroundMutants = mutantsIn<Mutant>({
   },
   "core/dynamo/handoff/hinted-handoff.ts": {
     "queued-hint-resent": {
-      trap: "A large hint fills a slow line for ever.",
+      trap: "Hints fill a slow line for ever.",
       bug: "A delivery times out although its bytes are leaving.",
-      ...by("slow-return"),
+      ...by("slow-return-with-small-hints"),
       find: "silentMs(this.#env, node, startedAt)",
       replace: "this.#env.now - startedAt",
     },
