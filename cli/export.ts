@@ -125,7 +125,7 @@ export function partialKeysNote({ partialKeys = [] }: ArchiveManifestInfo): stri
 
 function unanswered(nodes: readonly string[]): string {
   const names = nodes.map((node) => node.slice(0, 6)).join(", ");
-  return `Acknowledged writes may be missing, because these members are absent or run an earlier release: ${names}.`;
+  return `Acknowledged writes may be missing, because these members are absent: ${names}.`;
 }
 
 function noArchive(why: string, flags = "--allow-incomplete"): CommandFailure {

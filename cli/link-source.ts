@@ -99,8 +99,8 @@ async function inviteOfServer(folder: string): Promise<CommandInvite> {
   const recorded = await recordedAddress(files);
   if (recorded === undefined)
     throw failure(
-      `No server has recorded its address in ${folder}; the folder may be a copy, or the server an earlier release`,
-      "Start this release's server on it, or use a link",
+      `No server has recorded its address in ${folder}; the folder may be a copy`,
+      "Start a server on it, or use a link",
     );
   return {
     cluster: identity.cluster,

@@ -19,7 +19,6 @@ export const NODE_FLAGS = {
   "table-votes": ["RULE", "who votes for tables: servers or shared (default for new tables with --keep: servers)"],
   "table-limit": ["SIZE", "limit for tables in memory, such as 2GiB (default: up to a quarter of Node's heap)"],
   "table-log-only": ["", "vote for tables with only their recent log, so that two other servers survive a crash"],
-  "writes-protocol": ["N", "disable the features of later protocol versions, so that you can still downgrade"],
   metrics: ["", "serve metrics for Prometheus at /metrics, except to requests that come through a proxy"],
   dynamodb: ["", "serve DynamoDB's API at /dynamodb for the AWS SDKs and CLI, and print the endpoint and its keys"],
   "enforce-capacity": ["", "with --dynamodb, throttle requests beyond the provisioned throughput of their tables"],
@@ -48,7 +47,6 @@ export type NodeOptions = Pick<
   | "tableVotes"
   | "tableBytesMax"
   | "tableLogOnly"
-  | "writesProtocol"
   | "metrics"
   | "dynamodb"
   | "enforceCapacity"
@@ -120,7 +118,6 @@ export function nodeOptionsOf(
     dormantAfterMs: timeOrNever("dormant-after"),
     label: given.label,
     quorum: quorum && Object.fromEntries(quorum),
-    writesProtocol: single("writes-protocol", COUNT),
     metrics: given.metrics === undefined ? undefined : true,
     dynamodb: given.dynamodb === undefined ? undefined : true,
     enforceCapacity: given["enforce-capacity"] === undefined ? undefined : true,

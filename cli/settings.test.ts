@@ -103,7 +103,7 @@ test("--ice takes STUN addresses, or a file that is read again", async ({ onTest
 test("the node's flags take units, and repeated list flags accumulate", () => {
   const args =
     "--data-limit 1.5GiB --salvage --history carts=24h,notes=90s --history=drafts=7d --reap-after 500ms " +
-    "--remove-after 10m --quorum n=5,w=3 --writes-protocol 3 --connection-limit 2500 --forget-after never";
+    "--remove-after 10m --quorum n=5,w=3 --connection-limit 2500 --forget-after never";
   expect(settingsFrom(args.split(" "), {}).node).toEqual({
     dataBytesMax: 1_610_612_736,
     connectionsMax: 2_500,
@@ -113,6 +113,5 @@ test("the node's flags take units, and repeated list flags accumulate", () => {
     forgetAfterMs: Infinity,
     removeAfterMs: 600_000,
     quorum: { n: 5, w: 3 },
-    writesProtocol: 3,
   });
 });

@@ -3,6 +3,7 @@
  * to something other than an address.
  */
 
+import { ONE_PROTOCOL } from "../src/host/driver/arguments.ts";
 import { parseArgs } from "node:util";
 import type { IceServers, Invite } from "../src/client/api.ts";
 import { TabringError } from "../src/base/errors.ts";
@@ -181,6 +182,7 @@ function valuesOf(args: readonly string[]): Partial<Record<keyof typeof FLAGS, s
       // Without a preceding "--", npm consumes the flags itself and passes on only their values.
       throw new UsageError(`${JSON.stringify(token.value)} has no flag before it`, `${USE}; with npm, after "--"`);
     const { name, rawName, value = "", inlineValue } = token;
+    if (name === "writes-protocol") throw new UsageError(`${rawName} was removed`, ONE_PROTOCOL.slice(0, -1));
     if (!isFlag(name)) throw new UsageError(`Unknown flag ${rawName}`, USE);
     const [wanted] = FLAGS[name];
     if (name === "new-secret" && inlineValue === true && !SECRET_LABEL.test(value))

@@ -10,7 +10,7 @@ import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import { testCluster } from "../../src/testing.ts";
 import { notes, world } from "../support/server-world.ts";
 
-beforeEach(() => void vi.spyOn(limits, "messageBytesMax").mockReturnValue(2 ** 22));
+beforeEach(() => void vi.spyOn(limits, "LARGE_MESSAGE_BYTES_MAX", "get").mockReturnValue(2 ** 22));
 
 async function addSiblings(store: Store, count: number): Promise<void> {
   for (let i = 0; i < count; i++) await store.put("large/key", new Uint8Array(900_000).fill(i));

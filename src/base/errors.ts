@@ -622,8 +622,7 @@ export class NewerFormatError extends TabringError {
       "newer-format",
       `The ${what} on this disk was written by a newer build: it has format ${theirs}, ` +
         `and this build reads up to ${ours}. Nothing was changed and the data is safe. ` +
-        "Reload the page to get the newer build. To downgrade, " +
-        "first run the newer build with `writesProtocol` set to the older version.",
+        "Reload the page, or start the newer release. To go back, restore a copy from before the upgrade.",
     );
   }
 }

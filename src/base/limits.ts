@@ -9,17 +9,14 @@ export const CHANNEL_BYTES_MAX = 16_384;
 /** A client's put is rejected if it would leave a key with more bytes in its siblings than this. Repair is exempt. */
 export const SIBLING_BYTES_MAX = { member: 8 * 1_048_576, guest: 4 * 1_048_576 };
 
-/** The size of a message that every build accepts. Pages and table entries are sized to fit into it. */
+/** Pages and table entries are sized to fit into a message of this size. */
 export const MESSAGE_BYTES_MAX = 16 * 1_048_576;
 
 /**
- * The maximum size of a message from protocol 5 on. A record cannot be split, and no limit on puts bounds it: nodes
+ * The maximum size of a message. A record cannot be split, and no limit on puts bounds it: nodes
  * that cannot reach each other accept puts separately, and the merge must keep them all.
  */
 export const LARGE_MESSAGE_BYTES_MAX = 256 * 1_048_576;
-
-/** The maximum size of a message to a peer that reads up to this protocol version. */
-export const messageBytesMax = (version: number): number => (version < 5 ? MESSAGE_BYTES_MAX : LARGE_MESSAGE_BYTES_MAX);
 
 /**
  * If a timer fires this late, the local side was busy or frozen, and the awaited reply may already be in its queue. The

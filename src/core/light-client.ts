@@ -11,9 +11,8 @@
  * Phases: `starting`; `waiting`, while it knows no member; `light`, once it knows the members, reachable or not.
  *
  * The client keeps links to at most `linksMax` members. Their order is derived from its id, so that many light clients
- * spread over the members. It closes links to other light clients, to nodes without a cluster, and to members whose
- * build does not support light clients. An export or a rewind reads from every member, so the limit is
- * READING_LINKS_MAX while one runs.
+ * spread over the members. It closes links to other light clients and to nodes without a cluster. An export or a
+ * rewind reads from every member, so the limit is READING_LINKS_MAX while one runs.
  */
 
 import { AssertionError } from "../base/assert.ts";
@@ -41,7 +40,7 @@ import { AbsentMembers, withRouted } from "./extensions/overlay/absent-members.t
 import { Forwarding } from "./dynamo/requests/forwarding.ts";
 import { Hedging } from "./dynamo/requests/hedging.ts";
 import type { Epoch, Millis, NodeId, RequestId } from "./dynamo/protocol/identifiers.ts";
-import { type Member, type View, isGone } from "./dynamo/membership/membership.ts";
+import { type View, isGone } from "./dynamo/membership/membership.ts";
 import type { Message } from "./dynamo/protocol/message.ts";
 import type { NodeOptions } from "./node-parts.ts";
 import type { NodeView } from "./node-view.ts";
@@ -49,13 +48,10 @@ import type { StatisticsSnapshot } from "./dynamo/statistics/statistics.ts";
 import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics.ts";
 import { type TimerName, TimerTable, parseTimerName } from "./dynamo/protocol/timers.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, reads, sharedVersion } from "./dynamo/protocol/protocol-versions.ts";
 import type { SavedTables, Tables } from "./tables/tables.ts";
 import { ViewRefresh } from "./dynamo/membership/view-refresh.ts";
 
 const REQUESTS_FROM = 2 ** 32;
-/** The delay before redialling a member whose build does not support light clients. */
-const OLDER_REDIAL_MS = 2_000;
 /** As many links as a transport allows. A light client has no routes, so it cannot read a larger ring in full. */
 const READING_LINKS_MAX = 64;
 
@@ -160,7 +156,6 @@ export class LightClient {
       incarnation: Infinity,
       wall: () => 0,
       isStarted: () => this.#phase !== "starting",
-      versionWith: (peer: NodeId) => this.#sender.versionWith(peer),
     };
     this.tables ??= new TablesClass(this.#env, node, new Map());
   }
@@ -226,7 +221,6 @@ export class LightClient {
   /** `indirect`: the servers that this client's own server reaches, which count as up. */
   inspect(indirect: readonly NodeId[] = []): NodeView {
     const { ring, metrics } = this.#refresh;
-    const ceiling = Math.min(PROTOCOL_VERSION, this.#config.protocolMax, this.#config.writesProtocol);
     const routed = [...indirect, ...this.#absent.others(this.#wanted, this.#detector.up().length > 0)];
     return {
       id: this.#id,
@@ -236,7 +230,6 @@ export class LightClient {
       peers: withRouted(this.#detector.peers(), routed).map((peer) => ({
         ...peer,
         slow: false,
-        protocol: this.#sender.versionWith(peer.node),
       })),
       hints: [],
       hintsOwed: 0,
@@ -245,7 +238,6 @@ export class LightClient {
       unopened: 0,
       waitsFor: [],
       departure: undefined,
-      protocol: ring === undefined ? PROTOCOL_MIN : sharedVersion(ring.view, ceiling),
       requests: this.#clients.size,
       background: NO_WORK,
       patience: this.#detector.patience,
@@ -313,8 +305,6 @@ export class LightClient {
       progressAt: (peer, ...lanes) => this.#progress.at(peer, lanes),
       keepWaiting: (requester) => this.#progress.keepWaiting(requester),
       rests: (peer, lastAt) => this.#detector.pace.rests(peer, lastAt),
-      reads: (peer, kind) => reads(this.#sender.versionWith(peer), kind),
-      protocol: PROTOCOL_MIN,
       mayWork: () => true,
       mayStore: () => false,
       mayAnswer: () => false,
@@ -357,7 +347,7 @@ export class LightClient {
       this.#answer(request, { kind: "bucket-set", refusal: { code: "invalid", fault } });
     },
     "client-purge": ({ since }) => {
-      const members = this.#detector.up().filter((peer) => reads(this.#sender.versionWith(peer), "purge"));
+      const members = this.#detector.up();
       for (const peer of members) this.#sender.send(peer, { kind: "purge", since }, "foreground");
       this.#refresh.askNow();
     },
@@ -387,10 +377,10 @@ export class LightClient {
       this.#reader?.onAbandoned(request);
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
-    "peer-connected": ({ peer, protocol }) => {
+    "peer-connected": ({ peer }) => {
       // A light client has no gate, so it must never listen to a guest.
       if (isGuestId(peer)) this.#effects.push({ kind: "disconnect", peer });
-      else if (peer !== this.#id) this.#detector.onConnected(peer, protocol);
+      else if (peer !== this.#id) this.#detector.onConnected(peer);
     },
     "link-progress": ({ peer, progress }) => this.#progress.onLinkProgress(peer, progress),
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
@@ -512,10 +502,6 @@ export class LightClient {
       case "gossip-news":
         this.#hello(from);
         break;
-      case "follow-version":
-        // A member of 0.3.0 that has missed the hello serves this client like a member, from its own replica only.
-        this.#hello(from);
-        break;
       default:
         // All other messages are for members only.
         break;
@@ -527,11 +513,6 @@ export class LightClient {
   }
 
   #peerUp(peer: NodeId): void {
-    if (!reads(this.#sender.versionWith(peer), "light-hello")) {
-      this.#note({ what: "older-peer", peer, message: "light-hello" });
-      this.#detector.turnAway(peer, OLDER_REDIAL_MS);
-      return;
-    }
     this.#hello(peer);
     this.#refresh.onPeerUp(peer);
     this.#forwarding.onPeerUp(peer);
@@ -558,12 +539,9 @@ export class LightClient {
   #onView(): void {
     const members = this.#refresh.ring?.view.members ?? [];
     const rank = ({ node }: { readonly node: NodeId }): number => crc32(utf8Encode(`${this.#id} ${node}`));
-    const needed = isGuestId(this.#id) ? "access-message" : "light-hello";
-    const isOlder = (member: Member): number => (reads(member.protocolMax, needed) ? 0 : 1);
-    // A member that ran an older build may have been upgraded since, so it is sorted last rather than excluded.
     this.#wanted = members
       .filter((member) => !isGone(member))
-      .sort((a, b) => isOlder(a) - isOlder(b) || rank(a) - rank(b))
+      .sort((a, b) => rank(a) - rank(b))
       .map(({ node }) => node);
     this.#follower.onRing();
     this.#reader?.onRing();

@@ -402,9 +402,9 @@ export class NodeParts {
             ? !this.membership.isFounding
             : !bringsRecords(message) || this.detector.isLight(peer) || !this.replicaServer.isStranger(peer);
         },
-        outgoing: (peer, message, version) => {
+        outgoing: (peer, message) => {
           const allowed = this.fence.outgoing(peer, message);
-          return allowed && fitted(env, allowed, version);
+          return allowed && fitted(env, allowed);
         },
         sent: (peer, message) => {
           this.slowPeers.onSent(peer, message);
@@ -726,7 +726,7 @@ export class NodeParts {
 
   /** Whether a linked peer has not shown yet if it is a light client. Only nodes can send without a link. */
   isUnidentified(peer: NodeId): boolean {
-    return !this.gossip.isNode(peer) && !this.detector.isLight(peer) && this.detector.readsOf(peer) !== undefined;
+    return !this.gossip.isNode(peer) && !this.detector.isLight(peer) && this.detector.isLinked(peer);
   }
 
   followServerFor(peer: NodeId): FollowServer | FollowRelay {

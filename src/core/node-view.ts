@@ -29,8 +29,6 @@ export interface NodeView {
     readonly linked: boolean;
     /** The peer answers pings, but not requests. */
     readonly slow: boolean;
-    /** The protocol version that this node uses with the peer. */
-    readonly protocol: number;
     /** The time since the last message from the peer; undefined if none has arrived since this node started. */
     readonly heardMsAgo?: Millis | undefined;
   }[];
@@ -56,8 +54,6 @@ export interface NodeView {
   readonly loads: readonly LoadEntry[];
   /** Members that half of the other members report as slow. */
   readonly slowByMost: readonly NodeId[];
-  /** The newest protocol version that all members read and that this node may write. */
-  readonly protocol: number;
   /** Client requests in progress at this node. */
   readonly requests: number;
   /** How background work yields to client requests. */
@@ -92,7 +88,6 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     peers: withRouted(parts.detector.peers(listsGuests ? undefined : []), parts.overlay.live()).map((peer) => ({
       ...peer,
       slow: parts.slowPeers.slow(peer.node),
-      protocol: parts.sender.versionWith(peer.node),
       // A member that is up without a direct link is being heard by its neighbours.
       heardMsAgo: peer.reachability === "up" && !peer.linked ? 0 : parts.detector.heardMsAgo(peer.node),
     })),
@@ -108,7 +103,6 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     reaping: parts.reaping?.view ?? { tombstones: 0, longClocks: 0, blockedBy: [] },
     loads: parts.load.entries,
     slowByMost: parts.load.slow,
-    protocol: parts.membership.protocol,
     requests: parts.requests.size,
     background: parts.admission.status,
     light: undefined,

@@ -42,7 +42,6 @@ import type { NodeEnvironment } from "./protocol/environment.ts";
 import type { Happening, NodeEvent } from "./protocol/event.ts";
 import type { Epoch, Key, Millis, NodeId, RequestId, Ticket } from "./dynamo/protocol/identifiers.ts";
 import type { ArchivePage, Message, Ping, Pong } from "./dynamo/protocol/message.ts";
-import { PROTOCOL_VERSION, reads } from "./dynamo/protocol/protocol-versions.ts";
 import { type NodeTimer, parseTimerName, type RequestTimer, TimerTable } from "./dynamo/protocol/timers.ts";
 import type { DvvSet } from "./dynamo/replica/dvvset.ts";
 import type { StatisticsSnapshot } from "./dynamo/statistics/statistics.ts";
@@ -88,8 +87,6 @@ export class MemberNode {
   /** The owner of each disk operation in flight. Each owner limits its own operations. */
   readonly #diskOwners = new Map<Ticket, DiskOwner>();
   #ringChanged = false;
-  /** The shared protocol version that was last reported in the trace. */
-  #protocol = PROTOCOL_VERSION;
 
   constructor(options: NodeOptions) {
     this.#id = options.id;
@@ -136,7 +133,6 @@ export class MemberNode {
       incarnation: this.#incarnation,
       wall: () => this.#env.wall ?? this.#wallAtZero + this.#now,
       isStarted: () => this.#phase !== "starting",
-      versionWith: (peer: NodeId) => this.#parts.sender.versionWith(peer),
     };
     this.tables ??= new TablesClass(this.#env, node, saved);
   }
@@ -254,7 +250,6 @@ export class MemberNode {
       wallAtZero: this.#wallAtZero,
       phase: this.#phase,
       requests: this.#lastRequest,
-      protocol: this.#protocol,
       tickets: this.#lastTicket,
       random: this.#random.memory,
       timers: this.#timers.memory,
@@ -266,7 +261,6 @@ export class MemberNode {
 
   #environment(): NodeEnvironment & { isQuiet: boolean } {
     const ring = () => this.#parts.membership.ring;
-    const protocol = () => this.#parts.membership.protocol;
     const isRouting = () => this.#parts.overlay.isRouting;
     return {
       self: this.#id,
@@ -289,10 +283,6 @@ export class MemberNode {
       progressAt: (peer, ...lanes) => this.#parts.progress.at(peer, lanes),
       keepWaiting: (requester) => this.#parts.progress.keepWaiting(requester),
       rests: (peer, lastAt) => this.#parts.detector.pace.rests(peer, lastAt),
-      reads: (peer, kind) => reads(this.#parts.sender.versionWith(peer), kind),
-      get protocol() {
-        return protocol();
-      },
       mayWork: (work, slices) => this.#parts.admission.mayWork(work, slices),
       mayStore: (key) => this.#parts.eligibility.mayStore(key),
       mayAnswer: (key) => this.#parts.eligibility.mayAnswer(key),
@@ -395,10 +385,10 @@ export class MemberNode {
       this.#parts.follower.onAbandoned(request);
     },
     "message-received": ({ from, epoch, message }) => this.#onMessage(from, epoch, message),
-    "peer-connected": ({ peer, protocol, guest }) => {
+    "peer-connected": ({ peer, guest }) => {
       if (peer === this.#id) return;
       if (guest !== undefined || isGuestId(peer)) return this.access?.onConnected(peer, guest);
-      this.#parts.detector.onConnected(peer, protocol);
+      this.#parts.detector.onConnected(peer);
       this.#parts.overlay.onConnected(peer);
     },
     "link-progress": ({ peer, progress }) => {
@@ -608,7 +598,6 @@ export class MemberNode {
     const ring = this.#parts.membership.ring;
     if (ring === undefined || this.#phase === "starting") return;
     this.#note({ what: "view", members: ring.view.members.length });
-    this.#onProtocol(this.#parts.membership.protocol);
     this.#parts.fence.onRing();
     this.#parts.overlay.onRing();
     // While a large ring forms, the first views would have each node dial members that it will not stay linked to.
@@ -638,11 +627,6 @@ export class MemberNode {
     if (this.#isFirstStart || this.#hasAnnouncedRestart || !isKeeper(this.#config)) return;
     this.#hasAnnouncedRestart = true;
     this.#parts.membership.setState(restartChange(view, this.#config, this.#id, this.#wallAtZero + this.#now));
-  }
-
-  #onProtocol(version: number): void {
-    if (version !== this.#protocol) this.#note({ what: "protocol-shared", version });
-    this.#protocol = version;
   }
 
   #phaseOf(view: View): NodePhase {

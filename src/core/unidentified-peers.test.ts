@@ -2,11 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { DynamoNode } from "./dynamo-node.ts";
-import { LightClient } from "./light-client.ts";
 import { defaultConfig, parametersFrom } from "./dynamo/protocol/config.ts";
-import type { Key } from "./dynamo/protocol/identifiers.ts";
 import type { Message } from "./dynamo/protocol/message.ts";
-import { PROTOCOL } from "./dynamo/protocol/protocol-versions.ts";
 import { Bench } from "./testing/peer-bench.ts";
 import { nodeNamed } from "./dynamo/testing/stub-environment.ts";
 
@@ -19,7 +16,7 @@ const follow: Message = { kind: "follow-request", request: 3, ...wanted, after: 
 function member(): Bench {
   const bench = new Bench(new DynamoNode(options));
   bench.step({ kind: "found-cluster", parameters: parametersFrom({ n: 3, r: 2, w: 2, partitions: 8 }) });
-  bench.greet(PEER, PROTOCOL);
+  bench.greet(PEER);
   return bench;
 }
 
@@ -62,11 +59,4 @@ describe("a member", () => {
     bench.hear(PEER, { kind: "gossip-digest", ring: undefined });
     expect(repliesTo(bench, follow)).toMatchObject([{ kind: "follow-page", outcome: "page" }]);
   });
-});
-
-test("a light client repeats its hello to a member of an older build that serves it like a member", () => {
-  const bench = new Bench(new LightClient(options));
-  bench.greet(PEER, PROTOCOL);
-  const replies = repliesTo(bench, { kind: "follow-version", key: "carts/ada" as Key, clock: [] });
-  expect(replies).toEqual([{ kind: "light-hello" }]);
 });

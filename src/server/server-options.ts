@@ -161,8 +161,6 @@ export interface ServerOptions {
   readonly dormantAfterMs?: number | undefined;
   /** As for `openStore`: the server's name in `nodes()`. The data folder remembers it. */
   readonly label?: string | undefined;
-  /** As for `openStore`: disables the features of later protocol versions. */
-  readonly writesProtocol?: number | undefined;
   /** As for `openStore`: the named merge functions that `store` needs to read buckets with the policy `merge:NAME`. */
   readonly merges?: OpenStoreOptions["merges"];
   /**
@@ -382,11 +380,6 @@ export function checkMemberOptions(options: ServerOptions): void {
       "`enforceCapacity` (--enforce-capacity) applies only to the DynamoDB endpoint. " +
         `${NOTHING_STARTED} Add \`dynamodb\` (--dynamodb), or omit it.`,
     );
-  if (options.dynamodb === true && (options.writesProtocol ?? 4) < 4)
-    throw new InvalidArgumentError(
-      "`dynamodb` (--dynamodb) needs protocol 4, which `writesProtocol` (--writes-protocol) disables. " +
-        `${NOTHING_STARTED} Omit one of them.`,
-    );
 }
 
 function keepFault({ keep, capacity }: ServerOptions): string | undefined {
@@ -394,18 +387,11 @@ function keepFault({ keep, capacity }: ServerOptions): string | undefined {
   return `\`keep: ${keep}\` contradicts \`capacity: ${capacity}\`: omit one of them`;
 }
 
-function forgettingFault({
-  forgetAfterMs,
-  keep = false,
-  capacity = Number(keep),
-  writesProtocol = Infinity,
-}: ServerOptions): string | undefined {
+function forgettingFault({ forgetAfterMs, keep = false, capacity = Number(keep) }: ServerOptions): string | undefined {
   const name = "`forgetAfterMs` (--forget-after)";
   if (forgetAfterMs === undefined) return undefined;
   if (forgetAfterMs < FORGET_AFTER_MS_MIN) return `${name} is ${forgetAfterMs} ms, but must be 30 seconds or more`;
   if (capacity === 0) return `${name} needs a server that keeps data: add \`keep\` (--keep), or omit it`;
-  if (forgetAfterMs < Infinity && writesProtocol < 5)
-    return `${name} needs protocol 5, which \`writesProtocol\` (--writes-protocol) disables: omit one of them`;
   return undefined;
 }
 

@@ -301,7 +301,6 @@ async function start(
       removeAfterMs: own.removeAfterMs,
       dormantAfterMs: own.dormantAfterMs,
       label,
-      writesProtocol: own.writesProtocol,
       merges: own.merges,
       tableVotes: own.tableVotes,
       tableLogOnly: own.tableLogOnly,

@@ -36,7 +36,7 @@ export interface NodeInfo {
    * unreachable, and prefer other coordinators.
    */
   readonly hidden: boolean;
-  /** The newest protocol version that the member reports it can read. */
+  /** The same as `status.protocol`, which is the only version in which this node can reach the member. */
   readonly protocol: number;
   /** Whether this node can reach the member. In a large ring, it may be reachable through others without a `link`. */
   readonly reachability: "up" | "suspect" | "down";

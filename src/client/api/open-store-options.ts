@@ -211,14 +211,6 @@ export interface OpenStoreOptions {
    * only a `keepMs` of 0 deletes a bucket's history.
    */
   readonly history?: Readonly<Record<string, { readonly keepMs: number }>>;
-  /**
-   * Restricts this node to the features of an older protocol version, so that you can roll back to an older release.
-   * Nothing is reaped, and nothing is stored in a format that the older release cannot read. Set it to the older
-   * version before an upgrade, and remove it once no node will be rolled back. {@link StoreStatus.protocol} and
-   * {@link NodeInfo.protocol} show the versions in use. By default, a node uses the newest version that all members
-   * can read.
-   */
-  readonly writesProtocol?: number;
   /** Merge functions by name, for buckets with the policy `merge:NAME`. Use `mergeOf` to create them. */
   readonly merges?: Readonly<Record<string, Merge>>;
   /** Starts a canary immediately, with this interval in milliseconds. See {@link Store.startCanary}. Off by default. */

@@ -109,10 +109,7 @@ export interface StoreStatus {
     /** The members that keep it from doing so. Only a server that keeps data knows them. */
     readonly blockedBy: readonly { readonly node: NodeId; readonly why: ForgettingObstacle }[];
   };
-  /**
-   * The newest protocol version that all members can read and this node may write. Features that need support from all
-   * members depend on it. See {@link OpenStoreOptions.writesProtocol}.
-   */
+  /** The version of the protocol that this release speaks. All linked nodes speak the same. */
   readonly protocol: number;
   /** The number of partitions that this node owns. */
   readonly partitionsOwned: number;

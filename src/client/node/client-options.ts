@@ -16,7 +16,6 @@ const MEMBER_OPTIONS = [
   "dormantAfterMs",
   "removeAfterMs",
   "label",
-  "writesProtocol",
   "canaryMs",
 ] as const;
 

@@ -63,7 +63,6 @@ const CONFIGURABLE = [
   "listBytesMax",
   "viewsPerSecond",
   "viewsBurst",
-  "writesProtocol",
   "cachedRecordsMax",
   "cachedBytesMax",
   "isSpare",

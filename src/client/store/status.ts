@@ -17,7 +17,7 @@ import {
 } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import { Ring, ringOf, tokenCounts } from "../../core/dynamo/ring/ring.ts";
-import { PROTOCOL_MIN } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { jumpMessage } from "../../host/driver/clock-messages.ts";
 import type { Contact } from "../offline/departure.ts";
 import type { StoreParts } from "./parts.ts";
@@ -41,7 +41,6 @@ const STATUS_NOTES: ReadonlySet<Note["what"]> = new Set([
   "grace-over",
   "tombstone-reaped",
   "reap-blocked",
-  "protocol-shared",
   "partition-held",
   "partition-dropped",
   "storage-failed",
@@ -102,7 +101,7 @@ export function nodesOf(node: NodeView, linkOf: (peer: NodeId) => NodeInfo["link
       zone: member.zone,
       isServer: member.isServer,
       hidden: member.hidden,
-      protocol: member.protocolMax,
+      protocol: PROTOCOL_VERSION,
       leaving: member.departure?.standing === "leaving",
       reachability: member.node === node.id ? "up" : (peers.get(member.node)?.reachability ?? "down"),
       slow: peers.get(member.node)?.slow ?? false,
@@ -259,7 +258,7 @@ export function statusOf(
     tombstones: node?.reaping.tombstones ?? 0,
     tombstonesKeptBy: node?.reaping.blockedBy ?? [],
     forgetting: { afterMs: forgetAfterMsOf(view), blockedBy: node?.forgettingBlockedBy ?? [] },
-    protocol: node?.protocol ?? PROTOCOL_MIN,
+    protocol: PROTOCOL_VERSION,
     partitionsOwned: self === undefined || view === undefined ? 0 : listsOf(view, parts.node).owned,
     partitionsHeld: self?.partitionsHeld ?? 0,
     partitionsJoining: owed,

@@ -39,8 +39,6 @@ function member(n: number, change: Partial<Member> = {}): Member {
     tokens: [],
     isServer: false,
     acquaintance: "acquainted",
-    protocolMin: 1,
-    protocolMax: 1,
     hidden: false,
     ...change,
   };

@@ -11,7 +11,6 @@ import type { LinkProgress } from "../dynamo/protocol/link-progress.ts";
 import type { MembershipChange } from "../dynamo/membership/membership-change.ts";
 import type { Digest, Leaf } from "../dynamo/repair/merkle-forest.ts";
 import type { ChannelPost, ClientWrite, Message, NoRoom } from "../dynamo/protocol/message.ts";
-import type { ProtocolRange } from "../dynamo/protocol/protocol-versions.ts";
 import type { TableRequest } from "../tables/table-request.ts";
 
 export type NodeEvent = {
@@ -103,11 +102,9 @@ export type NodeEvent = {
     | { readonly kind: "client-abandoned"; readonly request: RequestId }
     /** `epoch`: the epoch of this node that the sender addressed; 0 if it knew none. */
     | { readonly kind: "message-received"; readonly from: NodeId; readonly epoch: Epoch; readonly message: Message }
-    /** `protocol`: the versions that the peer reads, from its handshake. Defaults to those of this build. */
     | {
         readonly kind: "peer-connected";
         readonly peer: NodeId;
-        readonly protocol?: ProtocolRange;
         /** Set if the peer presented a grant instead of proving that it knows the secret. */
         readonly guest?: GuestPass | undefined;
       }

@@ -4,7 +4,6 @@ import type { Effect } from "../protocol/effect.ts";
 import type { NodeEvent } from "../protocol/event.ts";
 import type { NodeId } from "../dynamo/protocol/identifiers.ts";
 import type { Message } from "../dynamo/protocol/message.ts";
-import type { PROTOCOL } from "../dynamo/protocol/protocol-versions.ts";
 
 /** Runs one member or light client, and records what it sends to its peers. */
 export class Bench {
@@ -31,8 +30,8 @@ export class Bench {
     }
   }
 
-  greet(peer: NodeId, protocol: typeof PROTOCOL): void {
-    this.step({ kind: "peer-connected", peer, protocol });
+  greet(peer: NodeId): void {
+    this.step({ kind: "peer-connected", peer });
     this.hear(peer, { kind: "ping", sequence: 1, epoch: 5 });
   }
 

@@ -102,6 +102,10 @@ export function parseOptions<Options extends object>(
   }
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(kinds, name) || (given[name] ?? undefined) === undefined) continue;
+    if (name === "writesProtocol")
+      throw new InvalidArgumentError(
+        `The option \`writesProtocol\` of ${call} was removed. ${nothing} ${ONE_PROTOCOL}`,
+      );
     const meant = closestTo(name, Object.keys(kinds));
     const advice = meant === undefined ? `Valid options: ${listOf(kinds)}.` : `Did you mean \`${meant}\`?`;
     if (meant !== undefined || (typeof others === "function" ? others(name) : others === "refused"))
@@ -110,6 +114,11 @@ export function parseOptions<Options extends object>(
   }
   return taken as Options;
 }
+
+/** The upgrade step for a program that still passes `writesProtocol`. */
+export const ONE_PROTOCOL =
+  "Omit it, because a release speaks only one protocol. To be able to go back, copy the server's data folder or " +
+  "export an archive before you upgrade.";
 
 function listOf(kinds: object): string {
   return Object.keys(kinds)

@@ -590,8 +590,8 @@ export class Driver {
     });
   }
 
-  #onConnected(peer: NodeId, { protocol, guest }: LinkInfo): void {
-    this.#step({ kind: "peer-connected", peer, protocol, ...(guest && { guest }) });
+  #onConnected(peer: NodeId, { guest }: LinkInfo): void {
+    this.#step({ kind: "peer-connected", peer, ...(guest && { guest }) });
   }
 
   #lacksAccess(): boolean {

@@ -1,7 +1,7 @@
 /** Validates the options that all members of a cluster share, so that tabs and servers accept the same values. */
 
 import type { ClusterParameters, Config } from "../../core/dynamo/protocol/config.ts";
-import { ANY, type Kind, type Kinds, NUMBER, TEXT, isPlain, kind, parseArgument, parseOptions } from "./arguments.ts";
+import { ANY, type Kind, type Kinds, TEXT, isPlain, kind, parseArgument, parseOptions } from "./arguments.ts";
 
 const QUORUM: Kinds<ClusterParameters> = {
   n: ANY,
@@ -46,7 +46,6 @@ export function memberOptions(nothing: string) {
     dormantAfterMs: SPAN,
     label: TEXT,
     history: history(nothing),
-    writesProtocol: NUMBER,
     merges: MERGES,
   };
 }

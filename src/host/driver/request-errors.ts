@@ -74,7 +74,6 @@ export function requestError(
   switch (failure.code) {
     case "quorum":
       if (view === undefined) return new QuorumError(what.kind, 1, [], [], undefined, undefined, {});
-      // An older build that forwarded the request sends no report.
       return quorumError(what, timeoutMs, report ?? unansweredReport(node.id, view, what, []), view, node);
     case "too-many-siblings":
       return new TooManySiblingsError(failure.siblings, what.key);

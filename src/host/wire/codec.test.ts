@@ -59,7 +59,6 @@ const parameters = parametersFrom({ n: 3, r: 2, w: 2, partitions: 4 });
 const first = parametersFrom({ ...parameters, placement: 1, tokensPerNode: 2 });
 const second = parametersFrom({ ...parameters, placement: 2, tokensPerNode: 2 });
 function member(changes: Partial<Member> = {}): Member {
-  const versions = { protocolMin: 1, protocolMax: 1 };
   return {
     node: alice,
     incarnation: 1,
@@ -70,7 +69,6 @@ function member(changes: Partial<Member> = {}): Member {
     tokens: [],
     isServer: false,
     acquaintance: "acquainted",
-    ...versions,
     hidden: false,
     ...changes,
   };

@@ -71,8 +71,7 @@ function readMember(decoder: Decoder, parameters: ClusterParameters, format: num
   // From protocol 4 on, the version encoded the acquaintance. A member without tables may have missed their creation.
   const acquaintance = protocol >= 4 ? ACQUAINTANCES[head.version % 3]! : protocol === 3 ? "acquainted" : "newcomer";
   const member = { ...head, isServer, acquaintance, hidden, tokens };
-  Object.assign(member, { protocolMin: 1, protocolMax: protocol }); // TEMP
-  return { ...member, ...(departure && { departure }), ...(profile && { profile }) } as unknown as Member; // CAST
+  return { ...member, ...(departure && { departure }), ...(profile && { profile }) };
 }
 
 /** Only a member itself could decide to leave, so "leaving" by another node meant dormant. */

@@ -69,6 +69,14 @@ export function millis(what: string): PlainField<number> {
 export function boolean(what: string): PlainField<boolean> {
   return { write: writeBoolean, read: (decoder) => readBoolean(decoder, what) };
 }
+/** A property that is either true or absent. */
+/* @__NO_SIDE_EFFECTS__ */
+export function flag(what: string): PlainField<true | undefined> {
+  return {
+    write: (encoder, isSet) => writeBoolean(encoder, isSet === true),
+    read: (decoder) => readBoolean(decoder, what) || undefined,
+  };
+}
 /* @__NO_SIDE_EFFECTS__ */
 export function text(what: string, bytesMin: number, bytesMax: number): PlainField<string> {
   return { write: writeText, read: (decoder) => readText(decoder, what, bytesMin, bytesMax) };

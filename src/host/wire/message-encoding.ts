@@ -15,7 +15,7 @@ import { OversizedError, UnknownMessageError } from "../../base/errors.ts";
 import { stampOf, stamped, takesStamp } from "../../core/extensions/forgetting/stamp.ts";
 import type { Epoch } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Message, RoutableMessage } from "../../core/dynamo/protocol/message.ts";
-import { isRoutable } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { isRoutable } from "../../core/dynamo/protocol/message.ts";
 import * as fence from "./fence-fields.ts";
 import type { Field } from "./fields.ts";
 import { LARGE_MESSAGE_BYTES_MAX } from "../../base/limits.ts";

@@ -7,7 +7,7 @@ import { NewerFormatError } from "../../base/errors.ts";
 import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
 import { earlierMeta } from "./earlier-meta.ts";
 import { generationAges, optionalFence } from "./fence-fields.ts";
-import { choice, optional, struct, uint } from "./fields.ts";
+import { flag, optional, struct, uint } from "./fields.ts";
 import { decodeGuarded, encodeGuarded } from "./record.ts";
 import { caughtUp } from "./repair-messages.ts";
 import { partitions } from "./values.ts";
@@ -20,7 +20,7 @@ const nodeMeta = struct<NodeMeta>({
   view: optional("whether there is a view", view),
   unopened: partitions,
   caughtUp: optional("whether the node has read logs", caughtUp),
-  buffering: optional("whether writes are acknowledged from memory", choice("buffering", [true] as const)),
+  buffering: flag("whether writes are acknowledged from memory"),
   ages: optional("whether generations have ages", generationAges),
   fence: optionalFence,
 });

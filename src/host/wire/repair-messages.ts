@@ -24,6 +24,7 @@ import type {
 import { DEPTH, FANOUT, LEAVES_MAX } from "../../core/dynamo/repair/merkle-forest.ts";
 import type { LoggedChange } from "../../core/dynamo/repair/write-log.ts";
 import {
+  flag,
   ascends,
   boolean,
   checked,
@@ -185,7 +186,12 @@ export const reapWatchRequest = message<ReapWatchRequest>("reap-watch-request", 
   members: uint("a digest of members", 0, HASH52_END - 1),
   records: reaped,
 });
-export const reapWatchReply = message<ReapWatchReply>("reap-watch-reply", { request, watch, quiet });
+export const reapWatchReply = message<ReapWatchReply>("reap-watch-reply", {
+  request,
+  watch,
+  isNotReaping: flag("whether a node does not reap"),
+  quiet,
+});
 export const reapProofRequest = message<ReapProofRequest>("reap-proof-request", { request, watch });
 export const reapProofReply = message<ReapProofReply>("reap-proof-reply", { request, quiet });
 export const reapDrop = message<ReapDrop>("reap-drop", { watch, records: reaped });

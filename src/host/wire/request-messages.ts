@@ -34,6 +34,7 @@ import {
   byte,
   choice,
   type Field,
+  flag,
   type PlainField,
   hex,
   list,
@@ -254,12 +255,6 @@ export const hintOffer = message<HintOffer>("hint-offer", {
 });
 
 const spared = list("spared siblings", SIBLINGS_DECODED_MAX, OPERATION_BYTES, operationId);
-/** A flag that is either true or absent. */
-const flag = (what: string): PlainField<true | undefined> => ({
-  write: (encoder, isSet) => writeBoolean(encoder, isSet === true),
-  read: (decoder) => readBoolean(decoder, what) || undefined,
-});
-
 const clientWrite = struct<Omit<ClientWrite, "isPinned">>({
   value,
   context: clock,

@@ -146,8 +146,6 @@ const memberIn = (parameters: ClusterParameters): PlainField<Member> => ({
     memberDeparture.write(encoder, member.departure, undefined);
     writeTokens(encoder, member.tokens, parameters);
     writeProfile(encoder, member.profile ?? {});
-    writeByte(encoder, member.protocolMin); // TEMP
-    writeByte(encoder, member.protocolMax); // TEMP
   },
   read(decoder) {
     const head = readMemberHead(decoder, parameters);
@@ -157,9 +155,8 @@ const memberIn = (parameters: ClusterParameters): PlainField<Member> => ({
     const departure = memberDeparture.read(decoder, undefined);
     const tokens = readTokens(decoder, parameters);
     const profile = readProfile(decoder);
-    Object.assign(head, { protocolMin: readByte(decoder, "p"), protocolMax: readByte(decoder, "p") }); // TEMP
     const member = { ...head, isServer, acquaintance, hidden, tokens };
-    return { ...member, ...(departure && { departure }), ...(profile && { profile }) } as unknown as Member; // CAST
+    return { ...member, ...(departure && { departure }), ...(profile && { profile }) };
   },
 });
 

@@ -16,7 +16,7 @@ import { memberKeys, pinOf } from "../../host/wire/grant.ts";
 import { fingerprintOf } from "../../host/wire/fingerprint.ts";
 import { decodeTableRow, encodeTableRow } from "../../host/driver/table-row.ts";
 
-/** A key in the `meta` store. Earlier releases leave it alone. */
+/** A key in the `meta` store. */
 export const SECRETS_KEY = "seed-secrets";
 const REMEMBERED_MAX = 1_024;
 const OPTION = "--new-secret (the option `newSecret`)";

@@ -1,7 +1,7 @@
 /**
  * The server's identity: its node's key pair, and its cluster's id and secret. The identity has its own file, so that
  * the cluster survives corruption of the data. The database holds a second copy, which identifies the owner of the
- * data, restores a lost identity file, and is read by earlier releases. Release 0.6.0 may have encrypted both.
+ * data, and restores a lost identity file. Release 0.6.0 may have encrypted both.
  */
 
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
  * What a server says about itself in the `report` of its news. Other servers get a `PeerReport`, clients with the
- * secret get the `Redundancy`, and guests get neither. Servers of earlier releases send none.
+ * secret get the `Redundancy`, and guests get neither.
  */
 
 import * as v from "valibot";
@@ -26,7 +26,7 @@ export interface PeerReport {
   readonly fault?: string | undefined;
   /** The names of the sender's reactions. */
   readonly reactions?: readonly string[] | undefined;
-  /** Every server with reactions sends this, except those of 0.5.0. */
+  /** Every server with reactions sends this. */
   readonly calls?: CallsReport | undefined;
 }
 

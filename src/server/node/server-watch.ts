@@ -80,7 +80,7 @@ export class ServerWatch {
       if (info.leaving) return "is leaving";
       return reportOf(node)?.fault ?? (info.state === "joining" ? "is still copying data" : undefined);
     };
-    // A server of an earlier release sends no report, so the other end of its link decides.
+    // Until a server's report has arrived, the other end of its link decides.
     const reaches = (from: string, to: string) => reportOf(from)?.direct.includes(to) ?? true;
     const result = redundancyOf({ self, view, tables, faultOf, areLinked: (a, b) => reaches(a, b) && reaches(b, a) });
     const dialled = [...transport.serverNews].map(

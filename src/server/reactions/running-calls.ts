@@ -3,8 +3,7 @@
  *
  * The erasing server puts a numbered question into its report to the other servers. For as long as it is there, each of
  * them repeats the number in its own report, and lists the keys of its running calls. An answer was therefore made
- * after the deletes, and a call that starts later reads those. A server of 0.5.0 does not answer, so the erasure
- * waits for the receipt of the delete instead.
+ * after the deletes, and a call that starts later reads those.
  *
  * Limits: a server with more than LISTED_MAX such calls does not answer until some have ended.
  */
@@ -84,9 +83,5 @@ export class RunningCalls {
         calls.running?.some((hash) => hashes.has(hash)) === true);
     await waitWhile(() => consumer.keysInUse().some((key) => hashes.has(shortHashOf(key))));
     await waitWhile(() => others().some(mayRun));
-    const hasOlder = () => others().some(({ calls }) => calls === undefined);
-    // The calls for a key take turns, so a current receipt shows that the earlier ones have ended.
-    for (const key of keys)
-      await waitWhile(async () => hasOlder() && (await stateOf(host, name, key)).receipt !== "current");
   }
 }

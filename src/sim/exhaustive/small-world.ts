@@ -31,7 +31,6 @@ import {
   describe,
 } from "./world-state.ts";
 import { Transition } from "./transition.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 
 /** Give up after one minute of virtual time if the world does not settle. */
 const SETTLE_STEP_MS = 500;
@@ -197,8 +196,6 @@ export class SmallWorld implements Explorable<WorldState, Action> {
           tokens: [],
           isServer: false,
           acquaintance: "acquainted",
-          protocolMin: PROTOCOL_MIN,
-          protocolMax: PROTOCOL_VERSION,
           hidden: false,
         };
       }),

@@ -25,13 +25,11 @@ const BACKGROUND: ReadonlySet<Note["what"]> = new Set<Note["what"]>([
   "late-dropped",
   "load",
   "log-gap",
-  "older-peer",
   "partition-opened",
   "peer-down",
   "peer-suspect",
   "peer-up",
   "phase",
-  "protocol-shared",
   "reap-blocked",
   "rings-differ",
 ]);

@@ -12,7 +12,6 @@ import { noHolders, withHolder } from "../../core/dynamo/membership/member-entri
 import { generateTokens } from "../../core/dynamo/ring/random-tokens.ts";
 import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { claimsAfterJoin } from "../../core/dynamo/ring/token-claims.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { isServerZone } from "./server-zones.ts";
 
 export interface StandingNode {
@@ -41,8 +40,6 @@ export function standingView(parameters: ClusterParameters, nodes: readonly Stan
       tokens: generateTokens(parameters, capacity, view.members, random),
       isServer: isServerZone({ capacity, zone }),
       acquaintance: "acquainted",
-      protocolMin: PROTOCOL_MIN,
-      protocolMax: PROTOCOL_VERSION,
       hidden: false,
     };
     view = mergeView(view, [member], undefined);

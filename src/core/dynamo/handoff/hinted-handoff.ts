@@ -285,7 +285,7 @@ export class HintedHandoff implements DiskOwner {
         this.#replica.merge(key, set, "hint", { kind: "handoff", target, key });
         continue;
       }
-      const isOffered = recordBytes(set) > LARGE_BYTES && this.#env.reads(node, "hint-offer");
+      const isOffered = recordBytes(set) > LARGE_BYTES;
       if (!this.#send(delivery, node, entrusted ? "hint" : isOffered ? "offer" : "record")) continue;
       if (entrusted) this.#env.note({ what: "hint-entrusted", key, target, to: node });
       delivery.tally.ask(node);

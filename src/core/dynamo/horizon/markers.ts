@@ -1,7 +1,7 @@
 /**
  * A marker records the generation in which a keeping server found a clock entry unneeded. It is itself an ordinary
  * clock entry: its actor is derived from the marked entry, and its counter is the generation. So it travels with the
- * record through every build, context and cache, and all nodes drop the same entries without having to agree on them.
+ * record through every message, context and cache, and all nodes drop the same entries without having to agree on them.
  *
  * There are two kinds, because the reason for a marker can end. A "spare" entry covers only overwritten versions, which
  * stays true. A "deleted" entry is the dot of a tombstone in a record without values, and the key may be written again.

@@ -7,7 +7,7 @@ import type { ClientWrite } from "../protocol/message.ts";
 import { type DvvSet, covers } from "../replica/dvvset.ts";
 import type { Generation } from "./horizon.ts";
 
-/** Older builds send no stamp. Generations are numbered in seconds, so the time of the write takes its place. */
+/** Generations are numbered in seconds, so for a write without a stamp, its time takes the place of one. */
 export function sinceOf({ since, at }: Pick<ClientWrite, "since" | "at">): Generation {
   return since ?? Math.floor(at / 1_000);
 }

@@ -89,9 +89,7 @@ export class LoadGossip {
     this.#updateOwnEntry();
     if (this.#entries.size === 0) return;
     const { view } = this.#env.ring;
-    const peers = this.#detector
-      .up()
-      .filter((peer) => memberOf(view, peer) !== undefined && this.#env.reads(peer, "load-news"));
+    const peers = this.#detector.up().filter((peer) => memberOf(view, peer) !== undefined);
     const stranger = peers.find((peer) => !this.#greeted.has(peer));
     if (stranger !== undefined) {
       this.#greeted.add(stranger);

@@ -15,7 +15,7 @@ function setUp(isRouting = false) {
   const detector = {
     heard: (node: NodeId) => void heard.push(node),
     isLight: () => false,
-    readsOf: (node: NodeId) => (node === UNLINKED ? undefined : 5),
+    isLinked: (node: NodeId) => node !== UNLINKED,
   };
   return { env, heard, progress: new PeerProgress(env, detector, () => undefined) };
 }
@@ -42,9 +42,8 @@ test("a guest's endless backlog stops counting, and never delays the member's ow
   expect(progress.requestsMovedAt).toBe(-Infinity);
 });
 
-test("a requester is told once per interval, and never if its build cannot read the message", () => {
+test("a requester is told once per interval", () => {
   const { env, progress } = setUp();
-  env.olderPeers.set(UNLINKED, 4);
-  for (; env.now < 500; env.pass(50)) for (const node of [MEMBER, UNLINKED]) progress.keepWaiting(node);
+  for (; env.now < 500; env.pass(50)) progress.keepWaiting(MEMBER);
   expect(env.takeSent().map(({ to }) => to)).toEqual([MEMBER, MEMBER]);
 });

@@ -25,7 +25,7 @@ interface Peer extends Times {
   readonly since: Millis;
 }
 
-type Detector = Pick<FailureDetector, "heard" | "isLight" | "readsOf">;
+type Detector = Pick<FailureDetector, "heard" | "isLight" | "isLinked">;
 
 export class PeerProgress {
   readonly #env: Environment;
@@ -57,13 +57,13 @@ export class PeerProgress {
   /** See `Environment.progressAt`. The route to a member without a link may begin or end with any link. */
   at(node: NodeId, lanes: readonly Traffic[]): Millis {
     if (this.#peers.size === 0) return -Infinity;
-    const isRouted = this.#env.isRouting === true && this.#detector.readsOf(node) === undefined;
+    const isRouted = this.#env.isRouting === true && !this.#detector.isLinked(node);
     const times = isRouted && node !== this.#env.self ? this.#members : this.#peers.get(node);
     return times === undefined ? -Infinity : Math.max(...(lanes.length > 0 ? lanes : LANES).map((lane) => times[lane]));
   }
 
   onLinkProgress(node: NodeId, { sending, receiving }: LinkProgress): void {
-    if (this.#detector.readsOf(node) === undefined) return;
+    if (!this.#detector.isLinked(node)) return;
     this.#detector.heard(node);
     this.#record(node, [...sending, ...receiving], true);
   }
@@ -79,7 +79,7 @@ export class PeerProgress {
       if (now - at < PROGRESS_EVERY_MS) break;
       this.#told.delete(node);
     }
-    if (requester === self || this.#told.has(requester) || !this.#env.reads(requester, "still-working")) return;
+    if (requester === self || this.#told.has(requester)) return;
     this.#told.set(requester, now);
     this.#env.send(requester, { kind: "still-working" }, "foreground");
   }

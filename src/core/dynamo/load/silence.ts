@@ -27,17 +27,6 @@ export const UNREAD_DIGEST = 1;
 /** A sender of many records waits for acknowledgements while this many bytes are unacknowledged. */
 export const PUSHED_BYTES_MAX = 512 * 1_024;
 
-/**
- * Whether the peer's build has the measures for large values on slow links, such as "large" replies and puts that omit
- * a value. They all came with protocol 5, as did the message `still-working`.
- */
-export function handlesLargeValues(
-  env: { reads(peer: NodeId, kind: "still-working"): boolean },
-  peer: NodeId,
-): boolean {
-  return env.reads(peer, "still-working");
-}
-
 /** How long the peer has been silent about a background request that was sent at `since`. */
 export function silentMs(env: LinkTimes, peer: NodeId, since: Millis): Millis {
   return env.now - Math.max(since, env.progressAt(peer, "background"));

@@ -75,8 +75,6 @@ function watermark(view: View, forgotten: readonly Member[], by: NodeId): Member
     acquaintance: knowsTables ? "knows-tables" : "acquainted",
     holders: noHolders(view.parameters.partitions),
     tokens: [],
-    protocolMin: 1,
-    protocolMax: 4,
     hidden: false,
     departure: { standing: "dormant", by, at: latest.departure?.at ?? 0 },
   };

@@ -26,7 +26,6 @@ import type { Epoch, Key, Millis, NodeId } from "../protocol/identifiers.ts";
 import { memberOf } from "./membership.ts";
 import type { Message, Ping, Pong, Probe, ProbeReply } from "../protocol/message.ts";
 import type { Environment } from "../protocol/environment.ts";
-import { PROTOCOL, type ProtocolRange } from "../protocol/protocol-versions.ts";
 import { TimerTable } from "../protocol/timers.ts";
 
 /**
@@ -58,8 +57,6 @@ interface Peer {
   /** Peers are visited in the order in which they became known. */
   readonly order: number;
   linked: boolean;
-  /** The newest protocol version that the peer reads, according to the link's handshake. */
-  reads: number;
   /** True for a light client. This node does not gossip with it, send it probes or dial it. */
   light: boolean;
   /** Set if the peer is a light client over the limit: the time at which it identified itself. */
@@ -167,10 +164,9 @@ export class FailureDetector {
     for (const peer of this.#insiders) if (!peer.linked && !isKept(peer.node)) this.#forget(peer);
   }
 
-  /** The newest protocol version that a linked peer reads. */
-  readsOf(node: NodeId): number | undefined {
-    const peer = this.#peers.get(node);
-    return peer?.linked === true ? peer.reads : undefined;
+  /** Whether this node has a direct link to the peer, as opposed to a route. */
+  isLinked(node: NodeId): boolean {
+    return this.#peers.get(node)?.linked === true;
   }
 
   /** The peers that are up, excluding light clients. */
@@ -209,12 +205,10 @@ export class FailureDetector {
     ];
   }
 
-  /** `protocol` comes from the link's handshake. */
-  onConnected(node: NodeId, protocol: ProtocolRange = PROTOCOL): void {
+  onConnected(node: NodeId): void {
     const peer = this.#peer(node);
     if (peer.linked) this.#markDown(peer);
     peer.linked = true;
-    peer.reads = protocol.max;
     peer.light = false;
     peer.tooManySince = undefined;
     peer.theirEpoch = 0;
@@ -613,7 +607,6 @@ export class FailureDetector {
         node,
         order: this.#known++,
         linked: false,
-        reads: 0,
         light: false,
         tooManySince: undefined,
         state: "down",

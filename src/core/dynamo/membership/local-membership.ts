@@ -52,7 +52,6 @@ import { Ring, tokenCounts } from "../ring/ring.ts";
 import { claimsAfterSwaps } from "../load/load-plan.ts";
 import type { Environment } from "../protocol/environment.ts";
 import { type MembershipChange, type ChangeRefusal, changeRefusal } from "./membership-change.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, sharedVersion } from "../protocol/protocol-versions.ts";
 import {
   claimsAfterDepartures,
   claimsAfterDisplacement,
@@ -176,14 +175,6 @@ export class LocalMembership implements DiskOwner {
   /** Undefined until the node has joined or created a cluster. */
   get ring(): Ring | undefined {
     return this.#ring;
-  }
-
-  /** The newest protocol version that all present members read and that this node may write. */
-  get protocol(): number {
-    const { protocolMax, writesProtocol } = this.#env.config;
-    const view = this.#ring?.view;
-    const ceiling = Math.max(PROTOCOL_MIN, Math.min(PROTOCOL_VERSION, protocolMax, writesProtocol));
-    return view === undefined ? PROTOCOL_MIN : sharedVersion(view, ceiling);
   }
 
   /** This node's entry; undefined before it is a member and after it has departed. */
@@ -692,8 +683,6 @@ export class LocalMembership implements DiskOwner {
       acquaintance,
       holders: noHolders(parameters.partitions),
       tokens: before.length > 0 ? before : generateTokens(parameters, capacity, others, this.#env.random),
-      protocolMin: PROTOCOL_MIN,
-      protocolMax: Math.min(PROTOCOL_VERSION, this.#env.config.protocolMax),
       hidden: this.#hidden,
       ...profileOf(this.#env.config),
     };

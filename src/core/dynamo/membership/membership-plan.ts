@@ -13,7 +13,6 @@ import type { Prng } from "../../../base/prng.ts";
 import { Ring, tokenCounts } from "../ring/ring.ts";
 import { placementDigest } from "../ring/placement-digest.ts";
 import { claimsAfterDepartures, claimsAfterJoin } from "../ring/token-claims.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../protocol/protocol-versions.ts";
 import { NEWCOMER } from "./newcomer.ts";
 
 export type PlannedChange =
@@ -77,8 +76,6 @@ function changedView(view: View, change: PlannedChange, random: Prng): View {
     tokens: generateTokens(view.parameters, capacity, view.members.filter(stays), random),
     isServer: false,
     acquaintance: "newcomer",
-    protocolMin: PROTOCOL_MIN,
-    protocolMax: PROTOCOL_VERSION,
     hidden: false,
   };
   const joined = mergeView(view, [newcomer], undefined, undefined);

@@ -54,9 +54,6 @@ export interface Member {
   readonly holders: Uint8Array;
   /** In placements 1 and 2, the node's tokens in ascending order, generated once. Empty in placement 3. */
   readonly tokens: readonly number[];
-  /** Protocol versions that the node reads. */
-  readonly protocolMin: number;
-  readonly protocolMax: number;
   /** The node's tab is in the background and may be slow. */
   readonly hidden: boolean;
   /** Absent unless the node is leaving or has departed. */

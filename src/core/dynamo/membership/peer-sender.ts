@@ -1,14 +1,10 @@
-/**
- * Sends messages to peers, each with the epoch that the peer expects and in a protocol version that it reads. Used by
- * both members and light clients.
- */
+/** Sends messages to peers, each with the epoch that the peer expects. Used by both members and light clients. */
 
 import { hasBacklog } from "../load/silence.ts";
 import type { Lane } from "../protocol/effect.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Epoch, NodeId } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
-import { FORMS, PROTOCOL_VERSION, reads, versionBetween } from "../protocol/protocol-versions.ts";
 import { ofOneStart } from "./epochs.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 
@@ -24,11 +20,11 @@ export interface PeerSenderEvents {
   /** Whether the peer is allowed to receive this message, which may contain records. */
   mayReceive(peer: NodeId, message: Message): boolean;
   /** The message as it may leave a member; see `Fence.outgoing` and `fitted`. A client sends no records. */
-  outgoing?(peer: NodeId, message: Message, version: number): Message | undefined;
+  outgoing?(peer: NodeId, message: Message): Message | undefined;
   sent(peer: NodeId, message: Message): void;
 }
 
-type Detector = Pick<FailureDetector, "epochOf" | "readsOf" | "reachable" | "pace">;
+type Detector = Pick<FailureDetector, "epochOf" | "reachable" | "pace">;
 
 /** In a ring that is too large for links between all members, messages may pass through other members. */
 interface Routes {
@@ -58,19 +54,14 @@ export class PeerSender {
     const epoch = routes?.epochOf(to) ?? this.#detector.epochOf(to);
     if (epoch === undefined || (routes === undefined && !this.#detector.reachable(to))) return false;
     if (asked !== undefined && asked !== epoch && !this.#wasRouted(to, asked, epoch)) return false;
-    const version = this.versionWith(to);
-    if (!reads(version, whole.kind) || (whole.kind === "routed" && !reads(version, whole.message.kind))) {
-      this.#env.note({ what: "not-read", by: to, message: whole.kind });
-      return false;
-    }
-    const message = this.#events.outgoing === undefined ? whole : this.#events.outgoing(to, whole, version);
+    const message = this.#events.outgoing === undefined ? whole : this.#events.outgoing(to, whole);
     if (message === undefined || !this.#events.mayReceive(to, message)) return false;
     const overtakes = given === "background" && hasBacklog(this.#env, to) && COMPARISON.test(message.kind);
     // A backlog is reported only after a moment. An eager newcomer asks within that moment, and reads wait for it.
     const isUrgent = this.#env.config.isEager && SMALL_COMPARISON.test(message.kind);
     const lane = overtakes || isUrgent ? "foreground" : given;
     const effect = { kind: "send", to, epoch, lane, message } as const;
-    if (routes === undefined) this.#env.emit(version < PROTOCOL_VERSION ? { ...effect, protocol: version } : effect);
+    if (routes === undefined) this.#env.emit(effect);
     else if (!routes.send(to, message, lane)) return false;
     this.#detector.pace.onMessage(to, message);
     this.#events.sent(to, message);
@@ -93,14 +84,5 @@ export class PeerSender {
   /** Whether the request was routed through other members, and the peer has since connected without restarting. */
   #wasRouted(peer: NodeId, asked: Epoch, epoch: Epoch): boolean {
     return asked === this.#routes?.epochOf(peer) && ofOneStart(asked, epoch);
-  }
-
-  /** The protocol version that this node uses with the peer. */
-  versionWith(peer: NodeId): number {
-    const { config, ring } = this.#env;
-    const version = versionBetween(config.protocolMax, this.#detector.readsOf(peer), ring?.view, peer);
-    if (this.#routes?.routes(peer) !== true) return version;
-    // Each member on the way decodes a routed message and encodes it again, and would drop what it does not know.
-    return Math.min(version, Math.max(FORMS.routed[0], this.#env.protocol));
   }
 }

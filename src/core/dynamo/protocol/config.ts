@@ -100,15 +100,6 @@ export interface Config {
   /** A node without a cluster only joins a cluster whose parameters match these. */
   readonly expects: Partial<ClusterParameters>;
 
-  /**
-   * The newest protocol version that this node uses for cluster-wide features and for its on-disk format, even if all
-   * members read a newer one. Until an operator raises it, nodes can be rolled back to older builds
-   * (`protocol-versions.ts`). The default, Infinity, uses the newest version that all members read.
-   */
-  readonly writesProtocol: number;
-  /** The newest protocol version that this node supports. Infinity means that of its build; simulations lower it. */
-  readonly protocolMax: number;
-
   /** A request without an answer fails after this time. */
   readonly requestTimeoutMs: Millis;
   /** If an owner has not replied after this time, a fallback is asked too. The wait grows if most peers are late. */
@@ -354,8 +345,6 @@ export const defaultConfig: Config = {
   isServer: false,
   durability: "relaxed",
   expects: {},
-  writesProtocol: Number.POSITIVE_INFINITY,
-  protocolMax: Number.POSITIVE_INFINITY,
   requestTimeoutMs: 5_000,
   slowReplyMs: 400,
   hedges: true,

@@ -102,8 +102,6 @@ export type DynamoEffect =
       readonly epoch: Epoch;
       readonly lane: Lane;
       readonly message: Message;
-      /** The newest protocol version that the peer reads, if older than this build's. */
-      readonly protocol?: number;
     }
   /**
    * Requests a link to this member. The host answers with `peer-connected`, or not at all. Idempotent. With `ifPresent`

@@ -137,10 +137,6 @@ export interface Environment {
    * the node has had no beat since (`idle-pace.ts`).
    */
   rests?(node: NodeId, lastAt: Millis): boolean;
-  /** Whether the peer reads this kind of message, by its handshake or else by gossip. Check this before sending. */
-  reads(node: NodeId, kind: Message["kind"]): boolean;
-  /** The newest protocol version that all members read and this node may write; see `protocol-versions.ts`. */
-  readonly protocol: number;
   /**
    * Must be called before each piece of background work. `slices` is the cost: 1 for a page, or for a request that
    * makes the peer read a page. If the result is false, the mechanism waits for a call to its `onSlice`, which is

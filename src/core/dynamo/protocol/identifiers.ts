@@ -40,7 +40,7 @@ export const SIBLINGS_DECODED_MAX = 4_096;
 /** A client's write to a key with this many clock entries emits a trace event. */
 export const CLOCK_ENTRIES_WARN = 64;
 /**
- * The most entries that a decoder accepts. Release 0.3.0 stops at 65,536, but could store more than it could read, and
+ * The most entries that a decoder accepts. Stored clocks can have more than 65,536, and
  * the markers of `horizon/markers.ts` double a clock for a while.
  */
 export const CLOCK_ENTRIES_MAX = 1_048_576;
@@ -75,6 +75,3 @@ export const SINGLE_USE = "51e0c0de";
 export type Durability = "buffered" | "relaxed" | "strict";
 /** What a coordinator may request. "soon" is acknowledged as relaxed and flushed within 100 ms (`shared-flush.ts`). */
 export type AskedDurability = Durability | "soon";
-
-/** The watch name that a node without `reapAfterMs` sends in its `reap-watch-reply`. Older builds ignore it. */
-export const NOT_REAPING = "0000000000000000";

@@ -167,7 +167,7 @@ export interface ReplicaPutReply {
    * key yet. "hinted": the sender is not a quorum member for the key, and keeps the record as hints for the owners.
    */
   readonly outcome: "stored" | "early" | "hinted" | "refused";
-  /** Since protocol 5: the cause of a refusal, if it is a server's lack of room. */
+  /** The cause of a refusal, if it is a server's lack of room. */
   readonly noRoom?: NoRoom | undefined;
   /** True if, in its own ring, the sender owns the key and holds its partition. Only such replies count for pw. */
   readonly owner: boolean;
@@ -187,7 +187,7 @@ export interface ReplicaGet {
   readonly counts: boolean;
   /**
    * The digest of the coordinator's record of the key, merged with its hints, if it has that in memory. If it is still
-   * reading its copy or has none, this is `UNREAD_DIGEST`. Since protocol 5, a large record that differs is held back.
+   * reading its copy or has none, this is `UNREAD_DIGEST`. A large record that differs is held back.
    */
   readonly has?: number | undefined;
 }
@@ -339,7 +339,7 @@ export interface FetchRequest {
   readonly kind: "fetch-request";
   readonly request: RequestId;
   readonly keys: readonly Key[];
-  /** From protocol 5 on: the `contentHash` of the requester's record of each key. The reply omits equal records. */
+  /** The `contentHash` of the requester's record of each key. The reply omits equal records. */
   readonly known?: { readonly salt: string; readonly hashes: readonly string[] } | undefined;
 }
 export interface FetchReply {
@@ -418,6 +418,8 @@ export interface ReapWatchReply {
   readonly request: RequestId;
   /** The name of this watch, 0 to 16 hexadecimal digits. Empty if the node watches nothing. */
   readonly watch: string;
+  /** Set if the node watches nothing because it was started without `reapAfterMs`. */
+  readonly isNotReaping?: true | undefined;
   /** The indices of the records that are quiet; ascending. */
   readonly quiet: readonly number[];
 }
@@ -531,9 +533,9 @@ export interface FollowRequest extends FollowedWindow {
   /** The `next` cursor of the previous page; empty at the start. */
   readonly after: string;
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
-  /** Since protocol 5: the records after `after` that the sender has. Ignored with `since`. */
+  /** The records after `after` that the sender has. Ignored with `since`. */
   readonly known?: KnownRanges | undefined;
-  /** Since protocol 5: see `WantedKeys.omitsDeleted`. Only a relay looks at it. */
+  /** See `WantedKeys.omitsDeleted`. Only a relay looks at it. */
   readonly omitsDeleted?: boolean | undefined;
 }
 /** See `extensions/follow/known-ranges.ts`. */
@@ -551,17 +553,17 @@ export interface FollowPage {
   readonly records: readonly { readonly key: Key; readonly set: DvvSet }[];
   /** Where the next page begins; undefined after the last one. */
   readonly next: string | undefined;
-  /** The partitions for which the sender serves reads; ascending. Protocol 3 sends them with the last page only. */
+  /** The partitions for which the sender serves reads; ascending. */
   readonly serves: readonly Partition[];
   readonly log: string;
   /** The log position that these pages reflect. Later changes are not included. */
   readonly upTo: LogPosition;
-  /** From a relay, since protocol 4: where its window ends, and the holders that it lacks for a complete answer. */
+  /** From a relay: where its window ends, and the holders that it lacks for a complete answer. */
   readonly until: Key | undefined;
   readonly unreached: readonly NodeId[];
-  /** Since protocol 4: the request was refused because the sender has reached its limit of leases. */
+  /** The request was refused because the sender has reached its limit of leases. */
   readonly isFull: boolean;
-  /** Since protocol 5: the indexes of the request's known ranges whose records are left out, because they match. */
+  /** The indexes of the request's known ranges whose records are left out, because they match. */
   readonly same?: readonly number[] | undefined;
 }
 /**
@@ -594,7 +596,7 @@ export interface FollowEnd {
   readonly id: number;
 }
 /**
- * Announces a changed record whose value another holder sends. Since protocol 5, a light client also sends it to its
+ * Announces a changed record whose value another holder sends. A light client also sends it to its
  * relay, with the dot of a value that it is writing. Not answered.
  */
 export interface FollowVersion {
@@ -607,7 +609,7 @@ export interface FollowNews {
   readonly kind: "follow-news";
   readonly key: Key;
   readonly set: DvvSet;
-  /** Since protocol 5: the sibling at this index is sent as a tombstone, because the follower has its value. */
+  /** The sibling at this index is sent as a tombstone, because the follower has its value. */
   readonly omitted?: { readonly at: number; readonly checksum: number } | undefined;
 }
 
@@ -765,12 +767,12 @@ export interface ClientWrite {
    */
   readonly actor?: Actor | undefined;
   /**
-   * Since protocol 5: the actor is lent (`lent-actors.ts`), and the new dot follows this counter, whether or not the
+   * The actor is lent (`lent-actors.ts`), and the new dot follows this counter, whether or not the
    * context covers it.
    */
   readonly after?: number | undefined;
   /**
-   * Since protocol 5: no other node has been sent this write, so it can still get another dot. The coordinator lends
+   * No other node has been sent this write, so it can still get another dot. The coordinator lends
    * one instead of adding an actor to a clock with at least this many spare entries. With 0, it always lends one.
    */
   readonly lendAbove?: number | undefined;
@@ -781,8 +783,8 @@ export interface ClientWrite {
    */
   readonly siblingsMax?: number | undefined;
   /**
-   * Since protocol 6, with `siblingsMax` 1: versions with these operation ids may stay beside the new one. At most
-   * SIBLINGS_DECODED_MAX ids. If there are any, an older node is sent the put without its condition.
+   * With `siblingsMax` 1: versions with these operation ids may stay beside the new one. At most
+   * SIBLINGS_DECODED_MAX ids.
    */
   readonly spared?: readonly OperationId[] | undefined;
   /**
@@ -791,22 +793,21 @@ export interface ClientWrite {
    */
   readonly isPinned?: boolean | undefined;
   /**
-   * With `siblingsMax` 1: no node in the writer's zone may coordinate the put; see `key-reservations.ts`. Builds
-   * before 0.6.0 ignore this field.
+   * With `siblingsMax` 1: no node in the writer's zone may coordinate the put; see `key-reservations.ts`.
    */
   readonly needsOtherDevice?: true | undefined;
   /**
    * The coordinator does not answer with the acknowledgements of one browser's tabs while a node elsewhere may still
-   * reply. Builds before 0.6.0 ignore this field.
+   * reply.
    */
   readonly spansDevices?: true | undefined;
   /**
-   * Since protocol 5, with `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
+   * With `siblingsMax` 0: the value has been sent before and is left empty. This is its CRC-32, so
    * that another write with the same operation id is not taken for this one.
    */
   readonly omittedChecksum?: number | undefined;
   /**
-   * Since protocol 5: the generation that the writer knew no later than its first attempt; see
+   * The generation that the writer knew no later than its first attempt; see
    * `horizon/old-writes.ts`.
    */
   readonly since?: number | undefined;
@@ -850,13 +851,13 @@ export interface RequestReport {
   readonly silent: readonly NodeId[];
   /** The nodes in `silent` that did reply, but with a disk failure. */
   readonly refused: readonly NodeId[];
-  /** Since protocol 5: the servers in `refused` that lack room. Absent if there are none. */
+  /** The servers in `refused` that lack room. Absent if there are none. */
   readonly noRoom?: readonly { readonly node: NodeId; readonly why: NoRoom }[] | undefined;
   /** Owners for which another node keeps a hint. */
   readonly hintedFor: readonly NodeId[];
   /** From the start of coordination to the answer. */
   readonly elapsedMs: Millis;
-  /** Since protocol 6: the versions of a get that its replicas have received recently. Absent if there are none. */
+  /** The versions of a get that its replicas have received recently. Absent if there are none. */
   readonly ages?: readonly WriteAge[] | undefined;
 }
 
@@ -888,7 +889,7 @@ export type RequestFailure =
   /** `generation` is the stamp for a new write. It is absent if another coordinator may have stored this request. */
   | { readonly code: "too-old"; readonly generation: number | undefined }
   /**
-   * Since protocol 5, "clock-entries" may come with a lent dot, under which the guest can send the write again, and
+   * "clock-entries" may come with a lent dot, under which the guest can send the write again, and
    * "invalid" comes with the text of `extensions/access/check-issues.ts`.
    */
   | {
@@ -942,4 +943,11 @@ export interface TableMessage {
   readonly kind: "table-message";
   readonly topic: TableTopic;
   readonly text: string;
+}
+
+/** These messages apply to a single link, so they are never routed. */
+const LINK_KINDS: readonly Message["kind"][] = ["ping", "pong", "light-hello", "liveness", "unlink", "routed"];
+
+export function isRoutable(message: Pick<Message, "kind">): message is RoutableMessage {
+  return !LINK_KINDS.includes(message.kind);
 }

@@ -103,14 +103,6 @@ export type Note =
   | { readonly what: "view-stale"; readonly peer: NodeId }
   /** Only at a light client: a member has confirmed or updated the client's view. */
   | { readonly what: "view-refreshed"; readonly peer: NodeId; readonly news: boolean }
-  /** The protocol version that all members read, and that this node may write, has changed. */
-  | { readonly what: "protocol-shared"; readonly version: number }
-  /**
-   * The peer runs an older build, so this node works without this kind of message, e.g. by trees instead of the log.
-   */
-  | { readonly what: "older-peer"; readonly peer: NodeId; readonly message: Message["kind"] }
-  /** The peer cannot read this kind of message, so nothing was sent. The sender should have checked first. */
-  | { readonly what: "not-read"; readonly by: NodeId; readonly message: Message["kind"] }
   /** A peer belongs to a cluster with different parameters. Its gossip was ignored. */
   | { readonly what: "parameters-differ"; readonly peer: NodeId; readonly difference: string }
   | { readonly what: "partition-held"; readonly partition: number }
@@ -185,8 +177,6 @@ export type NodePhase = "starting" | "waiting" | "joining" | "member" | "leaving
  *   silent       the member does not reply
  *   not-quiet    the member has a different record of a key, or work in flight for that key
  *   not-reaping  the member was started without `reapAfterMs`
- *   older        the member's build does not support reaping, or not all members may use that protocol version
- *                (`protocol-versions.ts`)
  *   too-large    the member routes messages, so the proof cannot rule out a message in flight (`overlay.ts`)
  *   unknown      the node wrote a deleted value, but is not a known member
  */

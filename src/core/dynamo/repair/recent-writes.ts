@@ -124,14 +124,10 @@ export class RecentWrites {
 
   /**
    * Requests a peer's log position. If `changes` is set, this node first catches up as far as the log allows. `ended`
-   * reports the outcome. Returns false if the request cannot be made now, or if the peer's build has no log.
+   * reports the outcome. Returns false if the request cannot be made now.
    */
   start(peer: NodeId, partitions: readonly Partition[], changes: boolean): boolean {
     if (!this.#log.isKept || this.#catchUp !== undefined) return false;
-    if (!this.#env.reads(peer, "recent-request")) {
-      if (changes) this.#env.note({ what: "older-peer", peer, message: "recent-request" });
-      return false;
-    }
     const known = this.#positions.get(peer);
     const at = new Map<Partition, LogPosition>();
     for (const partition of changes ? partitions : []) {

@@ -1,8 +1,8 @@
 /**
  * Finds forks (`replica/forks.ts`) that no read meets. Digests do not cover values, so Merkle trees cannot show them,
- * and changing the digests would set this node's trees apart from its stored sums and from those of older builds.
+ * and changing the digests would invalidate the stored sums of every tree.
  * Instead, the records with a guest's version that the scrub has read are compared with the other holders' by a
- * salted hash, and those that differ are fetched and merged. A peer of protocol 4 sends all of them.
+ * salted hash, and those that differ are fetched and merged.
  *
  * A leaf is compared with a peer again only after those records have changed, so an idle cluster becomes quiet.
  *

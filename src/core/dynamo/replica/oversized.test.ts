@@ -27,11 +27,9 @@ test("a part has just over the given bytes, and its clock covers none of the oth
 });
 
 test.each([
-  [4, 15, 15],
-  [4, 16, 9],
-  [5, 255, 255],
-  [5, 300, 129],
-])("protocol %i carries a key of %i MiB with %i siblings, and always its neighbours", (version, mib, carried) => {
+  [255, 255],
+  [300, 129],
+])("a page carries a key of %i MiB with %i siblings, and always its neighbours", (mib, carried) => {
   const set = piled(new Array<number>(mib).fill(0), new Uint8Array(1_048_576));
   const records = [
     { key: "small" as Key, set: piled([0], new Uint8Array()) },
@@ -39,18 +37,15 @@ test.each([
   ];
   const notes: Note[] = [];
   const page: FetchReply = { kind: "fetch-reply", request: 1, records, answered: 2 };
-  const sent = fitted({ note: (note) => notes.push(note) }, page, version);
+  const sent = fitted({ note: (note) => notes.push(note) }, page);
   expect(sent?.records.map((record) => record.set.siblings.length)).toEqual([1, carried]);
   expect(notes).toEqual(carried === mib ? [] : [{ what: "many-siblings", key: "big", siblings: mib }]);
 });
 
-test.each([
-  [4, 1, false],
-  [5, 0, true],
-])("an exporter learns of a part in protocol %i, from the page or from its size", (version, damaged, isSeen) => {
+test("an exporter recognizes a part by its size", () => {
   const records = [{ key: "big" as Key, set: piled(new Array<number>(300).fill(0), new Uint8Array(1_048_576)) }];
   const facts = { request: 1, ring: 0, damaged: 0, next: undefined, counted: [], coveredFrom: 0 };
   const page: ArchivePage = { kind: "archive-page", outcome: "page", records, ...facts };
-  const sent = fitted({ note: () => undefined }, page, version)!;
-  expect([sent.damaged, mayBePart(sent.records[0]!.set)]).toEqual([damaged, isSeen]);
+  const sent = fitted({ note: () => undefined }, page)!;
+  expect([sent.damaged, mayBePart(sent.records[0]!.set)]).toEqual([0, true]);
 });

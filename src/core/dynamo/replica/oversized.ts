@@ -7,29 +7,27 @@
  * siblings. A `replica-put` is never cut, because its sender may drop its own copy once it is acknowledged.
  */
 
-import { messageBytesMax } from "../../../base/limits.ts";
+import { LARGE_MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import type { Note } from "../protocol/note.ts";
 import type { Actor, Key } from "../protocol/identifiers.ts";
 import type { Message } from "../protocol/message.ts";
-import { PROTOCOL_VERSION } from "../protocol/protocol-versions.ts";
 import { type DvvSet, type Sibling, covers } from "./dvvset.ts";
 import { recordBytes } from "./record-size.ts";
 
 /** Room for what `recordBytes` does not count, such as the keys of a page. */
 const SPARE_BYTES = 1_048_576;
 
-/** Whether some protocol version cannot carry the record. */
-export const mayBeOversized = (set: DvvSet): boolean => recordBytes(set) > messageBytesMax(1) - SPARE_BYTES;
+/** Whether a message cannot carry the record. */
+export const mayBeOversized = (set: DvvSet): boolean => recordBytes(set) > LARGE_MESSAGE_BYTES_MAX - SPARE_BYTES;
 
-/** Whether a record that was read in this build's protocol may be a part. A whole record can be as large as a part. */
-export const mayBePart = (set: DvvSet): boolean => recordBytes(set) > messageBytesMax(PROTOCOL_VERSION) / 2;
+/** Whether a record that was read from a peer may be a part. A whole record can be as large as a part. */
+export const mayBePart = (set: DvvSet): boolean => recordBytes(set) > LARGE_MESSAGE_BYTES_MAX / 2;
 
-/** The message as a peer of this protocol version can receive it; undefined if it must not be sent. */
-export function fitted<M extends Message>(env: { note(note: Note): void }, message: M, version: number): M | undefined {
-  const bytesMax = messageBytesMax(version);
-  if (bytesIn(message) <= bytesMax - SPARE_BYTES) return message;
+/** The message as a peer can receive it; undefined if it must not be sent. */
+export function fitted<M extends Message>(env: { note(note: Note): void }, message: M): M | undefined {
+  if (bytesIn(message) <= LARGE_MESSAGE_BYTES_MAX - SPARE_BYTES) return message;
   const cut = (set: DvvSet, key?: Key): DvvSet => {
-    const part = partOf(set, bytesMax / 2);
+    const part = partOf(set, LARGE_MESSAGE_BYTES_MAX / 2);
     if (part !== set && key !== undefined) env.note({ what: "many-siblings", key, siblings: set.siblings.length });
     return part;
   };
@@ -44,14 +42,8 @@ export function fitted<M extends Message>(env: { note(note: Note): void }, messa
       return { ...message, set: cut(large.set!) };
     case "coordinate-reply":
       return { ...message, result: { ...large.result, set: cut((large.result as { set: DvvSet }).set) } };
-    default: {
-      const whole = recordsIn(large);
-      const records = whole.map(({ key, set }) => ({ key, set: cut(set, key) }));
-      if (large.kind !== "archive-page") return { ...message, records };
-      // An exporter cannot recognize the smaller parts of an older protocol, so they count as unreadable records.
-      const hidden = records.filter(({ set }, i) => set !== whole[i]!.set && !mayBePart(set)).length;
-      return { ...message, records, damaged: large.damaged + hidden };
-    }
+    default:
+      return { ...message, records: recordsIn(large).map(({ key, set }) => ({ key, set: cut(set, key) })) };
   }
 }
 

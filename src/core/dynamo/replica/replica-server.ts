@@ -11,7 +11,7 @@
 import { type DvvSet, EMPTY } from "./dvvset.ts";
 import type { Durability, Epoch, Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
 import type { LocalMembership } from "../membership/local-membership.ts";
-import { LARGE_BYTES, handlesLargeValues } from "../load/silence.ts";
+import { LARGE_BYTES } from "../load/silence.ts";
 import { recordBytes } from "./record-size.ts";
 import { hasDeparted, memberOf } from "../membership/membership.ts";
 import { contentHash } from "./forks.ts";
@@ -140,7 +140,7 @@ export class ReplicaServer {
     } else if (completion.kind === "read") {
       // The coordinator may get this record from its own disk or from another replica. If not, it asks again.
       const isLarge = completion.outcome === "found" && recordBytes(completion.set) > LARGE_BYTES;
-      const isWithheld = isLarge && origin.has !== undefined && handlesLargeValues(this.#env, origin.from);
+      const isWithheld = isLarge && origin.has !== undefined;
       this.#replyGet(origin, isWithheld ? "large" : completion.outcome, completion.set, key);
     }
   }

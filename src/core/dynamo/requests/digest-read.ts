@@ -76,10 +76,10 @@ export class DigestRead {
     return this.#deferred.length > 0;
   }
 
-  /** The digest for the first request to a replica. `canWithhold` is false for a build that never replies "large". */
-  firstDigest(canWithhold: boolean): Digest | undefined {
+  /** The digest for the first request to a replica. */
+  firstDigest(): Digest | undefined {
     const cannotCompare = this.#isUnread || this.#isLacking || this.#isIncomparable;
-    return this.#own?.digest ?? (cannotCompare && canWithhold ? UNREAD_DIGEST : undefined);
+    return this.#own?.digest ?? (cannotCompare ? UNREAD_DIGEST : undefined);
   }
 
   /** Keeps a reply that can be judged only after this node's disk read, or after the fetch. Returns whether it did. */

@@ -18,21 +18,19 @@
 
 import { assert } from "../../../base/assert.ts";
 import { crc32 } from "../../../base/crc32.ts";
-import { isGuestId } from "../protocol/person.ts";
 import { floorOf } from "../horizon/horizon.ts";
 import { sinceOf } from "../horizon/old-writes.ts";
-import { readsProtocol } from "../protocol/protocol-versions.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedPut, type ForwardedRequest, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, OperationId, RequestId } from "../protocol/identifiers.ts";
 import { BusyNodes } from "../load/busy-nodes.ts";
 import { BACKLOG_MIN } from "../load/backlog.ts";
-import { hasMoved, isInTransit, pauseMsMax, handlesLargeValues } from "../load/silence.ts";
+import { hasMoved, isInTransit, pauseMsMax } from "../load/silence.ts";
 import { memberOf } from "../membership/membership.ts";
 import { BULK_ABOVE_BYTES } from "../protocol/link-progress.ts";
 import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
-import { putQuorum, unansweredReport } from "./request-quorum.ts";
+import { unansweredReport } from "./request-quorum.ts";
 import { asRepeat, isUnwritten } from "./sole-attempts.ts";
 import { counterOf } from "../replica/dvvset.ts";
 import type { Environment } from "../protocol/environment.ts";
@@ -88,7 +86,7 @@ function inDoubt(result: ClientResult): ClientResult {
   return { ...result, failure: { code: "too-many-siblings", siblings: result.failure.siblings } };
 }
 
-/** Whether a build before protocol 5, which derives a dot from the context alone, would mint another dot. */
+/** Whether the lent dot differs from the one that the context alone would give. */
 const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
   after > 0 && after > counterOf(context, actor!);
 
@@ -388,35 +386,19 @@ export class Forwarding {
   }
 
   /** The write without its value, if a coordinator has probably stored it already. */
-  #withoutValue(write: ClientWrite, node: NodeId): ClientWrite | undefined {
+  #withoutValue(write: ClientWrite): ClientWrite | undefined {
     const isRepeat = write.siblingsMax === 0 || this.#largePuts.has(write.operation);
-    if (!isRepeat || !isLarge(write) || !handlesLargeValues(this.#env, node)) return undefined;
+    if (!isRepeat || !isLarge(write)) return undefined;
     return { ...write, value: new Uint8Array(), siblingsMax: 0, omittedChecksum: crc32(write.value!) };
   }
 
-  /**
-   * Sends the request to a coordinator. Returns false if that node was tried, is down, or has too old a build for it.
-   */
+  /** Sends the request to a coordinator. Returns false if that node was tried or is down. */
   #ask(forwarded: Forwarded, node: NodeId, needsValue = false): boolean {
     const { ring, now, config } = this.#env;
-    const { tried, deadline } = forwarded;
+    const { tried, deadline, what, hops } = forwarded;
     if (ring === undefined || tried.has(node) || !this.#env.reachable(node)) return false;
     tried.add(node);
-    const isOlder = !handlesLargeValues(this.#env, node);
-    const what = isOlder ? asRepeat(forwarded.what) : forwarded.what;
-    if (isOlder && what.kind === "put" && needsAfter(what.write)) return false;
-    // An older build does not support DW, and would acknowledge without strict commits.
-    const strict = what.kind === "put" ? (putQuorum(ring.view, what.key, what.write).strict ?? 0) : 0;
-    if (strict > 0 && !readsProtocol(this.#env, node, 2)) return false;
-    // Before protocol 3, a forwarded put has no actor, so a guest's value would appear to be the coordinator's. A
-    // coordinator of protocol 3 keeps the actor, but does not know this rule, so it must not forward the put again.
-    const isByGuest = what.kind === "put" && isGuestId(what.write.actor ?? "");
-    if (isByGuest && !readsProtocol(this.#env, node, 3)) return false;
-    const hops = isByGuest && !readsProtocol(this.#env, node, 4) ? HOPS_MAX : forwarded.hops;
-    // This node is handing on a put without its value. An older build might store the empty one.
-    if (what.kind === "put" && what.write.omittedChecksum !== undefined && !handlesLargeValues(this.#env, node))
-      return false;
-    const bare = what.kind === "put" && !needsValue ? this.#withoutValue(what.write, node) : undefined;
+    const bare = what.kind === "put" && !needsValue ? this.#withoutValue(what.write) : undefined;
     const request = this.#env.nextRequest();
     const addressed = { request, ring: ring.digest, ttlMs: Math.max(1, deadline - now), key: what.key, hops };
     const sent = this.#env.send(

@@ -21,7 +21,7 @@ import { type DvvSet, EMPTY, equal } from "../replica/dvvset.ts";
 import { mergeCopies } from "../replica/forks.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type DeferredReply, DigestRead } from "./digest-read.ts";
-import { handlesLargeValues, hasBacklog, hasMoved, isInTransit, isSlowLink, pauseMsMax } from "../load/silence.ts";
+import { hasBacklog, hasMoved, isInTransit, isSlowLink, pauseMsMax } from "../load/silence.ts";
 import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.ts";
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
@@ -443,7 +443,7 @@ export class GetCoordinator {
       this.#server.readOwn(get.key, get.request);
       return true;
     }
-    return this.#sendGet(get, node, get.digests.firstDigest(handlesLargeValues(this.#env, node)));
+    return this.#sendGet(get, node, get.digests.firstDigest());
   }
 
   #sendGet(get: Get, node: NodeId, has: Digest | undefined): boolean {

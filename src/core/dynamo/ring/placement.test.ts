@@ -26,8 +26,6 @@ const member = (n: number, changes: Partial<Member> = {}): Member => ({
   tokens: [],
   isServer: false,
   acquaintance: "acquainted",
-  protocolMin: 1,
-  protocolMax: 1,
   hidden: false,
   ...changes,
 });

@@ -34,8 +34,6 @@ const members = fc.array(
       tokens: version > 7 ? tokens.sort((a, b) => a - b) : [n],
       isServer: false,
       acquaintance: "acquainted",
-      protocolMin: 1,
-      protocolMax: 1,
       hidden: false,
     })),
   { minLength: 1, maxLength: 4 },

@@ -30,8 +30,6 @@ const member = (n: number, capacity = 1): Member => ({
   tokens: [],
   isServer: false,
   acquaintance: "acquainted",
-  protocolMin: 1,
-  protocolMax: 1,
   hidden: false,
 });
 const founded = (n: number, capacity = 1): View => ({

@@ -29,7 +29,6 @@ import type { Message } from "../protocol/message.ts";
 import { type PreferenceList, Ring } from "../ring/ring.ts";
 import type { BackgroundWork, Completion, Environment } from "../protocol/environment.ts";
 import { TimerTable } from "../protocol/timers.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION, reads } from "../protocol/protocol-versions.ts";
 
 /** The id of node 1, 2, 3 and so on. */
 export function nodeNamed(n: number): NodeId {
@@ -73,8 +72,6 @@ export function memberEntry(n: number, changes: Partial<Member> = {}): Member {
     tokens: [],
     isServer: false,
     acquaintance: "acquainted",
-    protocolMin: PROTOCOL_MIN,
-    protocolMax: PROTOCOL_VERSION,
     hidden: false,
     ...changes,
   };
@@ -108,9 +105,6 @@ export class StubEnvironment implements Environment {
   readonly slowPeers = new Set<NodeId>();
   /** When each slow link last moved data, in every lane. */
   readonly progress = new Map<NodeId, Millis>();
-  /** Peers that run an older build, with the protocol version that each reads. */
-  readonly olderPeers = new Map<NodeId, number>();
-  protocol: number = PROTOCOL_VERSION;
   /** The remaining budget of background work slices. */
   slices = Number.POSITIVE_INFINITY;
   /** Everything that was emitted, stored and sent, in order. */
@@ -170,9 +164,6 @@ export class StubEnvironment implements Environment {
   }
   overdueMs(): Millis {
     return this.config.slowReplyMs;
-  }
-  reads(node: NodeId, kind: Message["kind"]): boolean {
-    return reads(this.olderPeers.get(node) ?? PROTOCOL_VERSION, kind);
   }
   mayWork(_work: BackgroundWork, slices = 1): boolean {
     if (this.slices < slices) return false;

@@ -25,7 +25,6 @@ import { memberOf } from "../../dynamo/membership/membership.ts";
 import { type Digest, recordDigest } from "../../dynamo/repair/merkle-forest.ts";
 import type { ArchivePage, ArchiveRequest, ArchiveStore } from "../../dynamo/protocol/message.ts";
 import { type Environment, scan } from "../../dynamo/protocol/environment.ts";
-import { PROTOCOL_VERSION } from "../../dynamo/protocol/protocol-versions.ts";
 import { fitted } from "../../dynamo/replica/oversized.ts";
 import type { HistoryLedger } from "../../dynamo/replica/history-ledger.ts";
 
@@ -142,7 +141,7 @@ export class PartitionReadServer implements DiskOwner {
     const { request } = asked;
     const page = { kind: "archive-page", request, ring: digest, ...found, counted, coveredFrom } as const;
     // A chunk of an archive holds no more than a message, so this node's own export is limited too.
-    this.#node.reply(to, to === this.#env.self ? fitted(this.#env, page, PROTOCOL_VERSION)! : page, epoch);
+    this.#node.reply(to, to === this.#env.self ? fitted(this.#env, page)! : page, epoch);
   }
 }
 

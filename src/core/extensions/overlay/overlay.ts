@@ -18,7 +18,7 @@ import type { Lane } from "../../dynamo/protocol/effect.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Epoch, Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
 import type { LivenessNews, Message, Routed } from "../../dynamo/protocol/message.ts";
-import { isRoutable } from "../../dynamo/protocol/protocol-versions.ts";
+import { isRoutable } from "../../dynamo/protocol/message.ts";
 import type { Ring } from "../../dynamo/ring/ring.ts";
 import type { Liveness, LivenessActions } from "./liveness.ts";
 import { type GraphNeighbours, coOwners, graphNeighbours, linkBudget, placeOf } from "./neighbours.ts";

@@ -15,14 +15,7 @@
  */
 
 import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
-import {
-  type Epoch,
-  type Key,
-  type Millis,
-  NOT_REAPING,
-  type NodeId,
-  type RequestId,
-} from "../../dynamo/protocol/identifiers.ts";
+import { type Epoch, type Key, type Millis, type NodeId, type RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { FailureDetector } from "../../dynamo/membership/failure-detector.ts";
 import { membersDigest } from "../../dynamo/membership/membership.ts";
 import { recordDigest } from "../../dynamo/repair/merkle-forest.ts";
@@ -108,8 +101,9 @@ export class ReapWatch {
     // any of them.
     const isAllOfThem = ring !== undefined && membersDigest(ring.view) === members;
     if (config.reapAfterMs === Number.POSITIVE_INFINITY || !isAllOfThem || isRouting || !this.#hasRoom()) {
-      const watch = config.reapAfterMs === Number.POSITIVE_INFINITY ? NOT_REAPING : "";
-      this.#node.answer(from, { kind: "reap-watch-reply", request, watch, quiet: [] }, this.#env.epochOf(from));
+      const isNotReaping = config.reapAfterMs === Number.POSITIVE_INFINITY || undefined;
+      const reply = { kind: "reap-watch-reply", request, watch: "", isNotReaping, quiet: [] } as const;
+      this.#node.answer(from, reply, this.#env.epochOf(from));
       return;
     }
     const keys = records.map((record) => record.key);

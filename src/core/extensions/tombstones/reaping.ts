@@ -19,7 +19,7 @@ import { type Clock, type DvvSet, isDeleted, spareEntries } from "../../dynamo/r
 import type { ScannedRecord } from "../../dynamo/protocol/effect.ts";
 import type { ReapObstacle } from "../../dynamo/protocol/note.ts";
 import { keepMsOf } from "../../dynamo/replica/history-ledger.ts";
-import { type Key, type Millis, NOT_REAPING, type NodeId, type RequestId } from "../../dynamo/protocol/identifiers.ts";
+import { type Key, type Millis, type NodeId, type RequestId } from "../../dynamo/protocol/identifiers.ts";
 import { isDormant, isKeeper, memberOf, membersDigest, remainingMembers } from "../../dynamo/membership/membership.ts";
 import { type Digest, recordDigest } from "../../dynamo/repair/merkle-forest.ts";
 import type {
@@ -178,10 +178,10 @@ export class Reaping {
     this.#arm();
   }
 
-  onWatchReply(from: NodeId, { request, watch, quiet }: ReapWatchReply): void {
+  onWatchReply(from: NodeId, { request, watch, isNotReaping, quiet }: ReapWatchReply): void {
     const round = this.#round;
     if (round?.request !== request || round.phase !== "watching" || !round.missing.has(from)) return;
-    if (watch === NOT_REAPING && quiet.length === 0) return this.#stop(from, "not-reaping");
+    if (isNotReaping) return this.#stop(from, "not-reaping");
     round.watches.set(from, watch);
     this.#answered(round, from, quiet);
     if (this.#round !== round || round.missing.size > 0) return;

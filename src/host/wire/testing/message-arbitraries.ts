@@ -1,7 +1,7 @@
 /** Random messages, records and views for the tests: everything that their types and comments allow, mostly small. */
 
 import * as fc from "fast-check";
-import { isRoutable } from "../../../core/dynamo/protocol/protocol-versions.ts";
+import { isRoutable } from "../../../core/dynamo/protocol/message.ts";
 import { utf8Length } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import { BUCKETS_MAX, type HistogramData } from "../../../base/histogram.ts";
@@ -141,8 +141,6 @@ function members(fixed: ClusterParameters): fc.Arbitrary<Member[]> {
     tokens: tokens(fixed),
     isServer: fc.boolean(),
     acquaintance: fc.constantFrom(...ACQUAINTANCES),
-    protocolMin: fc.integer({ min: 1, max: 9 }),
-    protocolMax: fc.integer({ min: 9, max: 255 }),
     hidden: fc.boolean(),
   }).chain((fixed) =>
     maybe(record({ standing: fc.constantFrom("leaving", "dormant", "left", "removed"), by: nodeId, at: uint })).map(
@@ -513,7 +511,12 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     members: digest,
     records: fc.array(record({ key, digest }), { maxLength: 5 }),
   }),
-  "reap-watch-reply": record({ request: uint, watch: fc.constantFrom("", "0123456789abcdef"), quiet: places }),
+  "reap-watch-reply": record({
+    request: uint,
+    watch: fc.constantFrom("", "0123456789abcdef"),
+    isNotReaping: maybe(fc.constant(true as const)),
+    quiet: places,
+  }),
   "reap-proof-request": record({ request: uint, watch: fc.constantFrom("", "0123456789abcdef") }),
   "reap-proof-reply": record({ request: uint, quiet: places }),
   "reap-drop": record({

@@ -20,7 +20,6 @@ import { generateTokens } from "../../../core/dynamo/ring/random-tokens.ts";
 import { claimsAfterJoin } from "../../../core/dynamo/ring/token-claims.ts";
 import { finishEncoding, startEncoding } from "../../../host/wire/primitives.ts";
 import * as fields from "../../../host/wire/view-fields.ts";
-import { PROTOCOL_MIN, PROTOCOL_VERSION } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import { keyChooser } from "./popular-keys.ts";
 
 const NODES = 30;
@@ -84,8 +83,6 @@ export function clusterOf(placement: PlacementStrategy, partitions: number, toke
       tokens: generateTokens(parameters, 1, view.members, random),
       isServer: false,
       acquaintance: "acquainted",
-      protocolMin: PROTOCOL_MIN,
-      protocolMax: PROTOCOL_VERSION,
       hidden: false,
     };
     if (placement === 3 && i === 0) view = { ...view, claims: view.claims.map(() => ({ owner: node, version: 1 })) };
