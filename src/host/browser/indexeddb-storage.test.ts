@@ -332,7 +332,7 @@ describe("the sentinels", () => {
     expect(puts).not.toHaveBeenCalled();
     puts.mockRestore();
     const { database } = await openNodeDatabase(databaseName);
-    // The record has an entry in the key index, and the index has its marker.
+    // The record has an entry in the key index.
     const others: Record<string, unknown[]> = { records: ["a"], meta: [[""]] };
     for (const store of [...STORE_NAMES, "journal", "bodies"] as const)
       expect(await database.getAllKeys(store), store).toEqual([-1, ...(others[store] ?? [])]);
