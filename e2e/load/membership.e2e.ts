@@ -117,7 +117,7 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
         if (name?.startsWith(`tabring/${store.status.cluster}/`) !== true || !/\/\d+$/.test(name)) continue;
         const database = await done(indexedDB.open(name));
         const stores = database.transaction(["identity", "records", "journal"]);
-        const { publicKey } = (await done(stores.objectStore("identity").get("node"))) as { publicKey: CryptoKey };
+        const hex = (await done(stores.objectStore("identity").get("key"))) as string;
         const texts = IDBKeyRange.lowerBound("");
         const addresses = new Set((await done(stores.objectStore("records").getAllKeys(texts))) as string[]);
         const numbers = (await done(stores.objectStore("journal").getAllKeys())) as number[];
@@ -125,7 +125,10 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
         for (const { store, key, length } of window.journal!.entriesOf(numbers, pieces))
           if (store === "records") addresses[length < 0 ? "delete" : "add"](key);
         database.close();
-        const hash = await crypto.subtle.digest("SHA-256", await crypto.subtle.exportKey("raw", publicKey));
+        const hash = await crypto.subtle.digest(
+          "SHA-256",
+          Uint8Array.from(hex.match(/../g)!, (pair) => Number.parseInt(pair, 16)),
+        );
         const node = [...new Uint8Array(hash, 0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
         if (!nodes.includes(node as (typeof nodes)[number])) continue;
         for (const address of addresses) {

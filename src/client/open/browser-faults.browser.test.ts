@@ -3,6 +3,7 @@
 import { openDB } from "idb";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { OpenStoreOptions } from "../api.ts";
+import { fromHex } from "../../base/bytes.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { issueGrant } from "../../host/wire/grant.ts";
 import { newCluster, openStore } from "./open-store.ts";
@@ -137,6 +138,9 @@ describe("a member keeps its node and its data", () => {
     const node = await firstVisit();
     const database = await openDB(`tabring/${invite.cluster}/0`);
     onTestFinished(() => database.close());
+    const key = Uint8Array.from(fromHex((await database.get("identity", "key")) as string)!);
+    const publicKey = await crypto.subtle.importKey("raw", key, { name: "HMAC", hash: "SHA-256" }, true, ["verify"]);
+    await database.put("identity", { publicKey }, "node");
     await database.delete("identity", "key");
     await expectNode(node);
     await database.put("identity", null, "node");
