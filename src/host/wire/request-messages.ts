@@ -29,26 +29,8 @@ import type {
 } from "../../core/dynamo/protocol/message.ts";
 import { DENIALS, ISSUES_BYTES_MAX, NO_ROOM } from "../../core/dynamo/protocol/message.ts";
 import { withAges } from "../../core/dynamo/replica/write-ages.ts";
-import {
-  boolean,
-  byte,
-  choice,
-  type Field,
-  flag,
-  type PlainField,
-  hex,
-  list,
-  message,
-  millis,
-  optional,
-  struct,
-  text,
-  uint,
-  uint32,
-  variant,
-  when,
-} from "./fields.ts";
-import { readBoolean, readChoice, readUint, writeBoolean, writeByte, writeChoice } from "./primitives.ts";
+import { boolean, byte, choice, type Field, flag, hex, list, message, millis, optional, struct, text, uint, uint32, variant, when } from "./fields.ts";
+import { readChoice, readUint, writeByte, writeChoice } from "./primitives.ts";
 import {
   OPERATION_BYTES,
   actor,

@@ -14,7 +14,7 @@ import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StoreHost } from "../../client/store/parts.ts";
 import type { CallsReport, PeerReport } from "../node/server-report.ts";
 import type { Consumer } from "./consumer.ts";
-import { hashOf, stateOf } from "./receipts.ts";
+import { hashOf } from "./receipts.ts";
 
 const POLL_MS = 50;
 /** A report has room for 65,536 characters. */
