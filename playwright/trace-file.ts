@@ -9,7 +9,7 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-const FORMAT = 2;
+const FORMAT = 3;
 const CHARACTERS_MAX = 32 * 1_048_576;
 const ACTIONS_MAX = 2_000;
 const ERROR_LENGTH_MAX = 4_000;

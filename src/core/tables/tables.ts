@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import type { ValueChecks } from "../extensions/access/value-checks.ts";
 import type { Rights } from "../extensions/access/rights.ts";
-import { acquaintanceOf, isServer } from "../dynamo/membership/acquaintance.ts";
+import { isServer } from "../dynamo/membership/acquaintance.ts";
 import { type View, hasDeparted, isKeeper, memberOf } from "../dynamo/membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../dynamo/protocol/note.ts";
@@ -260,7 +260,7 @@ export class Tables implements DiskOwner {
         zone: member.zone,
         isServer: isServer(member),
         isKeeper: isKeeper(member),
-        acquaintance: acquaintanceOf(member),
+        acquaintance: member.acquaintance,
         isHidden: member.hidden,
         isLeaving: member.departure !== undefined,
       }));

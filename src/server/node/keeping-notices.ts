@@ -1,7 +1,7 @@
 /** Notifies the operator when a server that keeps data is missing some of it, and when it has all of it again. */
 
 import type { Store, TableVotes } from "../../client/api.ts";
-import { acquaintanceOf, isServer } from "../../core/dynamo/membership/acquaintance.ts";
+import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { hasDeparted, isKeeper } from "../../core/dynamo/membership/membership.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { briefViewOf } from "./brief-view.ts";
@@ -25,7 +25,7 @@ export function hasAllData(store: Store): boolean {
 function onlyServersVote(store: Store): boolean {
   const { tables } = store.status;
   const members = briefViewOf(store)?.view?.members.filter((member) => !hasDeparted(member)) ?? [];
-  if (tables === undefined) return members.every((member) => acquaintanceOf(member) !== "knows-tables");
+  if (tables === undefined) return members.every((member) => member.acquaintance !== "knows-tables");
   const servers = members.filter(isServer).map(({ node }) => node);
   const voters = [...tables.reached, ...tables.missing];
   return tables.tableVotes === "servers" && voters.every(({ node }) => servers.includes(node));

@@ -94,8 +94,8 @@ export const dormancyMutants = mutantsIn<Mutant>({
       trap: "A seat is sold twice.",
       bug: "The tables take dormant members for departed ones, and are founded a second time.",
       ...by("table-dormant-founders"),
-      find: ".filter((member) => !hasDeparted(member) &&",
-      replace: ".filter((member) => member.departure === undefined &&",
+      find: ".filter((member) => !hasDeparted(member))",
+      replace: ".filter((member) => member.departure === undefined)",
     },
   },
 });

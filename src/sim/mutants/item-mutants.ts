@@ -30,8 +30,8 @@ export const itemMutants = mutantsIn<Mutant>({
       trap: SOLD_TWICE,
       bug: "An update creates an attribute with a dot instead of changing the nested one.",
       ...by("hold-means-what-it-says"),
-      find: "isOlderName ? [name] : path",
-      replace: "[name]",
+      find: "path: resolve(name, item, settings) }",
+      replace: "path: [name] }",
     },
     "binary-sum": {
       trap: "A balance of 0.3 pays 0.1 only twice.",

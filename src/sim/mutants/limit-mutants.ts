@@ -151,8 +151,8 @@ export const limitMutants = mutantsIn<Mutant>({
       trap: "Two spellings of a name are one key, but have different rights.",
       bug: "Names are compared as they are spelled.",
       ...NAMES,
-      find: "this.terms.isExact ? name : composed(name)",
-      replace: "name",
+      find: "segments = composed(target)",
+      replace: "segments = target",
     },
   },
   "core/extensions/access/file-parts.ts": {

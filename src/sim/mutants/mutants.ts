@@ -1356,7 +1356,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "Nodes never agree on the buckets.",
       bug: "Nodes with different buckets have the same digest, so they do not exchange them.",
       caughtBy: ["placement", "convergence"],
-      find: "let sum = (claimsDigest(view.claims) ^ bucketsDigest(view.buckets)) >>> 0;",
+      find: "let sum = (claimsDigest(view.claims) ^ settingsDigest(view)) >>> 0;",
       replace: "let sum = claimsDigest(view.claims);",
     },
   },
@@ -1884,7 +1884,7 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A light client forgets members.",
       bug: "A light client replaces its view with the changes instead of merging them.",
       caughtBy: ["routing", "convergence"],
-      find: ": mergeView(before.view, members, claims, buckets);",
+      find: ": mergeView(before.view, members, claims, buckets, state);",
       replace: ": { ...before.view, members: newest(members) };",
     },
     "refreshes-surge": {

@@ -67,8 +67,8 @@ export const slowRequestMutants = mutantsIn<Mutant>({
       trap: "An owner whose acknowledgement was lost downloads the record again.",
       bug: "A large hint is sent without asking whether its target has the record.",
       ...by("slow-line-hint-is-offered"),
-      find: 'recordBytes(set) > LARGE_BYTES && this.#env.reads(node, "hint-offer");',
-      replace: "false;",
+      find: "isOffered = recordBytes(set) > LARGE_BYTES;",
+      replace: "isOffered = false;",
     },
   },
   "core/dynamo/replica/replica-server.ts": {

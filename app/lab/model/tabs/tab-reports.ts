@@ -39,7 +39,7 @@ import { decodeRecord, encodeRecord } from "../../../../src/host/wire/record.ts"
 import { CATCHABLE_KINDS, CATCHES, type PutContext } from "../worlds/actions.ts";
 import { isTraced } from "../trace/tracer.ts";
 
-export const REPORT_FORMAT = 2;
+export const REPORT_FORMAT = 3;
 export const HAPPENINGS_MAX = 4_000;
 export const HAPPENINGS_BYTES_MAX = 8 * 1_048_576;
 const TEXT_LENGTH_MAX = 4_096;

@@ -10,7 +10,7 @@ import { crc32 } from "../../../../src/base/crc32.ts";
 import { type NodeId, isNodeId } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import { LabError } from "../worlds/world.ts";
 
-const FORMAT = 2;
+const FORMAT = 3;
 /** The fixture keeps 32 Mi characters, and a character takes up to three bytes. */
 export const TRACE_BYTES_MAX = 128 * 1_048_576;
 

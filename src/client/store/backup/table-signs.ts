@@ -1,6 +1,5 @@
 /** What a node can tell about its cluster's tables without loading their code. */
 
-import { acquaintanceOf } from "../../../core/dynamo/membership/acquaintance.ts";
 import { hasDeparted } from "../../../core/dynamo/membership/membership.ts";
 import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { StoreHost } from "../parts.ts";
@@ -20,7 +19,7 @@ const membersOf = (host: StoreHost) => host.driver().view?.members.filter((membe
 /** Whether this node knows of tables, or a member has said through gossip that it does. */
 export function hasHeardOfTables(host: StoreHost): boolean {
   if (host.driver().tables?.status !== undefined) return true;
-  return membersOf(host).some((member) => acquaintanceOf(member) === "knows-tables");
+  return membersOf(host).some((member) => member.acquaintance === "knows-tables");
 }
 
 /**

@@ -18,7 +18,6 @@ import type { NodeId } from "../protocol/identifiers.ts";
 import { type Acquaintance, type Member, type View, hasDeparted } from "./membership.ts";
 
 export const isServer = (member: Pick<Member, "isServer">): boolean => member.isServer;
-export const acquaintanceOf = (member: Member): Acquaintance => member.acquaintance;
 
 /** The state that follows `before`. `knowsTables` is undefined until the node has read its table rows. */
 export function nextAcquaintance(
