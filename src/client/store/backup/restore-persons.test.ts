@@ -42,7 +42,7 @@ async function clusterNamed(id: string, size = 1) {
   const open = async (grant: string | Login): Promise<Store> => {
     const random = (bytes: number) => new Uint8Array(randomBytes(bytes));
     const credentials = await run(Credentials.open({ grant, keyring: new MemoryKeyring(), cache: false, random }));
-    const page = await cluster.start(cluster.stores.length + 1, true, undefined, new Guest(credentials));
+    const page = await cluster.start(cluster.stores.length + 1, true, new Guest(credentials));
     await cluster.clock.pass(5_000);
     return page;
   };
