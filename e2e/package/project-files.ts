@@ -8,7 +8,7 @@ import { ROOT } from "./folders.ts";
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const { exports } = JSON.parse(read("package.json")) as { exports: object };
 const ENTRY_POINTS = Object.keys(exports)
-  .filter((path) => !/\*|json$/.test(path))
+  .filter((path) => !path.endsWith(".json"))
   .map((path) => path.replace(".", "tabring"));
 
 const FIRST_TS = `${read("examples/first.ts")}Object.assign(window, { store });\n`;
@@ -52,10 +52,7 @@ export const PLAIN_PROJECT = {
     export * from "tabring/crdt";
     export * from "tabring/presence";
     export * from "tabring/testing";
-    export { json, type Store } from "tabring/src/index.ts";
-    export { openStore, TabringStore } from "tabring/src/store.ts";
-    export { QuorumError } from "tabring/src/core/errors";
-    export * as cart from "tabring/src/reconcile/cart.ts";`,
+    export { json, openStore, QuorumError, type Store } from "tabring";`,
   "tsconfig.json": strict({ module: "preserve" }, ["*.ts"]),
   "in-node.js": `
     import assert from "node:assert/strict";
@@ -69,8 +66,8 @@ export const PLAIN_PROJECT = {
     await Promise.all([ada.update("tea", add(1)), bob.update("tea", add(1))]);
     assert.equal((await ada.get("tea")).value.total, 2);
     await cluster.close();
-    for (const file of ["index.ts", "store.ts", "index"])
-      assert.equal((await import("tabring/src/" + file)).openStore, openStore);`,
+    assert.equal(typeof openStore, "function");
+    await assert.rejects(import("tabring/src/index.ts"), { code: "ERR_PACKAGE_PATH_NOT_EXPORTED" });`,
 };
 
 const EVERY_ENTRY_POINT = ENTRY_POINTS.map((name, at) => `export * as entry${at} from "${name}";`).join("\n");
@@ -93,15 +90,12 @@ export const BUNDLED_PROJECTS = {
     assert.equal(ts.formatDiagnostics(errors, ts.createCompilerHost(options)), "");`,
   "in-node.js": `
     import assert from "node:assert/strict";
-    import { readdirSync } from "node:fs";
     import { createRequire } from "node:module";
     for (const name of ${JSON.stringify(ENTRY_POINTS)}) {
       const imported = Object.entries(await import(name));
       assert(imported.length > 0, name);
       for (const [key, value] of imported) assert.equal(createRequire(import.meta.url)(name)[key], value);
-    }
-    for (const file of readdirSync("node_modules/tabring/dist/deep", { recursive: true }))
-      if (file.endsWith(".js")) await import("tabring/src/" + file.replaceAll("\\\\", "/"));`,
+    }`,
 
   "examples/tsconfig.json": strict(
     {
@@ -118,8 +112,6 @@ export const BUNDLED_PROJECTS = {
 
   "vite/index.html": loading("main.ts"),
   "vite/main.ts": FIRST_TS,
-  "deep-import/index.html": loading("main.ts"),
-  "deep-import/main.ts": FIRST_TS.replace('"tabring"', '"tabring/src/index.ts"'),
   "site/webpack/index.html": loading("main.js"),
   "site/esbuild/index.html": loading("first.js"),
   "build.js": `
@@ -133,7 +125,7 @@ export const BUNDLED_PROJECTS = {
 
     const customLogger = vite.createLogger("warn");
     const examples = readdirSync("examples").map((name) => "examples/" + name);
-    for (const root of ["vite", "deep-import", ...examples.filter((each) => existsSync(each + "/index.html"))]) {
+    for (const root of ["vite", ...examples.filter((each) => existsSync(each + "/index.html"))]) {
       const configFile = examples.includes(root) && "examples/vite.config.ts";
       const build = { outDir: resolve("site", root), emptyOutDir: true, chunkSizeWarningLimit: Infinity };
       await vite.build({ root, base: "./", configFile, customLogger, logLevel: "warn", build });

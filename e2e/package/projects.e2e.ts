@@ -8,7 +8,7 @@ import { test } from "./fixtures.ts";
 import { outside, USER_ENV } from "./folders.ts";
 
 const PROJECTS = {
-  tarball: ["vite", "deep-import", "sveltekit", "webpack", "esbuild"],
+  tarball: ["vite", "sveltekit", "webpack", "esbuild"],
   plain: ["script-tag", "import-map"],
 };
 

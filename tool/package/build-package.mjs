@@ -11,7 +11,6 @@
  *   commonjs/          the library for loaders that cannot `require` an ES module; see `commonjs.ts`
  *   trace-viewer/      the page that `tabring trace` serves; see `trace-viewer.ts`
  *   checker/           the worker and the page of `tabring check`; see `checker.ts`
- *   deep/              the targets of deep imports such as `tabring/src/index.ts`
  *   sources/           with TABRING_SOURCE_MAPS=1, the original files, which all source maps point to
  */
 
@@ -59,12 +58,11 @@ function keepDeclarations(modules) {
 }
 
 /** Node can `require` ES modules, so thin wrappers suffice, and CommonJS and ESM share one copy of each class. */
-function writeCommonJs(entries, publishedFiles) {
+function writeCommonJs(entries) {
   for (const { require: target } of [...Object.values(manifest.exports), manifest.exports["."].node]) {
     if (target === undefined) continue;
     const from = `"./${posix.basename(target, ".cjs")}.js"`;
-    const file = target.slice("./dist/".length, -".cjs".length);
-    const entry = publishedFiles[file] ?? file;
+    const entry = target.slice("./dist/".length, -".cjs".length);
     // The `imports` of package.json resolve this name to the ES module, or else to its copy in `commonjs/`.
     const required = entries.includes(entry) ? `require("#required/${entry}")` : `require(${from})`;
     const hasDefault = /^export default /m.test(read(`dist/${entry}.d.ts`));
@@ -78,25 +76,6 @@ function writeCommonJs(entries, publishedFiles) {
       target.replace(/cjs$/, "d.cts"),
       `export * from ${from};\n${hasDefault ? `export { default } from ${from};\n` : ""}`,
     );
-  }
-}
-
-function writePublishedFiles(all) {
-  for (const [file, module] of Object.entries(all)) {
-    const from = `"${posix.relative(posix.dirname(file), module)}.js"`;
-    const hasDefault = /^export default /m.test(read(`dist/${module}.d.ts`));
-    const text = `export * from ${from};\n${hasDefault ? `export { default } from ${from};\n` : ""}`;
-    for (const extension of ["js", "d.ts"]) write(`dist/${file}.${extension}`, text);
-  }
-}
-
-function writeDeepImports(all) {
-  for (const [name, modules] of Object.entries(all)) {
-    const up = "../".repeat(name.split("/").length);
-    const text = modules.map((module) => `export * from "${up}src/${module}.js";\n`).join("");
-    write(`dist/deep/${name}.d.ts`, text);
-    // The package's own name selects the same `openStore` as the main entry point does, which differs in Node.
-    write(`dist/deep/${name}.js`, text.replace(`${up}src/index.js`, manifest.name));
   }
 }
 
@@ -139,7 +118,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   const { bundleCommand } = await import("./command-bundle.ts");
   const { filesOf, traced } = await import("./source-maps.ts");
   const { buildCommonJs } = await import("./commonjs.ts");
-  const { DEEP, ENTRIES, PUBLISHED_FILES, REQUIRED } = await import("./entries.ts");
+  const { ENTRIES, REQUIRED } = await import("./entries.ts");
   const { assertSupported, supportedBrowsers } = await import("../browsers/check.ts");
   const { buildTraceViewer } = await import("./trace-viewer.ts");
   const { buildChecker } = await import("./checker.ts");
@@ -157,11 +136,9 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   write("dist/src/client/node/index.d.ts", 'export * from "../../index.js";\n');
   keepDeclarations(reachable(ENTRIES, readDeclaration));
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
-  writePublishedFiles(PUBLISHED_FILES);
-  writeCommonJs(REQUIRED, PUBLISHED_FILES);
+  writeCommonJs(REQUIRED);
   const commonJs = await buildCommonJs(REQUIRED);
   for (const [path, text] of commonJs.files) write(`dist/commonjs/${path}`, text);
-  writeDeepImports(DEEP);
   const whole = await bundle(["index"], { entryFileNames: "tabring.min.js", codeSplitting: false }, [
     supportedBrowsers(),
   ]);

@@ -31,9 +31,6 @@ for (const [path, text] of files)
     mkdirSync(dirname(join(folder, copy, path)), { recursive: true });
     writeFileSync(join(folder, copy, path), text);
   }
-// In Node, `exports` resolves "tabring" to a file that the build adds after compiling.
-mkdirSync(join(folder, "dist/src/node"));
-writeFileSync(join(folder, "dist/src/node/index.js"), 'export * from "../client/node/index.js";');
 
 /** Loads the compiled code through Node, bypassing Vitest. The "offline" copy has no lazy chunks. */
 function built<Exports>(copy: "dist" | "offline", module: string): Exports {
