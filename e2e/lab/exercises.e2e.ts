@@ -203,15 +203,6 @@ test("on static hosting, code reaches no storage or network, and cannot forge a 
     await expect(verdict).toContainText("worked []");
     await page.evaluate((url) => fetch(url).then(() => undefined), `${address}/page`);
     expect(requests).toEqual(["/page"]);
-
-    // Opened directly, the sandbox's page has the demo's origin, so it must not start a worker.
-    await page.goto(`${files.address}sandbox.html`);
-    const hasWorker = await page.evaluate(async () => {
-      postMessage("", "*");
-      await new Promise((resolve) => addEventListener("message", resolve));
-      return "worker" in window;
-    });
-    expect(hasWorker).toBe(false);
   } finally {
     mock.closeAllConnections();
     mock.close();

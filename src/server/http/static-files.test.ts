@@ -164,14 +164,12 @@ test("the demo keeps its security policy, and only its hashed assets are cached 
   expect((await get("/assets/a-1234.js")).headers["cache-control"]).toContain("immutable");
 });
 
-test("of the demo's pages only the sandbox may use eval, and it has no origin and no network", async () => {
+test("the demo's workers may use eval, but its page may not", async () => {
   const demo = '<meta name="application-name" content="Tabring demo" />';
-  const { get } = await site({ "index.html": demo, "sandbox.html": "", "assets/worker.js": "" });
+  const { get } = await site({ "index.html": demo, "assets/worker.js": "" });
   const policyOf = async (path: string) => (await get(path)).headers["content-security-policy"];
   expect(await policyOf("/")).not.toContain("eval");
   expect(await policyOf("/assets/worker.js")).toContain("'wasm-unsafe-eval'");
-  for (const path of ["/sandbox.html", "/sandbox"])
-    expect(await policyOf(path)).toMatch(/^sandbox allow-scripts; default-src 'none'; .*'unsafe-eval'/);
 });
 
 test("a file that cannot be opened gets a complete 500 without the file's headers", async () => {

@@ -26,12 +26,6 @@ const DEMO_POLICY =
  * is compiled to WebAssembly, which Safari 15 allows only together with `eval`.
  */
 const WORKER_POLICY = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval' 'unsafe-eval'";
-/**
- * The policy of the demo's `sandbox.html`, in which pages of 0.3.0 run students' code. It allows `eval`, but no
- * request, and `sandbox` gives the page an opaque origin without access to the demo's storage.
- */
-const SANDBOX_POLICY =
-  "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval'; child-src blob:";
 
 export interface Site {
   readonly folder: string;
@@ -105,8 +99,7 @@ async function serveFile(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<boolean> {
-  const policy =
-    basename(file) === "sandbox.html" ? SANDBOX_POLICY : file.endsWith(".js") ? WORKER_POLICY : DEMO_POLICY;
+  const policy = file.endsWith(".js") ? WORKER_POLICY : DEMO_POLICY;
   const headers = { ...SECURITY_HEADERS, ...(site.isDemo && { "Content-Security-Policy": policy }), ...caching };
   const unmet = await sendFile(file, headers, request, response);
   if (unmet !== undefined) answerText(response, unmet.status, `${STATUS_CODES[unmet.status]}.`, unmet.headers);
