@@ -3,7 +3,7 @@
 import { md5 } from "@noble/hashes/legacy.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import { expect, test } from "vitest";
-import { hexBetween, textBetween, utf8Encode } from "./bytes.ts";
+import { LoneSurrogateError, hexBetween, textBetween, utf8Decode, utf8Encode, utf8Length } from "./bytes.ts";
 import { crc32 } from "./crc32.ts";
 import { md5Of } from "./md5.ts";
 
@@ -29,4 +29,21 @@ test("short and long ranges convert to hexadecimal and strings without reading p
     const encoded = utf8Encode(`€${text}é!`);
     expect([3, 4, 5].map((end) => textBetween(encoded, 3, length + end))).toEqual([text, undefined, `${text}é`]);
   }
+});
+
+test.each(["\ud83d", "a\ude00", "\ude00\ud83d", "😀\ud83dx"])("the lone surrogate in %j is refused", (text) => {
+  expect(() => utf8Encode(text)).toThrow(LoneSurrogateError);
+  expect(() => utf8Length(text)).toThrow(LoneSurrogateError);
+});
+
+test("a byte order mark, a surrogate pair and a character whose low byte is ASCII survive a round trip", () => {
+  for (const text of ["\ufeff😀", "Ā"]) expect(utf8Decode(utf8Encode(text))).toBe(text);
+});
+
+test.each([
+  ["an overlong form", [0xc0, 0x80]],
+  ["a surrogate", [0xed, 0xa0, 0x80]],
+  ["a code point beyond Unicode", [0xf4, 0x90, 0x80, 0x80]],
+])("%s is not decoded", (_, invalid) => {
+  expect(utf8Decode(Uint8Array.from(invalid))).toBeUndefined();
 });
