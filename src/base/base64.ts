@@ -1,4 +1,7 @@
-/** Base64 with padding, and base64url without it (RFC 4648). The decoders throw for malformed input. */
+/**
+ * Base64 with padding, and base64url without it (RFC 4648). The decoders throw for malformed input. They use `atob` and
+ * `btoa`, because Chrome 108 lacks `Uint8Array.fromBase64`.
+ */
 
 /** Declared here because every runtime has these functions, and they have no side effects. */
 declare const atob: (base64: string) => string;

@@ -10,6 +10,8 @@
  *
  *   a.lazy.js   `a.js`, bundled with those of its imports that a page has not loaded at startup
  *   a.load.js   imports `a.lazy.js` on demand and passes it the remaining dependencies
+ *
+ * No bundler has an option for this, and the package cannot configure the application's bundler.
  */
 
 import { dirname, posix, relative, resolve } from "node:path";

@@ -2,6 +2,9 @@
  * Builds simple-peer as an ES module without the polyfills of Node's streams, which are four fifths of its prebuilt
  * bundle, and without the features that Tabring does not use. The package, the demo and the browser tests use this
  * module wherever the source imports that bundle.
+ *
+ * A bundler cannot remove them itself, because the peer's class extends the stream, and unused methods are never
+ * dropped.
  */
 
 import { readFileSync } from "node:fs";

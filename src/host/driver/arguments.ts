@@ -2,6 +2,9 @@
  * Validates and copies the arguments of public calls before anything else happens. Each option is read only once, so
  * the caller may modify its object afterwards. An option that is undefined counts as omitted. Keys, values, quorums and
  * operation ids are validated in `request.ts`.
+ *
+ * A schema library would replace only the predicates. Most of this file reads options once, binds methods, suggests
+ * spellings and words the errors.
  */
 
 import { InvalidArgumentError, rejectOptions, warnIgnored, describeValue } from "./invalid-argument.ts";

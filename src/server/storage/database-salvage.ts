@@ -2,6 +2,7 @@
  * Recovers the rows of a corrupt database. SQLite gives up at a damaged header, schema or inner page, so this module
  * reads the file itself (https://sqlite.org/fileformat.html): it visits every leaf page of a table, and keeps each row
  * whose checksum matches or differs by one bit. Freed pages are zeroed, so no deleted row is found.
+ * SQLite's own `.recover` is part of its shell, and is not available in Node.
  */
 
 import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";

@@ -4,6 +4,9 @@
  *
  * A failure has a `code` like an error of `node:fs`, or CORRUPT, FORMAT (a later release wrote the file), FOREIGN
  * (another program changed its rows) or LOCKED (another connection holds a lock).
+ *
+ * The binding is not `node:sqlite`, whose errors lack the system's error number. That number tells an exhausted quota,
+ * after which the server goes on, from a failing disk.
  */
 
 import { existsSync } from "node:fs";

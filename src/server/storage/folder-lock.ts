@@ -9,6 +9,9 @@
  *
  * A copy of a running server's folder has a lock of a living process too. That lock is replaced like a stale one, and
  * the folder is marked as a copy, because its node must not meet the original's cluster.
+ *
+ * Libraries such as proper-lockfile judge a lock by its age, so they take the folder from a paused server. The system's
+ * lock alone would miss both a copy and a running server of 0.6.0, which holds only this file.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,7 +1,7 @@
 /**
  * Validates parsed JSON against a declared shape, as `host/wire/fields.ts` does for bytes. Objects and arrays are
  * rebuilt from their declared parts, so `__proto__` and other unknown fields are never passed on. This code is in a
- * page's initial bundle, where valibot would cost 2 kB more.
+ * page's initial bundle, where valibot would cost 2 kB more, so only the server, the command and the demo use valibot.
  */
 
 import { isNodeId, type NodeId } from "./identifiers.ts";
