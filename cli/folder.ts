@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { findDataFolder } from "../src/server/storage/default-folder.ts";
-import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
+import { filesFolderOf } from "../src/server/storage/migrations/git-subfolder.ts";
 import { admitGuests as admit } from "../src/server/storage/guest-hold.ts";
 import { DATABASE_FILE, causeOf } from "../src/server/storage/private-files.ts";
 import { LOCATION_FILE } from "../src/server/storage/project-records.ts";

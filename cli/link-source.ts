@@ -6,7 +6,7 @@ import type { Invite } from "../src/client/api.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
 import { decodeText, readUserFile } from "../src/server/user-files.ts";
 import { readIdentityFile } from "../src/server/node/seed-identity.ts";
-import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
+import { filesFolderOf } from "../src/server/storage/migrations/git-subfolder.ts";
 import { findDataFolder } from "../src/server/storage/default-folder.ts";
 import { recordedAddress } from "../src/server/storage/address-file.ts";
 import { IDENTITY_FILE, hasCode, messageOf, unlessMissing } from "../src/server/storage/private-files.ts";

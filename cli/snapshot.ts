@@ -1,6 +1,6 @@
 /** `tabring snapshot`: copies a server's data folder, with its tables, while the server keeps running. */
 
-import { filesFolderOf } from "../src/server/storage/git-subfolder.ts";
+import { filesFolderOf } from "../src/server/storage/migrations/git-subfolder.ts";
 import { findDataFolder, placeDataFolder } from "../src/server/storage/default-folder.ts";
 import { assertNotServed } from "../src/server/storage/vite-projects.ts";
 import { saveSnapshot } from "../src/server/storage/snapshot.ts";

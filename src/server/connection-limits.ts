@@ -25,7 +25,7 @@ import { type ServerLimits, defaultLimits } from "./http/http-server.ts";
 
 /** All guests share one core, and a write that all of them follow takes it for a good part of a second. */
 const DEFAULT_MAX = 4_000;
-/** The fixed limit of earlier releases, which an upgrade must not lower. */
+/** The least default limit, however small the computer is. */
 const DEFAULT_MIN = 500;
 /** Twice what a guest that follows a list was measured to need, which leaves half of the memory for other uses. */
 const BYTES_PER_CONNECTION = 200_000;

@@ -21,7 +21,7 @@ import { onlyServer, runningServers } from "./running-servers.ts";
 import { historyFolder } from "./table-history/history-folder.ts";
 import { keepCertificate, ownCertificate } from "./http/certificate.ts";
 import { ClusterRooms } from "../../signaling/seed/cluster-rooms.ts";
-import { leaveGitSubfolder } from "./storage/git-subfolder.ts";
+import { leaveGitSubfolder } from "./storage/migrations/git-subfolder.ts";
 import { placeDataFolder } from "./storage/default-folder.ts";
 import { GuestHold, HELD_FOR_GUESTS, admitGuests, holdGuests } from "./storage/guest-hold.ts";
 import { assertNotServed } from "./storage/vite-projects.ts";

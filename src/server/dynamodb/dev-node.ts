@@ -17,7 +17,7 @@ import { defaultTableBytes } from "../../host/driver/table-memory.ts";
 import type { SeenWrites } from "../../client/dynamodb/seen-writes.ts";
 import { TabringStore } from "../../client/store/store.ts";
 import type { StoreTransport } from "../../client/store/parts.ts";
-import { filesFolderOf } from "../storage/git-subfolder.ts";
+import { filesFolderOf } from "../storage/migrations/git-subfolder.ts";
 import { FileStorage, throwUncaught } from "../storage/file-storage.ts";
 import { DEVELOPMENT_KEY, IDENTITY_FILE } from "../storage/private-files.ts";
 import { historyFolder } from "../table-history/history-folder.ts";

@@ -1,7 +1,7 @@
 /**
  * The server's identity: its node's key pair, and its cluster's id and secret. The identity has its own file, so that
  * the cluster survives corruption of the data. The database holds a second copy, which identifies the owner of the
- * data, and restores a lost identity file. Release 0.6.0 may have encrypted both.
+ * data, and restores a lost identity file.
  */
 
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from "node:crypto";
@@ -12,7 +12,7 @@ import type { Invite } from "../../client/api.ts";
 import { crc32 } from "../../base/crc32.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { StorageWrite } from "../../host/driver/ports.ts";
-import { decrypted, isEncrypted, readKey } from "../storage/identity-key.ts";
+import { inClear, isEncrypted } from "../storage/migrations/encrypted-identity.ts";
 import { IDENTITY_FILE, copyPathOf, unlessMissing, writePrivate } from "../storage/private-files.ts";
 
 /** Keys in the `meta` store. */
@@ -66,9 +66,9 @@ export function serversWrite(addresses: readonly string[]): StorageWrite {
   return { store: "meta", key: SERVERS_KEY, value: new TextEncoder().encode(JSON.stringify(addresses)) };
 }
 
-/** Parses the identity stored in the database. Returns undefined if it is missing, malformed or needs another key. */
-export function parseIdentity(bytes: Uint8Array | undefined, key: Buffer | undefined): SeedIdentity | undefined {
-  return parse(decrypted(bytes, key), identitySchema);
+/** Parses the identity stored in the database. Returns undefined if it is missing or malformed. */
+export function parseIdentity(bytes: Uint8Array | undefined): SeedIdentity | undefined {
+  return parse(bytes, identitySchema);
 }
 
 /** Whether the public key, and therefore the node id, matches the private key. */
@@ -89,7 +89,7 @@ export function parseServers(bytes: Uint8Array | undefined): readonly string[] |
 export async function readIdentityFile(folder: string): Promise<SeedIdentity | "missing" | "corrupt"> {
   const bytes = await unlessMissing(readFile(join(folder, IDENTITY_FILE)));
   if (bytes === undefined) return "missing";
-  const file = parse(decrypted(bytes, await readKey(folder)), fileSchema);
+  const file = parse(await inClear(bytes, folder), fileSchema);
   return file !== undefined && file.checksum === checksumOf(file.identity) ? file.identity : "corrupt";
 }
 

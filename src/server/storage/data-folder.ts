@@ -15,9 +15,9 @@ import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage, throwUncaught } from "./file-storage.ts";
 import { holdGuests, isUnmarkedSnapshot } from "./guest-hold.ts";
-import { isEncrypted, readKey } from "./identity-key.ts";
+import { decrypterOf, inClear, isEncrypted, lostKeyError } from "./migrations/encrypted-identity.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
-import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, KEY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
+import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
   IDENTITY_KEY,
   SERVERS_KEY,
@@ -99,7 +99,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     [SERVERS_KEY, SECRETS_KEY].map((key) => ({ store: "meta", key })),
   );
   // On a full disk, the identity stays encrypted until a later start.
-  if ((await storedIdentity(storage, folder)).key !== undefined)
+  if ((await storedIdentity(storage, folder)).isEncrypted)
     await storage.commit([identityWrite(identity)], "strict").catch(() => {});
   onFailure = options.onFailure ?? throwUncaught;
   await saveIdentity(storage, folder, onNotice);
@@ -122,15 +122,10 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   };
 }
 
-/** The identity in the database, and the key with which it is encrypted there, if any. */
+/** The identity in the database, and whether it is still encrypted there. */
 async function storedIdentity(disk: Readable, folder: string) {
   const [row] = await disk.read([{ store: "meta", key: IDENTITY_KEY }]);
-  const key = isEncrypted(row) ? await readKey(folder) : undefined;
-  return {
-    identity: parseIdentity(row, key),
-    key,
-    lacksKey: isEncrypted(row) && parseIdentity(row, key) === undefined,
-  };
+  return { identity: parseIdentity(await inClear(row, folder)), isEncrypted: isEncrypted(row) };
 }
 
 /** The other servers would take a copy for a restart of the original, which would lose its links and its vote. */
@@ -229,7 +224,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
     );
   const file = await readIdentityFile(folder);
   const inFile = typeof file === "object" ? file : undefined;
-  const { identity: stored, lacksKey } = await storedIdentity(disk, folder);
+  const { identity: stored, isEncrypted: needsKey } = await storedIdentity(disk, folder);
   const history = parseHistory(historyRow);
   // The identity in the database wins. The file names a different node only if a renewal did not get to update it.
   const known = stored === undefined ? inFile : { ...stored, secret: currentSecret(stored, file, history) };
@@ -245,13 +240,7 @@ async function prepare(options: DataFolderOptions, disk: Readable, found: Found)
         "the one that does not belong here out of the folder.",
     );
   if (known !== undefined) checkInvite(known, history, options);
-  if (lacksKey && known === undefined && !(salvage && invite !== undefined))
-    throw new StorageError(
-      `${join(folder, KEY_FILE)} is missing, corrupt or from another folder, and the cluster's secret is encrypted ` +
-        "with it. Nothing was changed, and the data is intact. Restore that file from a copy of this folder, or " +
-        "start the server once with --salvage and --invite with a link of the cluster (the options `salvage` and " +
-        "`invite`).",
-    );
+  if (needsKey && known === undefined && !(salvage && invite !== undefined)) throw lostKeyError(folder);
   if (known === undefined && !(salvage && invite !== undefined))
     throw new StorageError(
       `The data folder ${folder} has been used, but the cluster's identity is neither in ${found.file} nor in ` +
@@ -292,11 +281,11 @@ function checkInvite(known: SeedIdentity, history: SecretHistory, { invite, newS
 /** The identity in the database has no checksum of its own, so a corrupt copy is used only as a last resort. */
 async function salvageCheck({ dataFolder, invite }: DataFolderOptions): Promise<WriteCheck> {
   const hasFile = typeof (await readIdentityFile(dataFolder).catch(() => "missing")) === "object";
-  const key = await readKey(dataFolder).catch(() => undefined);
+  const decrypt = await decrypterOf(dataFolder);
   return (write) => {
     if (write.store !== "meta" || (write.key !== IDENTITY_KEY && write.key !== SERVERS_KEY)) return checkWrite(write);
     if (write.key === SERVERS_KEY) return parseServers(write.value ?? undefined) ? "unverifiable" : "unsound";
-    const identity = parseIdentity(write.value ?? undefined, key);
+    const identity = parseIdentity(decrypt(write.value ?? undefined));
     if (identity === undefined) return "unsound";
     if (hasFile || (invite !== undefined && !isSameCluster(identity, invite))) return "unverifiable";
     return hasKeyPair(identity) ? "sound" : "unsound";

@@ -23,7 +23,7 @@ import {
   messageOf,
   syncFolder,
 } from "./private-files.ts";
-import { writeMarker } from "./released-log/marker.ts";
+import { writeMarker } from "./migrations/released-log/marker.ts";
 import { type Watermark, readWatermark } from "./watermark.ts";
 
 export const SALVAGE_ADVICE =

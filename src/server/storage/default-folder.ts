@@ -7,19 +7,15 @@
  */
 
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync, statfsSync } from "node:fs";
-import { cp, open, readdir, rename, rm } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve, sep } from "node:path";
 import { StorageError } from "../../base/errors.ts";
 import { DEFAULT_DATA_FOLDER } from "../option-kinds.ts";
-import { lockFolder } from "./folder-lock.ts";
-import { isStampedAdmission } from "./guest-hold.ts";
-import { LOCK_FILE, causeOf, hasCode, syncFolder } from "./private-files.ts";
+import { assertEmpty, assertUnused, finishMove, isPartlyMoved, move } from "./migrations/project-folder.ts";
+import { causeOf, hasCode } from "./private-files.ts";
 import { LOCATION_FILE, dataHome, newRecord, recordOf, saveLocation, saveRecord } from "./project-records.ts";
 
 /** What `statfs` reports on Linux for a container's own files (overlayfs), and for memory (tmpfs). */
 const PASSING_FILE_SYSTEMS = [0x794c7630, 0x01021994];
-/** The suffixes of the copy and of the original, during a move to another disk. */
-const [COPY, MOVED] = [".copy", ".moved"];
 
 interface Named {
   readonly project: string;
@@ -88,7 +84,7 @@ async function place({ project, inside }: Named, notice: (text: string) => void)
   if (home === undefined) return stay("this account has no home folder");
   const record = known ?? newRecord(project, home);
   const outside = join(home, record.name);
-  if (existsSync(inside + MOVED)) await finishMove(inside, outside);
+  if (isPartlyMoved(inside)) await finishMove(inside, outside);
   const hasInside = hasFiles(inside);
   if (hasInside && isVolume(inside)) return inside;
   if (hasInside && existsSync(outside)) await assertEmpty(inside, outside);
@@ -98,7 +94,7 @@ async function place({ project, inside }: Named, notice: (text: string) => void)
     if (known?.project !== project) await saveRecord(home, record.name, project);
     if (hasInside && existsSync(inside)) await move(inside, outside, notice);
   } catch (error) {
-    if (existsSync(inside + MOVED))
+    if (isPartlyMoved(inside))
       throw new StorageError(
         `${inside} has only partly been moved to ${outside}: ${causeOf(error)}. No data was lost. Fix the cause, and ` +
           "start the server again to finish the move.",
@@ -133,63 +129,4 @@ function outlasts(home: string, project: string): boolean {
   if (dev === statSync(project).dev) return true;
   const isContainer = existsSync("/.dockerenv") || existsSync("/run/.containerenv");
   return !PASSING_FILE_SYSTEMS.includes(statfsSync(existing).type) && !(isContainer && dev === statSync("/").dev);
-}
-
-async function assertEmpty(inside: string, outside: string): Promise<void> {
-  if ((await readdir(inside)).every((name) => name === ".gitignore")) return rm(inside, { recursive: true });
-  throw new StorageError(
-    `This project has data both in ${inside} and in ${outside}. Nothing was changed. Move the folder that you do not ` +
-      "want to use away, and start again.",
-  );
-}
-
-/** Rejects while a server runs on the folder, or on one below it. */
-async function assertUnused(inside: string): Promise<void> {
-  for (const entry of await readdir(inside, { recursive: true, withFileTypes: true }))
-    if (entry.name === LOCK_FILE) await lockFolder(entry.parentPath).then((unlock) => unlock());
-}
-
-/** One rename decides the move: that of the folder itself, or between disks that of the original, after the copy. */
-async function move(inside: string, outside: string, notice: (text: string) => void): Promise<void> {
-  const hasData = (await readdir(inside)).length > 0;
-  await rm(join(inside, LOCATION_FILE), { force: true });
-  try {
-    await rename(inside, outside);
-    await Promise.all([syncFolder(dirname(outside)), syncFolder(dirname(inside))]);
-  } catch (error) {
-    if (!hasCode(error, "EXDEV")) throw error;
-    try {
-      await copyDurably(inside, outside + COPY);
-      await rename(inside, inside + MOVED);
-    } catch (error) {
-      await rm(outside + COPY, { recursive: true, force: true });
-      throw error;
-    }
-    await syncFolder(dirname(inside));
-    await finishMove(inside, outside);
-  }
-  if (hasData) notice(`The data folder has been moved from ${inside} to ${outside}, outside the project.`);
-}
-
-async function copyDurably(from: string, to: string): Promise<void> {
-  await rm(to, { recursive: true, force: true });
-  // This copy is no backup, so it must not look like one.
-  await cp(from, to, { recursive: true, filter: (path) => !isStampedAdmission(path) });
-  for (const entry of await readdir(to, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
-    if (entry.isDirectory()) await syncFolder(path);
-    else if (entry.isFile()) await open(path, "r+").then((file) => file.sync().finally(() => file.close()));
-  }
-  await Promise.all([syncFolder(to), syncFolder(dirname(to))]);
-}
-
-async function finishMove(inside: string, outside: string): Promise<void> {
-  if (existsSync(outside + COPY)) await rename(outside + COPY, outside);
-  if (!existsSync(outside))
-    throw new StorageError(
-      `${inside + MOVED} is left from an interrupted move, and ${outside} is missing. Nothing was changed. Rename ` +
-        `the former to ${DEFAULT_DATA_FOLDER}, and start again.`,
-    );
-  await syncFolder(dirname(outside));
-  await rm(inside + MOVED, { recursive: true });
 }

@@ -24,7 +24,7 @@ import { type DatabaseOwner, SALVAGE_ADVICE, openDatabase } from "./database-ope
 import { type Database, hasTables } from "./database.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { DATABASE_FILE, causeOf, hasCode, isDiskFull, messageOf, restrictFiles, syncFolder } from "./private-files.ts";
-import { migrateFolder } from "./released-log/migration.ts";
+import { migrateFolder } from "./migrations/released-log/migration.ts";
 import { STORES } from "./row-key.ts";
 import { WatermarkFile, readWatermark } from "./watermark.ts";
 

@@ -15,7 +15,7 @@ import { IDENTITY_KEY, identityWrite, nodeOf, parseIdentity, writeIdentityFile }
 import { buildDatabase, inspect, installDatabase } from "./database-opening.ts";
 import { Database, hasTables, pagesOf } from "./database.ts";
 import { holdGuests } from "./guest-hold.ts";
-import { readKey } from "./identity-key.ts";
+import { inClear } from "./migrations/encrypted-identity.ts";
 import { readLock } from "./lock-file.ts";
 import { nodeStateOf } from "./lost-writes.ts";
 import {
@@ -28,9 +28,9 @@ import {
   unlessMissing,
   writePrivate,
 } from "./private-files.ts";
-import { copyLog } from "./released-log/copy-log.ts";
-import { writeMarker } from "./released-log/marker.ts";
-import { isReleasedFolder } from "./released-log/migration.ts";
+import { copyLog } from "./migrations/released-log/copy-log.ts";
+import { writeMarker } from "./migrations/released-log/marker.ts";
+import { isReleasedFolder } from "./migrations/released-log/migration.ts";
 import { STORES } from "./row-key.ts";
 import { WatermarkFile, readWatermark } from "./watermark.ts";
 
@@ -117,7 +117,7 @@ async function copy(source: Database, from: string, to: string, options: Snapsho
   const { isPartialOk = false, signal } = options;
   signal?.throwIfAborted();
   const [identityRow] = await source.read([{ store: "meta", key: IDENTITY_KEY }]);
-  const identity = parseIdentity(identityRow, await readKey(from));
+  const identity = parseIdentity(await inClear(identityRow, from));
   if (identity === undefined)
     throw refusal(`The database in ${from} has no readable identity`, "Start its server to see why");
   const view = (await nodeStateOf(source))?.view;

@@ -46,7 +46,7 @@ export async function storedOptions(
   const parsed = v.safeParse(rowSchema, before);
   const row = parsed.success ? parsed.output : undefined;
   const state = await nodeStateOf(disk);
-  // The view is also right for a folder that an earlier release has run last. A salvage may have lost it.
+  // The view has the capacity even if the folder has no row of options. A salvage may have lost it.
   const lastCapacity = (state?.view && memberOf(state.view, node))?.capacity ?? row?.capacity ?? 0;
   const capacity = given.capacity ?? (given.keep === false ? 0 : lastCapacity || Number(given.keep === true));
 

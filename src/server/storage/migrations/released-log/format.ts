@@ -9,8 +9,8 @@
 
 import type { FileHandle } from "node:fs/promises";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../../base/errors.ts";
-import type { StorageWrite } from "../../../host/driver/ports.ts";
+import { StorageError } from "../../../../base/errors.ts";
+import type { StorageWrite } from "../../../../host/driver/ports.ts";
 
 export const LOG_START = new TextEncoder().encode("TABRING1");
 export const HEADER_BYTES = 20;

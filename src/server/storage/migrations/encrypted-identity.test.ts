@@ -1,12 +1,12 @@
 import { createCipheriv, randomBytes } from "node:crypto";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
-import { project } from "../testing/vite-project.ts";
-import { openDataFolder } from "./data-folder.ts";
-import { saveSnapshot } from "./snapshot.ts";
+import { project } from "../../testing/vite-project.ts";
+import { openDataFolder } from "../data-folder.ts";
+import { saveSnapshot } from "../snapshot.ts";
 
-/** A stopped server's folder, with both copies of its identity encrypted as release 0.6.0 did. */
-async function encryptedProject() {
+/** A stopped server's folder, with these copies of its identity encrypted as release 0.6.0 did. */
+async function encryptedProject(copies: readonly string[] = ["database", "file"]) {
   const made = await project();
   const { cluster, secret } = await made.create();
   const key = randomBytes(32);
@@ -18,9 +18,11 @@ async function encryptedProject() {
   };
   const { storage } = await openDataFolder({ dataFolder: made.at("data") });
   const [row] = await storage.read([{ store: "meta", key: "seed" }]);
-  await storage.commit([{ store: "meta", key: "seed", value: encrypted(row!) }], "strict");
+  if (copies.includes("database"))
+    await storage.commit([{ store: "meta", key: "seed", value: encrypted(row!) }], "strict");
   await storage.close();
-  await writeFile(made.at("data/tabring.identity"), encrypted(await readFile(made.at("data/tabring.identity"))));
+  if (copies.includes("file"))
+    await writeFile(made.at("data/tabring.identity"), encrypted(await readFile(made.at("data/tabring.identity"))));
   const pem = `-----BEGIN TABRING IDENTITY KEY-----\n${key.toString("base64")}\n-----END TABRING IDENTITY KEY-----\n`;
   await writeFile(made.at("data/tabring.key.pem"), pem);
   return { ...made, cluster, secret };
@@ -32,6 +34,15 @@ test("a folder with an encrypted secret opens, and needs its key no longer after
   await rm(at("data/tabring.key.pem"));
   await expectData("data", secret);
   expect(await filesWith(secret)).toEqual(["tabring.db", "tabring.identity"]);
+});
+
+test.each(["database", "file"])("a conversion that has stopped before the %s is finished", async (left) => {
+  const { at, expectData, filesWith, notices, secret } = await encryptedProject([left]);
+  await expectData("data", secret);
+  await rm(at("data/tabring.key.pem"));
+  await expectData("data", secret);
+  expect(await filesWith(secret)).toEqual(["tabring.db", "tabring.identity"]);
+  expect(notices.filter((text) => text.includes("corrupt"))).toEqual([]);
 });
 
 test("a snapshot of a folder with an encrypted secret needs no key", async () => {

@@ -6,7 +6,7 @@
 
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { DATABASE_FILE, LOG_FILE, unlessMissing, writePrivate } from "../private-files.ts";
+import { DATABASE_FILE, LOG_FILE, unlessMissing, writePrivate } from "../../private-files.ts";
 
 const MARKER = `TABRING2
 The data is in ${DATABASE_FILE}. Keep this file: it stops Tabring 0.3.0 and earlier from starting here.

@@ -9,10 +9,10 @@
  * Except in a salvage, the replay of a corrupt log stops at the first error.
  */
 
-import { crc32 } from "../../../base/crc32.ts";
-import { StorageError } from "../../../base/errors.ts";
-import type { StorageWrite } from "../../../host/driver/ports.ts";
-import type { WriteCheck } from "../lost-writes.ts";
+import { crc32 } from "../../../../base/crc32.ts";
+import { StorageError } from "../../../../base/errors.ts";
+import type { StorageWrite } from "../../../../host/driver/ports.ts";
+import type { WriteCheck } from "../../lost-writes.ts";
 import { HEADER_BYTES, LOG_START, type LogReader, decodeBody, decodeHeader } from "./format.ts";
 import { salvageAt } from "./salvage.ts";
 import type { Watermark } from "./watermark.ts";

@@ -11,11 +11,11 @@
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { StorageError } from "../../../base/errors.ts";
-import type { StorageWrite } from "../../../host/driver/ports.ts";
-import type { Database } from "../database.ts";
-import type { WriteCheck } from "../lost-writes.ts";
-import { LOG_FILE, unlessMissing } from "../private-files.ts";
+import { StorageError } from "../../../../base/errors.ts";
+import type { StorageWrite } from "../../../../host/driver/ports.ts";
+import type { Database } from "../../database.ts";
+import type { WriteCheck } from "../../lost-writes.ts";
+import { LOG_FILE, unlessMissing } from "../../private-files.ts";
 import { LogReader } from "./format.ts";
 import { type Replay, replayLog } from "./replay.ts";
 import { readWatermark } from "./watermark.ts";

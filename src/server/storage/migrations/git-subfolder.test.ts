@@ -2,8 +2,8 @@ import { existsSync, promises } from "node:fs";
 import { cp, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, onTestFinished, test } from "vitest";
-import { project } from "../testing/vite-project.ts";
-import { lockFolder } from "./folder-lock.ts";
+import { project } from "../../testing/vite-project.ts";
+import { lockFolder } from "../folder-lock.ts";
 import { writeMarker } from "./released-log/marker.ts";
 
 /** Lets `count` renames succeed. The folder then stays as a crash at that moment would leave it. */

@@ -6,7 +6,7 @@
 
 import { readFile } from "node:fs/promises";
 import { crc32 } from "node:zlib";
-import { unlessMissing } from "../private-files.ts";
+import { unlessMissing } from "../../private-files.ts";
 
 export interface Watermark {
   /** The offsets at which the last flushed entry begins and ends. */

@@ -4,9 +4,9 @@
  * compacted log may hold thousands of records.
  */
 
-import type { StorageWrite } from "../../../host/driver/ports.ts";
-import { correctedBytes, flipped } from "../flipped-bit.ts";
-import type { WriteCheck } from "../lost-writes.ts";
+import type { StorageWrite } from "../../../../host/driver/ports.ts";
+import { correctedBytes, flipped } from "../../flipped-bit.ts";
+import type { WriteCheck } from "../../lost-writes.ts";
 import { HEADER_BYTES, type LogReader, copyOfWrite, decodeBody, decodeHeader, decodeWrite } from "./format.ts";
 
 interface Salvaged {

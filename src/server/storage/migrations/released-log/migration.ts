@@ -14,7 +14,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { StorageError } from "../../../base/errors.ts";
+import { StorageError } from "../../../../base/errors.ts";
 import {
   type DatabaseOwner,
   type Found,
@@ -23,8 +23,8 @@ import {
   installDatabase,
   keepAs,
   salvageNotice,
-} from "../database-opening.ts";
-import type { Database } from "../database.ts";
+} from "../../database-opening.ts";
+import type { Database } from "../../database.ts";
 import {
   DATABASE_FILE,
   LOG_FILE,
@@ -33,7 +33,7 @@ import {
   isDiskFull,
   unlessMissing,
   writePrivate,
-} from "../private-files.ts";
+} from "../../private-files.ts";
 import { copyLog } from "./copy-log.ts";
 import { kindOfLog, writeMarker } from "./marker.ts";
 import type { Replay } from "./replay.ts";

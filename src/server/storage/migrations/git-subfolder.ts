@@ -2,16 +2,16 @@
  * Release 0.5.0 kept the files of a new `.tabring` in a subfolder named `.git`, which Vite does not serve. But
  * `git stash --all` deletes such a folder and many backup tools skip it, so a starting server moves the files out.
  *
- * Each file is renamed. The identity file goes first
- * and the database last, so 0.5.0 refuses the folder in between. After an interruption, the next start moves the rest.
+ * Each file is renamed. The identity file goes first and the database last, so 0.5.0 refuses the folder in between.
+ * After an interruption, the next start moves the rest.
  */
 
 import { existsSync, readdirSync } from "node:fs";
 import { rename, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { StorageError } from "../../base/errors.ts";
-import { openingErrorOf } from "./file-storage.ts";
-import { lockFolder } from "./folder-lock.ts";
+import { StorageError } from "../../../base/errors.ts";
+import { openingErrorOf } from "../file-storage.ts";
+import { lockFolder } from "../folder-lock.ts";
 import {
   COPY_FILE,
   DATABASE_FILE,
@@ -21,7 +21,7 @@ import {
   LOG_FILE,
   causeOf,
   syncFolder,
-} from "./private-files.ts";
+} from "../private-files.ts";
 import { kindOfLog } from "./released-log/marker.ts";
 
 /** Files that must not replace another of the same name. */
