@@ -49,6 +49,7 @@ describe("an invalid setting is refused in two or three sentences", () => {
     [["--new-secret=false"], "--new-secret has an invalid label."],
     [[`--new-secret=${"s".repeat(43)}`], "--new-secret has an invalid label."],
     [["--invite", `http://localhost/#cluster=shop&grant=1048${"A".repeat(68)}`], "--invite is a guest link"],
+    [["--writes-protocol", "4"], "--writes-protocol was removed. Nothing was started. Omit it"],
     [["-p", "9000"], "Unknown flag -p."],
     [["--toString"], "Unknown flag --toString."],
     [["9000"], '"9000" has no flag before it. Nothing was started. Use --port N'],

@@ -3,11 +3,11 @@
  * to something other than an address.
  */
 
-import { ONE_PROTOCOL } from "../src/host/driver/arguments.ts";
 import { parseArgs } from "node:util";
 import type { IceServers, Invite } from "../src/client/api.ts";
 import { TabringError } from "../src/base/errors.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
+import { ONE_PROTOCOL } from "../src/host/driver/arguments.ts";
 import { type Certificate, tidyPem } from "../src/server/http/certificate.ts";
 import { ICE_FLAG_ADVICE, iceServersOfFlag } from "./ice-flag.ts";
 import { DEFAULT_HOST } from "../src/server/http/listening.ts";

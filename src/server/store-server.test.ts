@@ -36,6 +36,15 @@ async function write(...paths: string[]): Promise<void> {
   }
 }
 
+test("`writesProtocol` is refused with the upgrade step, by a server and by a store in Node", async () => {
+  const removed = { writesProtocol: 4 } as object;
+  const step = /`writesProtocol`.*was removed.*copy the server's data folder/;
+  await expect(start(removed)).rejects.toThrow(step);
+  expect(await readdir(folder)).toEqual([]);
+  const { invite } = await start();
+  await expect(openStore({ ...invite, ...removed })).rejects.toThrow(step);
+});
+
 test("without `onNotice`, a check's error and the notices about the data folder go to the console", async () => {
   const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
   await (await start()).close();

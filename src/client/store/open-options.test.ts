@@ -18,6 +18,7 @@ describe("rejected with a TypeError before anything is opened:", () => {
     ["no seeds", { ...usual, seeds: undefined }, /`seeds` of openStore is undefined/],
     ["a quorum in capitals", { ...usual, quorum: { N: 5 } }, /quorum has no option `N`.*Did you mean `n`/],
     ["a policy", { ...usual, policy: "lww" }, /openStore has no option `policy`.*Valid options: `cluster`/],
+    ["a removed option", { ...usual, writesProtocol: 4 }, /`writesProtocol`.*was removed.*before you upgrade/],
     ["a misspelt option", { ...usual, seed: [] }, /Did you mean `seeds`/],
     ["an unknown durability", { ...usual, durability: "safe" }, /"relaxed" or "strict" or "buffered"/],
     ["a string for a boolean", { ...usual, found: "true" }, /`found`.*true or false/],
