@@ -21,7 +21,7 @@ import { MemoryCluster } from "../../src/memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
 
-const files = filesOf(await compile(true));
+const files = filesOf(await compile(true, ["src/memory-cluster.ts"]));
 const folder = mkdtempSync(join(tmpdir(), "tabring-"));
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");

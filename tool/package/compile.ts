@@ -16,9 +16,9 @@ import { ROOT, type Node, type Source, importOf, nameOf, nodesOf, parse } from "
 
 const SLIM = "simple-peer-slim.js";
 
-/** Returns every module by its path in `dist`. */
-export async function compile(hasMaps: boolean): Promise<Map<string, Mapped>> {
-  const entries = ENTRIES.map((entry) => entry.replace(/ts$/, "js"));
+/** Returns every module by its path in `dist`. A test may add entries of its own. */
+export async function compile(hasMaps: boolean, ofTest: readonly string[] = []): Promise<Map<string, Mapped>> {
+  const entries = [...ENTRIES, ...ofTest].map((entry) => entry.replace(/ts$/, "js"));
   const sources = await transpile(entries, hasMaps);
   const modules = new Map<string, Mapped>([[`src/host/browser/${SLIM}`, generated(await slimSimplePeer())]]);
   const lazyEntries = new Set<string>();

@@ -26,7 +26,7 @@ import { CANARY_BUCKET } from "../canary.ts";
 import type { StoreHost } from "../parts.ts";
 import { recordOf } from "./archived-roles.ts";
 
-interface ArchivedSettings {
+export interface ArchivedSettings {
   readonly name: string;
   readonly properties: BucketProperties;
 }
