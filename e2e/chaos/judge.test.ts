@@ -5,7 +5,7 @@
 
 import { afterEach, describe, expect, test } from "vitest";
 import { STORE_NAMES, MemoryDisk } from "../../src/host/driver/memory-storage.ts";
-import { MemoryCluster } from "../../src/memory-cluster.ts";
+import { MemoryCluster } from "../../src/testing/memory-cluster.ts";
 import type { TabringStore } from "../../src/client/store/store.ts";
 import type { Outcome, Write } from "./history.ts";
 import { type Read, contradictions, checkReads } from "./judge.ts";

@@ -7,7 +7,7 @@ import { sample } from "../../src/base/testing/sample.ts";
 import { CartState } from "../../app/state/cart.svelte.ts";
 import { DeviceDisk } from "../../app/state/device-disk.ts";
 import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
-import { MemoryCluster } from "../../src/memory-cluster.ts";
+import { MemoryCluster } from "../../src/testing/memory-cluster.ts";
 
 const DEVICES = ["laptop", "laptop", "phone"];
 const ACTS = ["add", "add", "remove", "send", "send", "add while sending", "reload", "cut", "heal"] as const;

@@ -8,7 +8,7 @@ import { type ReleasedChange, releasedChanges } from "../../app/state/released-c
 import { SalesRecords } from "../../app/state/sales-records.ts";
 import type { BucketGetResult } from "../../src/client/api.ts";
 import { MemoryDevice } from "../../src/host/driver/device-disk.ts";
-import { MemoryCluster } from "../../src/memory-cluster.ts";
+import { MemoryCluster } from "../../src/testing/memory-cluster.ts";
 import { CartWriter, EMPTY_CART, emptied, encodeCart, setCopies } from "../../src/reconcile/cart.ts";
 import type { TabringStore } from "../../src/client/store/store.ts";
 

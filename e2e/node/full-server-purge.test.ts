@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
-import { MemoryCluster } from "../../src/memory-cluster.ts";
+import { MemoryCluster } from "../../src/testing/memory-cluster.ts";
 import { BUCKET_STORES, DataLimit, bytesOf, judgeCommits } from "../../src/server/storage/data-limit.ts";
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `k${i}`);

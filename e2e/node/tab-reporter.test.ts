@@ -14,7 +14,7 @@ import { SimulatedWorld } from "../../app/lab/model/worlds/simulated-world.ts";
 import { SpeechReader, sealCall } from "../../app/lab/model/tabs/tab-reports.ts";
 import { TabRecording } from "../../app/lab/model/tabs/tab-recording.ts";
 import type { Flight, LabNode, LabWorld } from "../../app/lab/model/worlds/world.ts";
-import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../src/testing/memory-cluster.ts";
 import type { TabringStore } from "../../src/client/store/store.ts";
 
 const NOTE = "notes/ada" as Key;

@@ -5,7 +5,7 @@ import { recordStore } from "../../playwright/store-recorder.ts";
 import { TraceFile } from "../../playwright/trace-file.ts";
 import type { Key } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { openTestTrace } from "../../app/lab/model/tabs/test-trace.ts";
-import { MemoryCluster, nodeId } from "../../src/memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../src/testing/memory-cluster.ts";
 
 const OUTCOME = { title: "a test", error: "\u001B[31mIt failed\u001B[39m" };
 const BYTES = Uint8Array.from({ length: 256 }, (_, i) => i);

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryStorage } from "../host/driver/memory-storage.ts";
-import * as published from "../memory-cluster.ts";
+import * as published from "./memory-cluster.ts";
 import * as testing from "../testing.ts";
 
 const { MemoryCluster, nodeId } = published;

@@ -11,12 +11,7 @@ const VAGUE_NAMES = new Set(["util", "utils", "helper", "helpers", "common", "ty
 const COLUMNS_MAX = 120;
 
 /** The files allowed directly in `src/`: those that users import by name, the folder's README, and ambient types. */
-const TOP_OF_SRC = new Set([
-  ...Object.values(ENTRY_POINTS),
-  "src/memory-cluster.ts",
-  "src/README.md",
-  "src/vendor.d.ts",
-]);
+const TOP_OF_SRC = new Set([...Object.values(ENTRY_POINTS), "src/README.md", "src/vendor.d.ts"]);
 
 function badNames(files: Files): string[] {
   return [...files.keys()].flatMap((path) => {

@@ -5,9 +5,12 @@
  * small example, and then applies the rule to the repository.
  */
 
+import ts from "typescript";
 import { expect, test } from "vitest";
+import { ENTRIES } from "../package/entries.ts";
 import { importsOf } from "./imports.ts";
 import { type Files, SCRIPT, files, isTest, readTree } from "./source-tree.ts";
+import { parse } from "./syntax-tree.ts";
 
 /** A file may import from its own layer and from lower layers. The longest matching prefix gives a file's layer. */
 const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
@@ -38,6 +41,7 @@ const CLIENT_ORDER = [
   "src/client/files/",
   "src/client/bindings/",
   "src/client/open/",
+  "src/client/react/",
 ];
 
 const TABLES = "src/core/tables/";
@@ -191,7 +195,6 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/client/api.ts",
       "src/dynamodb.ts",
       "src/client/dynamodb/",
-      "src/memory-cluster.ts",
       "src/testing/",
       "src/client/testing/",
       "src/server/",
@@ -231,9 +234,9 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
   })),
 ];
 
-/** Two entry points publish the in-memory cluster of `src/testing/` for the tests of applications. */
+/** One entry point publishes the in-memory cluster of `src/testing/` for the tests of applications. */
 const isPublishedTesting = (from: string, to: string): boolean =>
-  ["src/testing.ts", "src/memory-cluster.ts"].includes(from) && to.startsWith("src/testing/");
+  from === "src/testing.ts" && to.startsWith("src/testing/");
 
 /**
  * The core has three tiers:
@@ -296,6 +299,27 @@ function importsAgainstClientOrder(files: Files): string[] {
     placeOf(from) < 0 || placeOf(to) <= placeOf(from) || TEST_CODE.test(from)
       ? undefined
       : "CLIENT_ORDER forbids this import",
+  );
+}
+
+function codeInEntryFiles(files: Files): string[] {
+  const isReexport = (node: ts.Statement) => ts.isExportDeclaration(node) && node.moduleSpecifier !== undefined;
+  // Frameworks look for React's directive in the file that the application imports.
+  const isDirective = (node: ts.Statement) => node.getText() === `"use client";`;
+  return [...files]
+    .filter(([path]) => /^src\/[^/]+\.ts$/.test(path) && ENTRIES.includes(path))
+    .flatMap(([path, text]) =>
+      parse(path, text)
+        .statements.filter((node) => !isReexport(node) && !isDirective(node))
+        .map((node) => `${path} may only export from other files: ${node.getText().split("\n")[0]}`),
+    );
+}
+
+function importsOfEntryFiles(files: Files): string[] {
+  return eachImport(files, (from, to) =>
+    from.startsWith("src/client/") && ENTRIES.includes(to) && !ENTRIES.includes(from) && !TEST_CODE.test(from)
+      ? "import the file that defines the name, not an entry file"
+      : undefined,
   );
 }
 
@@ -430,6 +454,23 @@ test("the folders of the client import only from the folders before them", () =>
   expect(importsAgainstClientOrder(tree)).toEqual([]);
 });
 
+test("the entry files only export", () => {
+  const violations = (text: string): string[] => codeInEntryFiles(files({ "src/react.ts": text }));
+  for (const text of ["export const a = 1;", "export interface A {}", `import "./client/a.ts";`, "start();"])
+    expect(violations(text), text).toHaveLength(1);
+  expect(violations(`"use client"; export { a } from "./client/a.ts"; export type * from "./b.ts";`)).toEqual([]);
+  expect(codeInEntryFiles(tree)).toEqual([]);
+});
+
+test("the client imports no entry file", () => {
+  const violations = (path: string, text: string): string[] => importsOfEntryFiles(files({ [path]: text }));
+  expect(violations("src/client/store/a.ts", `import type { Store } from "../../index.ts";`)).toHaveLength(1);
+  expect(violations("src/client/a.ts", `void import("../crdt.ts");`)).toHaveLength(1);
+  expect(violations("src/client/a.test.ts", `import "../crdt.ts";`)).toEqual([]);
+  expect(violations("src/client/node/index.ts", `export * from "../../index.ts";`)).toEqual([]);
+  expect(importsOfEntryFiles(tree)).toEqual([]);
+});
+
 test("the Dynamo folder imports nothing from later features, or from the node that joins them", () => {
   const violations = (specifier: string): string[] =>
     unlistedImports(files({ "src/core/dynamo/ring/a.test.ts": `import type { X } from "${specifier}";` }));
@@ -473,7 +514,6 @@ test("only tests, benchmarks and tools import from testing/ folders", () => {
   expect(violations("src/index.ts", "./testing/test-clock.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/testing.ts", "./testing/test-clock.ts")).toEqual([]);
-  expect(violations("src/memory-cluster.ts", "./core/testing/exchange-pair.ts")).toHaveLength(1);
   expect(violations("src/host/wire/a.test.ts", "../../core/testing/exchange-pair.ts")).toEqual([]);
   expect(violations("bench/a.ts", "../src/testing/test-clock.ts")).toEqual([]);
   expect(importsOfTestCode(tree)).toEqual([]);

@@ -17,11 +17,11 @@ import { filesOf } from "./source-maps.ts";
 import { ROOT } from "./syntax.ts";
 import { assertTrace, MODULE_TRACES } from "../../e2e/package/stack-traces.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
-import { MemoryCluster } from "../../src/memory-cluster.ts";
+import { MemoryCluster } from "../../src/testing/memory-cluster.ts";
 
 type Chunk = Rolldown.OutputChunk;
 
-const files = filesOf(await compile(true, ["src/memory-cluster.ts"]));
+const files = filesOf(await compile(true, ["src/testing/memory-cluster.ts"]));
 const folder = mkdtempSync(join(tmpdir(), "tabring-"));
 afterAll(() => rmSync(folder, { recursive: true }), 60_000);
 symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"), "junction");
@@ -39,7 +39,7 @@ function built<Exports>(copy: "dist" | "offline", module: string): Exports {
 }
 
 const builtCluster = (copy: "dist" | "offline") =>
-  built<{ MemoryCluster: typeof MemoryCluster }>(copy, "src/memory-cluster.js").MemoryCluster;
+  built<{ MemoryCluster: typeof MemoryCluster }>(copy, "src/testing/memory-cluster.js").MemoryCluster;
 
 async function chunksOf(name: string): Promise<Chunk[]> {
   const index = JSON.stringify(join(folder, "dist/src/index.js"));

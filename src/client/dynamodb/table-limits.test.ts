@@ -5,7 +5,7 @@ import type { Store } from "../api.ts";
 import { Rows } from "../../core/tables/rows/rows.ts";
 import { defaultTableBytes } from "../../host/driver/table-memory.ts";
 import { dynamodbConfig } from "../../dynamodb.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { TableCluster } from "../store/tables/testing/table-cluster.ts";
 import { dynamodbFaults, testCluster } from "../../testing.ts";
 import { COUNTERS, addOne, keyOf } from "./testing/requests.ts";

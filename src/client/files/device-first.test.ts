@@ -5,7 +5,7 @@ import { sampleOf } from "../../base/testing/sample.ts";
 import type { Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../../files.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { UNLISTED } from "../offline/device-files.ts";
 import { newSealKey } from "../store/access/secret.ts";
 import { type TestCluster, testCluster } from "../../testing.ts";

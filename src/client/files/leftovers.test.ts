@@ -7,7 +7,7 @@ import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { files } from "../../files.ts";
 import { CHUNK, blobOf, internalsOf, keysOf, printOf } from "./testing/file-world.ts";
 import { newSealKey } from "../store/access/secret.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import type { Store } from "../api.ts";
 import { removeLeftovers } from "./leftovers.ts";
 import type { StoreParts } from "../store/parts.ts";

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { files } from "../../files.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { newSealKey } from "../store/access/secret.ts";
 import { reviewQuota } from "./quota-review.ts";
 

@@ -7,7 +7,7 @@ import { describe, expect, test } from "vitest";
 import { utf8Decode } from "../../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
 import { add, excluding, including } from "../../crdt.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { VISITS, backlog, bucketsOf, world } from "./testing/aging-values.ts";
 import type { Tab } from "./testing/offline-cluster.ts";
 

@@ -5,7 +5,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { actors } from "../bindings/page-actors.ts";
 import { add, conflictsOf, edited, including, record } from "../../crdt.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { birthOf } from "../../reconcile/actor-ages.ts";
 import { writersIn } from "../../reconcile/stored-writers.ts";
 import { VISITS, aged, backlog, bucketsOf, change, world } from "./testing/aging-values.ts";

@@ -12,7 +12,7 @@ import { joinClocks } from "../../core/dynamo/replica/dvvset.ts";
 import { add, counter } from "../../crdt.ts";
 import { files } from "../../files.ts";
 import { blobOf, keysOf } from "../files/testing/file-world.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { CACHED } from "./record-cache.ts";

@@ -5,7 +5,7 @@ import * as Y from "yjs";
 import type { Grant, Store } from "../api.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { files } from "../../files.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { Credentials } from "../store/access/credentials.ts";
 import { Guest } from "../store/access/guest.ts";
 import { MemoryKeyring } from "../store/access/keyring.ts";

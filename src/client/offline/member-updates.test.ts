@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TooManySiblingsError } from "../../base/errors.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { RowRequests } from "./row-requests.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";

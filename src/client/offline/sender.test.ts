@@ -1,7 +1,7 @@
 /** Tests when a write counts as having left the device, in rings with keeping servers. */
 
 import { expect, test } from "vitest";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import type { Row } from "./outbox-row.ts";
 import { OUTBOX_BYTES_MAX } from "./outbox.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";

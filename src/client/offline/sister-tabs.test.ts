@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
 
 /** Nodes 1 and 2 are the tabs of a laptop, and 3 and 4 are other devices. */

@@ -1,7 +1,7 @@
 /** Tests that a quorum which fallbacks have filled does not take back what the device has already read. */
 
 import { expect, test } from "vitest";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists } from "./testing/shared-list.ts";
 

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { LeapingClock } from "../../host/driver/leaping-clock.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { newCluster, openStore } from "./open-store.ts";
 import { TabringStore } from "../store/store.ts";
 

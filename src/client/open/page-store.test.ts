@@ -11,7 +11,7 @@ import { LeapingClock } from "../../host/driver/leaping-clock.ts";
 import { MemoryDisk, MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
 import type { StoreStatus } from "../api.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { type MakeOpening, PageStore } from "./page-store.ts";
 import { json } from "../store/json.ts";
 import { presence } from "../../presence.ts";

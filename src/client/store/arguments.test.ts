@@ -6,7 +6,7 @@ import { mergeOf } from "./buckets/versions.ts";
 import { json } from "./json.ts";
 import { InvalidKeyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
 /** Calls without type checks, as from plain JavaScript. */

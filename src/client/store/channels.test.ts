@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { Store } from "../api.ts";
 import { NotReadyError } from "../../base/errors.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { type Presence, presence } from "../../presence.ts";
 import { ChannelLimitError } from "./channels.ts";
 

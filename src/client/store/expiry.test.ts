@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { deadlineOf, withDeadline } from "../values/expiry.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 
 let cluster: MemoryCluster;
 beforeEach(async () => void (cluster = await MemoryCluster.of(3)));

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from "vitest";
 import type { Context } from "../api.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { InvalidFaultError } from "./faults.ts";
 import type { TabringStore } from "./store.ts";
 

@@ -1,7 +1,7 @@
 /** The horizon on whole stores: when it advances, when it must not, and what is left on the disks. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
 import { decodeRecord } from "../../host/wire/record.ts";

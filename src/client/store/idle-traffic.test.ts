@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../api.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 
 /** IP and TCP, which is also the size of an acknowledgement. */
 const PACKET_BYTES = 52;

@@ -5,7 +5,7 @@ import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import type { ObservedEffect } from "../../core/protocol/observed-effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
 let cluster: MemoryCluster | undefined;

@@ -8,7 +8,7 @@ import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import { CrashingDisk } from "../../host/driver/testing/crashing-disk.ts";
 import { JOURNAL_LIMITS, Journal } from "../../host/driver/journal.ts";
 import { LeafJournal } from "../../host/driver/leaf-journal.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 import { decodeRecord } from "../../host/wire/record.ts";
 

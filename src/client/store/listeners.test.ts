@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 
 let cluster: MemoryCluster;
 /** Errors that reached the platform because nobody caught them. */

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
 import type { Codec, PutOptions } from "../api.ts";
 import { json } from "./json.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
 let cluster: MemoryCluster;

@@ -5,7 +5,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { type ClusterParameters, parametersFrom } from "../../core/dynamo/protocol/config.ts";
 import { ParametersDifferError } from "../../base/errors.ts";
-import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId as id } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 import type { StoreParts } from "./parts.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 
 function world() {
   const cluster = new MemoryCluster("purge", { partitions: 4 });

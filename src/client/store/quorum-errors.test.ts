@@ -7,7 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import type { PreferenceEntry } from "../api.ts";
 import { QuorumError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
 let cluster: MemoryCluster | undefined;

@@ -5,7 +5,7 @@ import { afterEach, expect, test } from "vitest";
 import type { Store } from "../api.ts";
 import { MemoryDisk, MemoryStorage } from "../../host/driver/memory-storage.ts";
 import type { StoreName } from "../../host/driver/ports.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { expectRecordedTableKinds, expectRecordedTables, recordedPartitions } from "../testing/recorded-contents.ts";
 
 let cluster: MemoryCluster;

@@ -15,7 +15,7 @@ import { pageClock as clock } from "../../host/browser/page-clock.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { JOURNAL_LIMITS, Journal } from "../../host/driver/journal.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { NO_DISK } from "../open/light-parts.ts";
 import {
   expectRecordedBuckets,

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../api.ts";
 import { add, counter } from "../../crdt.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { backupOf } from "../testing/disk-backup.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";
 

@@ -7,7 +7,7 @@ import { ChangesGoneError } from "../../base/errors.ts";
 import { liveQuery } from "../bindings/live-query.ts";
 import { PIECES } from "../bindings/yjs/pieces.ts";
 import { storedText, type } from "../bindings/yjs/testing/editors.ts";
-import { nodeId } from "../../memory-cluster.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
 import { backupOf } from "../testing/disk-backup.ts";
 import { TabringProvider } from "../../yjs.ts";
 import { TableCluster } from "./tables/testing/table-cluster.ts";

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, te
 import { z } from "zod";
 import type { Bucket, Schema, Store, Table } from "../api.ts";
 import { add, counter, including, record, setOf } from "../../crdt.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { newSealKey } from "./access/secret.ts";
 import { VersionReader, mergeOf } from "./buckets/versions.ts";
 import { bucketOptions } from "./call-options.ts";

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { floorOf } from "../../core/dynamo/horizon/horizon.ts";
 import { MemoryStorage } from "../../host/driver/memory-storage.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 
 const SERVERS = [1, 2, 3, 4];

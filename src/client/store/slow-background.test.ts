@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../api.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { archiveOf } from "./backup/testing/archives.ts";
 
 /** The size of a file's chunk. */

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import { files } from "../../files.ts";
 import { blobOf, printOf } from "../files/testing/file-world.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../yjs.ts";
 
 const KINDS = ["light client", "guest", "member"] as const;

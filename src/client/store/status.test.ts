@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import type { StoreStatus } from "../api.ts";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { TabringStore } from "./store.ts";
 import { FIRST_LINK_MS } from "./expected-links.ts";
 

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { InvalidKeyError, NotReadyError, TooManySiblingsError, WrongSecretError } from "../../base/errors.ts";
 import { randomBytes } from "../../testing/memory-nodes.ts";
 import { MemoryTransport } from "../../host/driver/memory-transport.ts";
-import { MemoryCluster, nodeId as id } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId as id } from "../../testing/memory-cluster.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 
 const bytes = (n: number) => new Uint8Array([n]);

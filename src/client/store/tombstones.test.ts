@@ -1,7 +1,7 @@
 /** What `status.tombstonesKeptBy` reports in a cluster with a server. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { MemoryCluster, nodeId } from "../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import type { StoreParts } from "./parts.ts";
 
 const KEEPER = { zone: `keeper:${nodeId(1)}`, isServer: true };

@@ -5,7 +5,7 @@ import * as Y from "yjs";
 import type { Store } from "../api.ts";
 import { add, counter } from "../../crdt.ts";
 import { files } from "../../files.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { testCluster } from "../../testing.ts";
 import { TabringProvider, deleteDocument } from "../../yjs.ts";
 import { verifyArchive } from "./backup/archive-source.ts";

@@ -6,7 +6,7 @@ import type { Store, TableSettings } from "../api.ts";
 import { files } from "../../files.ts";
 import { liveQuery } from "../bindings/live-query.ts";
 import { newSealKey } from "../../index.ts";
-import { MemoryCluster } from "../../memory-cluster.ts";
+import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { presence } from "../../presence.ts";
 import { testCluster } from "../../testing.ts";
 import { TabringProvider, deleteDocument } from "../../yjs.ts";

@@ -7,8 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import type { ValueChecks } from "../extensions/access/value-checks.ts";
 import type { Rights } from "../extensions/access/rights.ts";
-import { isServer } from "../dynamo/membership/acquaintance.ts";
-import { type View, hasDeparted, isKeeper, memberOf } from "../dynamo/membership/membership.ts";
+import { type View, hasDeparted, isKeeper, isServer, memberOf } from "../dynamo/membership/membership.ts";
 import { NO_TABLES } from "../protocol/answer.ts";
 import type { Note } from "../dynamo/protocol/note.ts";
 import { BACKLOG_MS_MAX } from "../dynamo/load/silence.ts";

@@ -4,8 +4,7 @@
  * servers.
  */
 
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import { stays } from "../../core/dynamo/membership/membership.ts";
+import { isServer, stays } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node-view.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";

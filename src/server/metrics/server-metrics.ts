@@ -4,7 +4,7 @@
  */
 
 import type { NodeInfo, Store } from "../../client/api.ts";
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
+import { isServer } from "../../core/dynamo/membership/membership.ts";
 import { briefViewOf } from "../node/brief-view.ts";
 import { HEALTH_TEXTS, type ServerHealth } from "../http/health.ts";
 import { hasAllData } from "../node/keeping-notices.ts";

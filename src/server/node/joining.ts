@@ -2,8 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Store } from "../../client/api.ts";
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import { isGone } from "../../core/dynamo/membership/membership.ts";
+import { isGone, isServer } from "../../core/dynamo/membership/membership.ts";
 import { briefViewOf } from "./brief-view.ts";
 import type { ClusterRooms } from "../../../signaling/seed/cluster-rooms.ts";
 import { messageOf } from "../storage/private-files.ts";

@@ -1,8 +1,7 @@
 /** Notifies the operator when a server that keeps data is missing some of it, and when it has all of it again. */
 
 import type { Store, TableVotes } from "../../client/api.ts";
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import { hasDeparted, isKeeper } from "../../core/dynamo/membership/membership.ts";
+import { hasDeparted, isKeeper, isServer } from "../../core/dynamo/membership/membership.ts";
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { briefViewOf } from "./brief-view.ts";
 

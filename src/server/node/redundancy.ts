@@ -1,12 +1,12 @@
 /** Computes how many more servers may fail, in the worst case, from what one server knows. */
 
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import {
   type Member,
   type View,
   hasDeparted,
   holds,
   isKeeper,
+  isServer,
   stays,
 } from "../../core/dynamo/membership/membership.ts";
 import type { StoreStatus } from "../../client/api.ts";

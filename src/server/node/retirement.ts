@@ -7,8 +7,7 @@
 
 import type { Store } from "../../client/api.ts";
 import { TabringError } from "../../base/errors.ts";
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
-import { isKeeper } from "../../core/dynamo/membership/membership.ts";
+import { isKeeper, isServer } from "../../core/dynamo/membership/membership.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { isSharded } from "./keeping-notices.ts";
 

@@ -8,10 +8,9 @@
  * write is lost and no deleted value reappears. Limit: one entry for each pair of nodes that were ever linked.
  */
 
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { PROMPT_MS } from "../../core/dynamo/membership/dormancy.ts";
 import { dormantMembers } from "../../core/dynamo/membership/dormant-entries.ts";
-import { NOBODY, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
+import { NOBODY, isServer, memberOf, presentMembers } from "../../core/dynamo/membership/membership.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";

@@ -6,7 +6,7 @@
  * - No node begins a round of reaping while it routes messages.
  */
 
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
+import { isServer } from "../../core/dynamo/membership/membership.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import type { Epoch, NodeId } from "../../core/dynamo/protocol/identifiers.ts";

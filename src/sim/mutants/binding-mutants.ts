@@ -6,7 +6,7 @@ const by = (name: string, title: string) =>
   ({ caughtBy: ["test"], test: { file: `client/bindings/${name}.test.ts`, title } }) as const;
 
 export const bindingMutants = mutantsIn<Mutant>({
-  "yjs.ts": {
+  "client/bindings/yjs/provider.ts": {
     "provider-ignores-edits-after-closing": {
       trap: 'An editor says "Saved." after a sign-out in another tab, while nothing stores the typing.',
       bug: "A provider stops listening to its document when its store closes.",

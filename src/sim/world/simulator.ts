@@ -16,7 +16,6 @@ import type { UsageLedger } from "../../core/extensions/access/usage-ledger.ts";
 import type { BucketProperties } from "../../core/dynamo/membership/buckets.ts";
 import type { BucketRefusal } from "../../core/dynamo/protocol/answer.ts";
 import type { AnswerOf } from "../../core/protocol/answer.ts";
-import { isServer } from "../../core/dynamo/membership/acquaintance.ts";
 import { type Config, defaultConfig } from "../../core/dynamo/protocol/config.ts";
 import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import type { Followed, WantedKeys } from "../../core/extensions/follow/followed.ts";
@@ -24,7 +23,7 @@ import type { Gathered, Gathering } from "../../core/extensions/backup/partition
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ChannelPost, ClientResult, ClientWrite, PartitionSize } from "../../core/dynamo/protocol/message.ts";
 import type { ChangeRefusal, MembershipChange } from "../../core/dynamo/membership/membership-change.ts";
-import type { View } from "../../core/dynamo/membership/membership.ts";
+import { type View, isServer } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import type { StatisticsSnapshot } from "../../core/dynamo/statistics/statistics.ts";
 import type { TableRequest, TableResult } from "../../core/tables/table-request.ts";

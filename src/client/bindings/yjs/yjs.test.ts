@@ -7,7 +7,7 @@ import type { Store } from "../../api.ts";
 import { toBase64 } from "../../../base/base64.ts";
 import { NotReadyError } from "../../../base/errors.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../../yjs.ts";
 
 let cluster: MemoryCluster;

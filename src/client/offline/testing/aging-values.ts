@@ -3,7 +3,7 @@
 import { expect } from "vitest";
 import { actors } from "../../bindings/page-actors.ts";
 import { add, counter, excluding, including, record, setOf } from "../../../crdt.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { lineOf } from "../../../reconcile/actor-ages.ts";
 import { writersIn } from "../../../reconcile/stored-writers.ts";
 import { OfflineCluster, type Tab } from "./offline-cluster.ts";

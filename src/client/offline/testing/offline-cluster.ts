@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import { MemoryDevice } from "../../../host/driver/device-disk.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { StoreParts } from "../../store/parts.ts";
 import type { TabringStore } from "../../store/store.ts";
 

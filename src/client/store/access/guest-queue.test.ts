@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 
 test("a burst that a server's disk cannot take in time is stored or refused, and no outcome is unknown", async () => {
   const cluster = new MemoryCluster("burst");

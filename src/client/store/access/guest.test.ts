@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { issueGrant } from "../../../host/wire/grant.ts";
 import { withGuestStatus } from "./guest-status.ts";
 import { BYTES, PUPIL, classroom, refusedAs } from "./testing/classroom.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { Refusals } from "../membership/refusals.ts";
 import { PUPIL, classroom, refusedAs } from "./testing/classroom.ts";
 

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Store } from "../../api.ts";
 import { files } from "../../../files.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { presence } from "../../../presence.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { subscribed } from "../buckets/testing/guest-room.ts";

@@ -10,7 +10,7 @@ import {
   TruncatedArchiveError,
 } from "../../../base/errors.ts";
 import { sampleOf } from "../../../base/testing/sample.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { ExportOptions } from "../../api.ts";
 import type { TabringStore } from "../store.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../../api.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { testCluster } from "../../../testing.ts";
 import { archiveOf } from "./testing/archives.ts";
 

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import * as Y from "yjs";
 import type { Role, Store } from "../../api.ts";
 import { files } from "../../../files.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { Credentials } from "../access/credentials.ts";
 import { Guest } from "../access/guest.ts";

@@ -6,8 +6,7 @@
  */
 
 import type { ArchiveManifestInfo, RestoreOptions } from "../../api.ts";
-import { isServer } from "../../../core/dynamo/membership/acquaintance.ts";
-import { hasDeparted } from "../../../core/dynamo/membership/membership.ts";
+import { hasDeparted, isServer } from "../../../core/dynamo/membership/membership.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import type { StoreHost } from "../parts.ts";
 

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { Store } from "../../api.ts";
 import { counter } from "../../../crdt.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { testCluster } from "../../../testing.ts";
 import { PUPIL, classroom, refusedAs } from "../access/testing/classroom.ts";
 import { archiveOf } from "./testing/archives.ts";

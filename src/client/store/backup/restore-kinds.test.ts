@@ -6,7 +6,7 @@ import type { Store } from "../../api.ts";
 import { opened, storedKeys, storedText, twoMembers, type } from "../../bindings/yjs/testing/editors.ts";
 import { add, counter, excluding, including, record, setOf } from "../../../crdt.ts";
 import { files } from "../../../files.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { type TabringProvider, deleteDocument } from "../../../yjs.ts";
 import { archiveOf } from "./testing/archives.ts";
 

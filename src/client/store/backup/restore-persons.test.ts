@@ -12,7 +12,7 @@ import { add, counter, record } from "../../../crdt.ts";
 import { files } from "../../../files.ts";
 import { issueGrant } from "../../../grant.ts";
 import { personOfUser } from "../../../host/wire/grant.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../../yjs.ts";
 import { Credentials } from "../access/credentials.ts";
 import { Guest } from "../access/guest.ts";

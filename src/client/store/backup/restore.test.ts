@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { RestoreOptions } from "../../api.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { add, counter } from "../../../crdt.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 
 let cluster: MemoryCluster;
 beforeEach(async () => {

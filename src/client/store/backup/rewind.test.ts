@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../../../base/bytes.ts";
 import { IncompleteGatheringError, MomentNotCoveredError } from "../../../base/errors.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 const clusters: MemoryCluster[] = [];

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { ExportOptions, RestoreOptions, Store } from "../../api.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { ArchiveWriter, type TableContents } from "../../../host/wire/archive.ts";
 import { INTERNALS, type StoreInternals } from "../internals.ts";
 import { TableCluster } from "../tables/testing/table-cluster.ts";

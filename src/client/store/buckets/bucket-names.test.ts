@@ -3,7 +3,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ListBucketsOptions, Store } from "../../api.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 import { denied, guestRoom } from "./testing/guest-room.ts";
 

@@ -6,7 +6,7 @@ import { UnknownMergeError } from "../../../base/errors.ts";
 import type { BucketPolicy } from "../../../core/dynamo/membership/buckets.ts";
 import { Driver } from "../../../host/driver/driver.ts";
 import { json } from "../json.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { mergeOf } from "./versions.ts";
 
 type Numbers = number[];

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { BulkWriteError } from "../../../base/errors.ts";
 import { add, counter } from "../../../crdt.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
 import { newSealKey } from "../access/secret.ts";
 import { json } from "../json.ts";

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { BucketOptions } from "../../api.ts";
 import { add, counter, including, setOf } from "../../../crdt.ts";
 import { json } from "../json.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import { mergeOf } from "./versions.ts";
 
 const largest = (numbers: readonly number[]) => Math.max(...numbers);

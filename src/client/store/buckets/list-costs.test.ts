@@ -9,7 +9,7 @@ import type { Message } from "../../../core/dynamo/protocol/message.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { json } from "../json.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { json } from "../json.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import type { Entry, Live } from "../../api.ts";
 import type { TabringStore } from "../store.ts";
 

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
 import { InvalidArgumentError } from "../../../host/driver/arguments.ts";
 import { json } from "../json.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
 
 let cluster: MemoryCluster;

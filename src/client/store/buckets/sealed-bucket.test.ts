@@ -5,7 +5,7 @@ import type { Store } from "../../api.ts";
 import { toHex, utf8Encode } from "../../../base/bytes.ts";
 import { including, setOf } from "../../../crdt.ts";
 import { InvalidArgumentError, SealError, json, newSealKey } from "../../../index.ts";
-import { MemoryCluster } from "../../../memory-cluster.ts";
+import { MemoryCluster } from "../../../testing/memory-cluster.ts";
 import { READER, guestRoom, notes, subscribed } from "./testing/guest-room.ts";
 import { ValueCipher } from "./value-cipher.ts";
 

@@ -7,7 +7,7 @@ import { sample } from "../../../base/testing/sample.ts";
 import { DiskWindow } from "../../../core/extensions/follow/disk-window.ts";
 import { FollowServer } from "../../../core/extensions/follow/follow-server.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { TabringStore } from "../store.ts";
 import { INTERNALS } from "../internals.ts";
 import { json } from "../json.ts";

@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from "vitest";
 import type { Store } from "../../api.ts";
 import { IncompleteGatheringError, QuorumError } from "../../../base/errors.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import { newCluster, openStore } from "../../open/open-store.ts";
 
 let cluster: MemoryCluster;

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { utf8Encode } from "../../../base/bytes.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 
 const NEVER_DORMANT = { dormantAfterMs: Infinity };
 

@@ -1,7 +1,7 @@
 /** A server with a capacity has every key, however many browsers have come and gone. */
 
 import { expect, onTestFinished, test } from "vitest";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { StoreParts } from "../parts.ts";
 import type { TabringStore } from "../store.ts";
 

@@ -1,7 +1,7 @@
 /** Stores on memory links and disks: plans of membership changes, leaving, removing, and refusals. */
 
 import { afterEach, expect, test } from "vitest";
-import { MemoryCluster, nodeId as id } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId as id } from "../../../testing/memory-cluster.ts";
 import { NEWCOMER } from "../../../core/dynamo/membership/newcomer.ts";
 import { DepartedError, MembershipChangeError } from "./operator.ts";
 import type { TabringStore } from "../store.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { InvalidTableRequestError } from "../../../base/errors.ts";
 import { InvalidArgumentError } from "../../../host/driver/invalid-argument.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { factsOf, stillNeeded } from "./recovery-plan.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { encodeTableRow } from "../../../host/driver/table-row.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 test.each([

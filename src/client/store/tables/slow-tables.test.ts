@@ -5,7 +5,7 @@ import { sampleOf } from "../../../base/testing/sample.ts";
 import { SplitSeeds } from "../../../core/tables/partitions/split-seeds.ts";
 import { Gateway } from "../../dynamodb/gateway.ts";
 import { COUNTERS } from "../../dynamodb/testing/requests.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { archiveOf } from "../backup/testing/archives.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { NoMajorityError } from "../../../base/errors.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { type OpenSpare, SpareSeats } from "./spare-seats.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 

@@ -5,7 +5,7 @@ import type { Store, StoreEvents, StoreStatus, TableChange } from "../../api.ts"
 import { ChangesGoneError, InvalidTableRequestError, NoMajorityError, StorageError } from "../../../base/errors.ts";
 import type { Message } from "../../../core/dynamo/protocol/message.ts";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { type Book, TableCluster } from "./testing/table-cluster.ts";
 
 const ALL = [1, 2, 3];

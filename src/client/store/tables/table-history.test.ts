@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 import { type NoMajorityError, OperationReusedError, OutcomeUnknownError } from "../../../base/errors.ts";
 import { Driver } from "../../../host/driver/driver.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 import { tableError } from "./table-errors.ts";
 

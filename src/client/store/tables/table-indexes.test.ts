@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { InvalidTableRequestError } from "../../../base/errors.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { TableCluster } from "./testing/table-cluster.ts";
 
 const KEYS = { partition: "quiz", sort: "pupil" };

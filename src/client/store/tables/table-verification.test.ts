@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { MemoryStorage } from "../../../host/driver/memory-storage.ts";
 import { decodeTableRow, encodeTableRow } from "../../../host/driver/table-row.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { TableCluster, stockOf } from "./testing/table-cluster.ts";
 
 const BOOK = { isbn: "1", title: "Emma" };

@@ -15,9 +15,7 @@
  */
 
 import type { NodeId } from "../protocol/identifiers.ts";
-import { type Acquaintance, type Member, type View, hasDeparted } from "./membership.ts";
-
-export const isServer = (member: Pick<Member, "isServer">): boolean => member.isServer;
+import { type Acquaintance, type View, hasDeparted, isServer } from "./membership.ts";
 
 /** The state that follows `before`. `knowsTables` is undefined until the node has read its table rows. */
 export function nextAcquaintance(
@@ -34,8 +32,8 @@ export function nextAcquaintance(
 }
 
 /** The servers among these members, or all of them if there is no server. */
-export function electorsAmong<M>(members: readonly M[], isServer: (member: M) => boolean): readonly M[] {
-  return members.some(isServer) ? members.filter(isServer) : members;
+export function electorsAmong<M>(members: readonly M[], serves: (member: M) => boolean): readonly M[] {
+  return members.some(serves) ? members.filter(serves) : members;
 }
 
 /** The members whose confirmation counts for a newcomer. */

@@ -19,9 +19,8 @@ import { assert } from "../../../base/assert.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { ProbeReply } from "../protocol/message.ts";
-import { isServer } from "./acquaintance.ts";
 import { type Verdict, dormantMembers } from "./dormant-entries.ts";
-import { type Member, type View, isKeeper, memberOf, presentMembers, stays } from "./membership.ts";
+import { type Member, type View, isKeeper, isServer, memberOf, presentMembers, stays } from "./membership.ts";
 
 /**
  * Long enough for a reload on a slow phone, a ride through a tunnel, or a network partition that a user is observing.

@@ -132,6 +132,8 @@ export function stays(member: Member): boolean {
   return member.departure === undefined;
 }
 
+export const isServer = (member: Pick<Member, "isServer">): boolean => member.isServer;
+
 /** True for a server that keeps data. */
 export function isKeeper({ capacity, isServer }: Pick<Member, "capacity" | "isServer">): boolean {
   return capacity > 0 && isServer;

@@ -10,10 +10,9 @@
  * When the ring shrinks again, the node keeps routing until it is linked to every live member.
  */
 
-import { isServer } from "../../dynamo/membership/acquaintance.ts";
 import { ofOneStart } from "../../dynamo/membership/epochs.ts";
 import type { FailureDetector } from "../../dynamo/membership/failure-detector.ts";
-import { memberOf, presentMembers } from "../../dynamo/membership/membership.ts";
+import { isServer, memberOf, presentMembers } from "../../dynamo/membership/membership.ts";
 import type { Lane } from "../../dynamo/protocol/effect.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import type { Epoch, Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";

@@ -26,7 +26,7 @@ class TestTable {
     for (const item of stored) this.plant(item);
   }
 
-  /** Stores an item without any check, as an earlier build may have. */
+  /** Stores an item without any check, as the stored data of an earlier release may hold it. */
   plant(item: Item): void {
     const address = addressOf("t", keyOf(this.#settings, item));
     this.#commit((index) => ({ rows: [[address, JSON.stringify(item), index, 0]] }));

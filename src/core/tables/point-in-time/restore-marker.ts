@@ -1,6 +1,6 @@
 /**
- * While a table is being restored, a marker takes the place of its settings. No build can parse the marker as settings,
- * so none serves, lists or exports the incomplete table.
+ * While a table is being restored, a marker takes the place of its settings. The marker does not parse as settings,
+ * so no node serves, lists or exports the incomplete table.
  */
 
 import { SETTINGS, TYPED, parseAddress, tablePrefix } from "../rows/address.ts";

@@ -50,7 +50,7 @@ const EMPTY_REPLY = "{}";
 
 /**
  * The log entry for a write. A retry must get the original reply, so the entry carries it, as rows of version 0. Every
- * build replicates such rows and none applies them.
+ * node replicates such rows and none applies them.
  */
 export function entryOf({ rows, reply }: ReturnType<DynamoDbEngine["write"]>): Pick<Entry, "rows" | "failed"> {
   const parts: Row[] = [];

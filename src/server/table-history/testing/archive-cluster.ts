@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import type { Item, TableVotes } from "../../../core/tables/table-request.ts";
-import { nodeId } from "../../../memory-cluster.ts";
+import { nodeId } from "../../../testing/memory-cluster.ts";
 import { TableCluster } from "../../../client/store/tables/testing/table-cluster.ts";
 import type { ArchiveParts } from "../recorder.ts";
 import { TableArchive } from "../table-archive.ts";

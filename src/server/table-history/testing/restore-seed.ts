@@ -13,7 +13,7 @@ import { NoTableError, TableRestoreError } from "../../../base/errors.ts";
 import { Prng } from "../../../base/prng.ts";
 import { defaultConfig } from "../../../core/dynamo/protocol/config.ts";
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { MemoryCluster, nodeId } from "../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { SeedOrder, SeedReport } from "../../../sim/seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../../sim/swarm.ts";
 import { Sometimes } from "../../../sim/checkers/sometimes.ts";

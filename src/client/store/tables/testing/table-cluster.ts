@@ -2,7 +2,7 @@
 
 import { onTestFinished } from "vitest";
 import type { Store, Table } from "../../../api.ts";
-import { MemoryCluster, nodeId } from "../../../../memory-cluster.ts";
+import { MemoryCluster, nodeId } from "../../../../testing/memory-cluster.ts";
 import type { StoreParts } from "../../parts.ts";
 
 export interface Book {

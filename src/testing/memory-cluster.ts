@@ -1,11 +1,11 @@
 /** For tests: an in-memory cluster whose nodes the test opens by number, and whose clock the test advances. */
 
-import type { GuestInvite, Login } from "./client/api.ts";
-import { type ClusterParameters, type Config, defaultParameters } from "./core/dynamo/protocol/config.ts";
-import { LeapingClock } from "./host/driver/leaping-clock.ts";
-import type { TabringStore } from "./client/store/store.ts";
-import type { Guest } from "./client/store/access/guest.ts";
-import { MemoryNodes, nodeId, randomBytes } from "./testing/memory-nodes.ts";
+import type { GuestInvite, Login } from "../client/api.ts";
+import { type ClusterParameters, type Config, defaultParameters } from "../core/dynamo/protocol/config.ts";
+import { LeapingClock } from "../host/driver/leaping-clock.ts";
+import type { TabringStore } from "../client/store/store.ts";
+import type { Guest } from "../client/store/access/guest.ts";
+import { MemoryNodes, nodeId, randomBytes } from "./memory-nodes.ts";
 
 export { nodeId };
 
