@@ -16,7 +16,7 @@ import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import { assert, unreachable } from "../src/base/assert.ts";
 import { TokenBucket } from "../src/base/token-bucket.ts";
-import { TabringError } from "../src/base/errors.ts";
+import { ProtocolVersionError, TabringError } from "../src/base/errors.ts";
 import type { NodeId } from "../src/core/dynamo/protocol/identifiers.ts";
 import {
   decodeRelay,
@@ -24,11 +24,10 @@ import {
   formatMessage,
   PAYLOAD_CHARACTERS_MAX,
   parseClientMessage,
+  SIGNALING_PROTOCOL,
   type SignalingErrorCode,
 } from "../src/host/wire/signaling.ts";
-import { ICE_SESSION } from "../src/host/wire/ice-list.ts";
 import type { IceServer } from "../src/host/wire/signaling-news.ts";
-import { TICKET_SESSION, parseTicket } from "../src/host/wire/join-ticket.ts";
 import { type FormerSecrets, NO_SUCCESSION, successionProver } from "../src/host/wire/secret-succession.ts";
 import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
 import { Admission, type AdmissionOptions, type JoinRequest, type OwnCluster } from "./rooms/admission.ts";
@@ -61,6 +60,8 @@ export interface SignalingOptions extends AdmissionOptions {
   readonly relay: boolean;
   /** Whether a WebSocket request is meant for signaling. The HTTP server may also have an application's WebSockets. */
   readonly isForSignaling: (request: IncomingMessage) => boolean;
+  /** Called once for older clients that are refused, and once for newer ones. */
+  readonly onOtherProtocol: (notice: string) => void;
   /** Called when a request has become a WebSocket. */
   readonly onUpgraded: (request: IncomingMessage) => void;
 }
@@ -136,12 +137,21 @@ function limitUnfinished(socket: WebSocket, stream: Duplex): void {
   });
 }
 
+const RELOAD = "It runs a newer release of Tabring. Reload this page, or upgrade this program.";
+const OLDER_CLIENTS =
+  "Pages or programs of an older release of Tabring are being refused. Pages keep their unsent writes, and send them " +
+  "after a reload. Make sure that the site serves the new release.";
+const NEWER_CLIENTS =
+  "Pages or programs that claim a newer release of Tabring are being refused. If they are yours, upgrade this server.";
+
 const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained: () => {} };
 
 class Signaling {
   readonly #limits: SignalingLimits;
   readonly #relay: boolean;
   readonly #onFull: (notice: string) => void;
+  readonly #onOtherProtocol: (notice: string) => void;
+  readonly #protocolNotices = new Set<string>();
   readonly #rooms = new Rooms();
   readonly #admission: Admission;
   readonly #connections = new Map<SocketId, Connection>();
@@ -152,13 +162,14 @@ class Signaling {
   readonly #provers = new Map<string, ReturnType<typeof successionProver>>();
   readonly #pingTimer: NodeJS.Timeout;
   #lastId = 0;
-  /** The ICE servers for the rooms without a seed, as JSON. */
-  #iceOffer = "[]";
+  /** The ICE servers for the rooms without a seed. */
+  #iceOffer: readonly IceServer[] = [];
 
   constructor(options: SignalingOptions) {
     this.#limits = options.limits;
     this.#relay = options.relay;
     this.#onFull = options.onFull;
+    this.#onOtherProtocol = options.onOtherProtocol;
     this.#admission = new Admission(this.#rooms, options);
     this.#pingTimer = setInterval(() => this.#ping(), options.limits.pingMs / 10);
   }
@@ -231,17 +242,16 @@ class Signaling {
 
   offerIceServers(list: readonly IceServer[]): void {
     const text = JSON.stringify(list);
-    // Escaping the text as a signal's payload can double its size.
-    if (Buffer.byteLength(text) > PAYLOAD_CHARACTERS_MAX / 2) return this.offerIceServers(list.slice(0, -1));
-    if (text === this.#iceOffer) return;
-    this.#iceOffer = text;
+    if (Buffer.byteLength(text) > PAYLOAD_CHARACTERS_MAX) return this.offerIceServers(list.slice(0, -1));
+    if (text === JSON.stringify(this.#iceOffer)) return;
+    this.#iceOffer = list;
     for (const socket of this.#rooms.places.keys()) this.#sendIceOffer(socket);
   }
 
   #sendIceOffer(socket: SocketId): void {
     const place = this.#rooms.places.get(socket);
     if (place === undefined || this.#seeds.has(place.cluster)) return;
-    const offer = formatMessage({ type: "signal", from: place.node, session: ICE_SESSION, payload: this.#iceOffer });
+    const offer = formatMessage({ type: "ice-servers", iceServers: [...this.#iceOffer] });
     this.#send(this.#connections.get(socket), offer);
   }
 
@@ -275,19 +285,31 @@ class Signaling {
       else this.#onText(connection, bytes);
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
-      const code = errorCode(error);
-      if (code === "protocol-version") this.#refuse(connection, code, error.message);
-      else this.#strike(connection, code, error.message);
+      if (error instanceof ProtocolVersionError) this.#refuseProtocol(connection, error.theirs!);
+      else this.#strike(connection, error.code === "oversized" ? "oversized" : "malformed", error.message);
     }
+  }
+
+  #refuseProtocol(connection: Connection, theirs: number): void {
+    const notice = theirs < SIGNALING_PROTOCOL ? OLDER_CLIENTS : NEWER_CLIENTS;
+    if (!this.#protocolNotices.has(notice)) this.#onOtherProtocol(notice);
+    this.#protocolNotices.add(notice);
+    // A page of protocol 1 knows no `other-protocol`, but shows the text of this error in its status.
+    if (theirs === 1) return this.#refuse(connection, "protocol-version", RELOAD);
+    this.#send(connection, formatMessage({ type: "other-protocol", protocol: SIGNALING_PROTOCOL }));
+    connection.socket.close(1008);
   }
 
   #onText(connection: Connection, bytes: Uint8Array): void {
     const message = parseClientMessage(new TextDecoder().decode(bytes));
     switch (message.type) {
-      case "join":
-        return this.#onJoin(connection, { socket: connection.id, cluster: message.cluster, node: message.node });
+      case "join": {
+        const { cluster, node, ticket } = message;
+        return this.#onJoin(connection, { socket: connection.id, cluster, node, ticket });
+      }
+      case "probe":
+        return this.#send(connection, formatMessage({ type: "probe-reply" }));
       case "signal":
-        if (message.session === TICKET_SESSION) return this.#onTicket(connection, message.payload);
         if (this.#isBacklogged(connection, message.to)) return;
         return this.#perform(this.#rooms.signal(connection.id, message.to, message.session, message.payload));
       case "succession":
@@ -309,21 +331,12 @@ class Signaling {
       return this.#strike(connection, "malformed", "This socket has joined a room already.");
     connection.request = request;
     if (this.#tryJoin(connection)) return;
-    // An older build has no ticket. After a change of networks, only its old socket's silence shows that it has moved.
-    const holder = this.#rooms.holderOf(request.cluster, request.node);
-    const probed = holder === undefined || holder.ticket ? undefined : this.#connections.get(holder.socket);
-    const probedAt = performance.now();
-    probed?.socket.ping();
     const decide = (): void => {
-      if (connection.request === undefined) return;
-      if (probed !== undefined && probed.heardAt < probedAt && probed.pauseTimer === undefined) {
-        probed.socket.terminate();
-        this.#perform(this.#rooms.left(probed.id));
-      }
-      if (!this.#tryJoin(connection)) this.#perform(this.#admission.refuse(request));
+      if (connection.request !== undefined && !this.#tryJoin(connection))
+        this.#perform(this.#admission.refuse(request));
     };
     clearTimeout(connection.joinTimer);
-    // If the server itself was stalled, `setImmediate` lets it read a pong that has already arrived.
+    // If the server itself was stalled, `setImmediate` lets it read the holder's `leave`, if that has arrived.
     connection.joinTimer = setTimeout(() => setImmediate(decide), this.#limits.claimWithinMs);
   }
 
@@ -338,17 +351,6 @@ class Signaling {
     this.#outside.delete(connection);
     this.#perform(sends);
     return true;
-  }
-
-  #onTicket(connection: Connection, payload: string): void {
-    const ticket = parseTicket(payload);
-    if (ticket === undefined) return this.#strike(connection, "malformed", "The ticket is malformed and was ignored.");
-    const place = this.#rooms.places.get(connection.id);
-    if (place !== undefined) return this.#perform(this.#admission.onTicket(place, ticket));
-    if (connection.request === undefined)
-      return this.#strike(connection, "not-joined", "A ticket must follow a join message. It was ignored.");
-    connection.request.ticket ??= ticket;
-    this.#tryJoin(connection);
   }
 
   /** Frees the connection's id, for which the same node may already be waiting after a reload. */
@@ -394,7 +396,7 @@ class Signaling {
       switch (send.kind) {
         case "message":
           // A tab begins its first WebRTC connections as soon as it has joined.
-          if (send.message.type === "joined" && this.#iceOffer !== "[]") this.#sendIceOffer(send.socket);
+          if (send.message.type === "joined" && this.#iceOffer.length > 0) this.#sendIceOffer(send.socket);
           this.#send(this.#connections.get(send.socket), formatMessage(send.message));
           if (send.message.type === "error" && send.message.code === "not-joined") this.#count(send.socket);
           if (send.message.type === "joined") {
@@ -487,8 +489,4 @@ class Signaling {
     this.#outside.delete(connection);
     this.#leave(connection);
   }
-}
-
-function errorCode(error: TabringError): SignalingErrorCode {
-  return error.code === "protocol-version" || error.code === "oversized" ? error.code : "malformed";
 }

@@ -7,6 +7,13 @@
 
   let where = $state<"server" | "tab">();
 
+  let isOutdated = $state(false);
+
+  $effect(() => {
+    if (store?.status.outdated) isOutdated = true;
+    return store?.on("outdated", () => (isOutdated = true));
+  });
+
   $effect(() => {
     if (store === undefined || store.status.state === "closed") return;
     const stop = new AbortController();
@@ -15,14 +22,18 @@
   });
 </script>
 
-{#if where !== undefined}
+{#if where !== undefined || isOutdated}
   <div class="card heed row spread" role="alert" data-testid="newer-version" data-where={where}>
     <p>
       <strong>This page is out of date.</strong>
-      {where === "server"
-        ? "The server has a new version."
-        : "Another tab runs a newer version. A reload gets it once this page’s server has it and answers."}
-      What you saved stays.
+      {#if where === "server"}
+        The server has a new version.
+      {:else if where === "tab"}
+        Another tab runs a newer version. A reload gets it once this page’s server has it and answers.
+      {:else}
+        It cannot reach the newer version until you reload.
+      {/if}
+      Your changes are kept.
     </p>
     <button class="primary" onclick={() => location.reload()}>Reload</button>
   </div>

@@ -212,7 +212,7 @@
 <main>
   <h1 class="unseen">The bookshop of {name}</h1>
   <div class="notices stack">
-    <NewerVersion store={running} />
+    <NewerVersion store={cluster.store} />
     {#if running !== undefined}<MissingTabs {cluster} {isUnread} />{/if}
 
     {#if notice !== undefined}

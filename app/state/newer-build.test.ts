@@ -15,7 +15,6 @@ function outdated(...builds: readonly string[]): readonly string[] {
     const store = {
       channel: () => channel,
       status: { seed: "connecting", reachable: 1 },
-      nodes: () => [],
       on: vi.fn(),
     };
     watchBuilds(store as unknown as Store, new AbortController().signal, () => found.add(own));

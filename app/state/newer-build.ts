@@ -1,7 +1,6 @@
 /**
  * Detects that this page is out of date, for example because it came from the cache or has been open for days. It
- * compares its build with the server's page on each connection, with the other tabs' builds, and with the members'
- * protocol versions.
+ * compares its build with the server's page on each connection, and with the other tabs' builds.
  */
 
 import type { Store } from "../../src/client/api.ts";
@@ -49,9 +48,6 @@ export function watchBuilds(store: Store, signal: AbortSignal, found: (where: "s
     if (seed !== before.seed && seed !== "connecting") askServer().catch(() => undefined);
     if (reachable > before.reachable) announce();
     before = { seed, reachable };
-    const nodes = store.nodes().filter(({ state }) => state !== "dormant");
-    const protocol = nodes.find(({ self }) => self)?.protocol ?? Infinity;
-    if (nodes.some((node) => node.reachability === "up" && node.protocol > protocol)) found("tab");
   };
   onReachChange(store, signal, look);
   look();

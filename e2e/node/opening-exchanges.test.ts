@@ -17,19 +17,17 @@ import { Credentials } from "../../src/client/store/access/credentials.ts";
 import { Guest } from "../../src/client/store/access/guest.ts";
 import { MemoryKeyring } from "../../src/client/store/access/keyring.ts";
 import { decodeMessage } from "../../src/host/wire/codec.ts";
-import { EARLY_HELLO, decodeRelayPayload } from "../../src/host/wire/link-payload.ts";
-import { SIGNALING_PROTOCOL, decodeRelay, formatMessage } from "../../src/host/wire/signaling.ts";
+import { decodeRelayPayload } from "../../src/host/wire/link-payload.ts";
+import { decodeRelay, formatMessage } from "../../src/host/wire/signaling.ts";
 import { world } from "../support/server-world.ts";
+import { joinMessage } from "../../src/host/wire/join-ticket.ts";
 
 const ROUND_TRIP_MS = 200;
 const [seed, tab] = ["1", "2"].map((digit) => digit.repeat(32)) as [NodeId, NodeId];
 const random = (count: number) => new Uint8Array(randomBytes(count));
 const nothing = (): void => {};
 
-/** Who behaves like 0.3.0: a server that sends no early hello, or a tab that ignores it. */
-type Older = "nobody" | "the server" | "the tab";
-
-async function visit(role: "light client" | "guest", older: Older, viewDelayMs = 0) {
+async function visit(role: "light client" | "guest", hasEarlyHello: boolean, viewDelayMs = 0) {
   const clock = new LeapingClock();
   const common = { cluster: "a", secret: new Uint8Array(32), clock, random };
   const later = (arrive: () => void): boolean => Boolean(clock.after(ROUND_TRIP_MS / 2, arrive));
@@ -37,7 +35,6 @@ async function visit(role: "light client" | "guest", older: Older, viewDelayMs =
   let handlers!: SignalingHandlers;
   const sent: Uint8Array[] = [];
   const send = (_to: NodeId, payload: Uint8Array): boolean => {
-    if (older === "the tab" && decodeRelayPayload(payload).session === EARLY_HELLO) return true;
     return later(() => handlers.relay(seed, payload));
   };
   const room = { listen: (given: SeedListeners) => (listeners = given), send, bufferedBytes: () => 0, detach: nothing };
@@ -64,7 +61,7 @@ async function visit(role: "light client" | "guest", older: Older, viewDelayMs =
       handlers = given;
       later(() => {
         later(() => handlers.joined([], seed));
-        if (older !== "the server") listeners.joined?.(link.self);
+        if (hasEarlyHello) listeners.joined?.(link.self);
       });
     },
     relay: (_to, payload) => sent.push(payload) > 0 && later(() => listeners.relay(link.self, payload)),
@@ -95,25 +92,23 @@ async function visit(role: "light client" | "guest", older: Older, viewDelayMs =
   return { roundTrips, pages, clock, server, listeners, sent };
 }
 
-test.each<[Parameters<typeof visit>[0], number, Older]>([
+test.each<[Parameters<typeof visit>[0], number, boolean]>([
   // The join with the server's hello; the proofs; the view with the first page.
-  ["light client", 3, "nobody"],
-  ["light client", 4, "the server"],
-  ["light client", 4, "the tab"],
+  ["light client", 3, true],
+  ["light client", 4, false],
   // Noise takes one more.
-  ["guest", 4, "nobody"],
-  ["guest", 5, "the server"],
-  ["guest", 5, "the tab"],
-])("a %s has its first list after %i round trips if %s lacks the early hello", async (role, expected, older) => {
-  expect((await visit(role, older)).roundTrips).toBe(expected);
+  ["guest", 4, true],
+  ["guest", 5, false],
+])("a %s has its first list after %i round trips (early hello: %s)", async (role, expected, hasEarlyHello) => {
+  expect((await visit(role, hasEarlyHello)).roundTrips).toBe(expected);
 });
 
 test("a page that overtakes the view is not used, and is requested again as soon as the view arrives", async () => {
-  expect(await visit("light client", "nobody", ROUND_TRIP_MS)).toMatchObject({ roundTrips: 5, pages: 2 });
+  expect(await visit("light client", true, ROUND_TRIP_MS)).toMatchObject({ roundTrips: 5, pages: 2 });
 });
 
 test("a recorded handshake that used an early hello is refused when it is replayed", async () => {
-  const { clock, server, listeners, sent } = await visit("light client", "nobody");
+  const { clock, server, listeners, sent } = await visit("light client", true);
   const refusals: string[] = [];
   server.on("refused", ({ error }) => refusals.push(error.name));
   for (const payload of sent.slice(0, 2)) listeners.relay(tab, payload);
@@ -129,8 +124,8 @@ test("a real server sends its early hello directly after joined", async (context
   socket.on("message", (data: Buffer) => messages.push(data));
   await once(socket, "open");
   const { cluster } = server.store.invite;
-  socket.send(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: tab }));
+  socket.send(formatMessage(joinMessage(cluster, tab, "0".repeat(32))));
   await vi.waitUntil(() => messages.length >= 2, { timeout: 10_000 });
   expect(JSON.parse(String(messages[0]))).toMatchObject({ type: "joined" });
-  expect(decodeRelayPayload(decodeRelay(messages[1]!).bytes)).toMatchObject({ kind: "frame", session: EARLY_HELLO });
+  expect(decodeRelayPayload(decodeRelay(messages[1]!).bytes)).toMatchObject({ kind: "early-hello" });
 });

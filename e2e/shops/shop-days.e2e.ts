@@ -201,6 +201,23 @@ test("without the server a reload opens the cached shop, which later says that i
   await expect(page.getByTestId("newer-version")).toHaveCount(0);
 });
 
+test("a page that a newer server refuses asks for a reload", async () => {
+  const tab = await laptop.openTab("about:blank");
+  const { page } = tab;
+  let isNewer = true;
+  await page.routeWebSocket(/signal$/, (socket) => {
+    if (!isNewer) return void socket.connectToServer();
+    socket.onMessage(() => socket.send(JSON.stringify({ type: "other-protocol", protocol: 99 })));
+  });
+  await page.goto(laptop.invite);
+  await expect(page.getByTestId("newer-version")).toContainText("Your changes are kept", PATIENT);
+  await portray(tab, "outdated");
+  isNewer = false;
+  await click(tab, "Reload");
+  await booksOf(tab);
+  await expect(page.getByTestId("newer-version")).toHaveCount(0);
+});
+
 test("opened as a file, the demo says how to start it @full", async () => {
   const tab = await laptop.openTab(pathToFileURL(join(pages, "index.html")).href);
   await expect(tab.page.getByRole("main")).toContainText("npm start");

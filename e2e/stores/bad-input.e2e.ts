@@ -139,7 +139,7 @@ test.describe("from a peer", () => {
     const one = await stranger();
     const parts = tabring.server.invite;
     await one.join(parts.cluster);
-    const link = one.dial({ ...parts, to: await victim.node(), protocol: { min: 99, max: 99 } });
+    const link = one.dial({ ...parts, to: await victim.node(), protocol: 1 });
     await victimRefuses("ProtocolVersionError", "protocol-version");
     await waitUntil(() => link.ended?.error !== undefined, { what: "the other side is told, too" });
     expect(link.ended?.error?.code).toBe("protocol-version");
@@ -188,7 +188,7 @@ test("rubbish on a data channel closes only that link, which is then made again"
 test("the server reports malformed signaling to its sender, and disconnects it the third time", async () => {
   const cases: readonly (readonly [said: string | Uint8Array, code: string])[] = [
     ["no json", "malformed"],
-    ['{"type":"join","protocol":1,"cluster":"../x","node":"1"}', "malformed"],
+    ['{"type":"join","protocol":2,"cluster":"../x","node":"1"}', "malformed"],
     ['{"__proto__":{"x":1},"type":"shout"}', "malformed"],
     [JSON.stringify({ type: "join", protocol: SIGNALING_PROTOCOL + 1, cluster: "x", node: "1" }), "protocol-version"],
     [JSON.stringify({ type: "signal", payload: "x".repeat(TEXT_BYTES_MAX) }), "oversized"],

@@ -3,6 +3,8 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { WebSocket } from "ws";
+import { joinMessage } from "../../src/host/wire/join-ticket.ts";
+import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 
 const BATCH = 64;
 
@@ -17,7 +19,11 @@ export async function idleSockets(
     const socket = new WebSocket(address).on("error", () => {});
     await once(socket, "open");
     if (cluster === undefined) return;
-    socket.send(JSON.stringify({ type: "join", protocol: 1, cluster, node: node ?? randomBytes(16).toString("hex") }));
+    socket.send(
+      JSON.stringify(
+        joinMessage(cluster, (node ?? randomBytes(16).toString("hex")) as NodeId, randomBytes(16).toString("hex")),
+      ),
+    );
     await once(socket, "message");
   };
   for (let first = 0; first < count; first += BATCH)

@@ -9,17 +9,11 @@ import { WebSocket } from "ws";
 import type { TabringError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { FRAME_BYTES_MIN } from "../../src/host/wire/frame.ts";
-import type { ProtocolRange } from "../../src/core/dynamo/protocol/protocol-versions.ts";
 import { Link } from "../../src/host/wire/link.ts";
 import { decodeRelayPayload, encodeRelayPayload, wrapNodeMessage } from "../../src/host/wire/link-payload.ts";
-import {
-  decodeRelay,
-  encodeRelay,
-  parseServerMessage,
-  type ServerMessage,
-  SIGNALING_PROTOCOL,
-} from "../../src/host/wire/signaling.ts";
+import { decodeRelay, encodeRelay, parseServerMessage, type ServerMessage } from "../../src/host/wire/signaling.ts";
 import { waitUntil } from "./tabs.ts";
+import { joinMessage } from "../../src/host/wire/join-ticket.ts";
 
 /** A WebSocket to the server's signaling address. */
 export class Stranger {
@@ -66,12 +60,12 @@ export class Stranger {
 
   /** Enters the room as a node. */
   async join(cluster: string): Promise<Extract<ServerMessage, { type: "joined" }>> {
-    this.say(JSON.stringify({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: this.node }));
+    this.say(JSON.stringify(joinMessage(cluster, this.node, "0".repeat(32))));
     return this.hear("joined");
   }
 
   /** Opens a relayed link to a node in the room. The node may accept or refuse the {@link StrangerLink}. */
-  dial(options: { to: NodeId; cluster: string; secret: string; protocol?: ProtocolRange }): StrangerLink {
+  dial(options: { to: NodeId; cluster: string; secret: string; protocol?: number }): StrangerLink {
     const session = ++this.#sessions;
     const link = new StrangerLink({ ...options, self: this.node }, (kind, frame) =>
       this.say(encodeRelay(options.to, encodeRelayPayload({ kind, session, frame }))),
@@ -95,7 +89,7 @@ export class StrangerLink {
   #opened = false;
 
   constructor(
-    options: { self: NodeId; to: NodeId; cluster: string; secret: string; protocol?: ProtocolRange },
+    options: { self: NodeId; to: NodeId; cluster: string; secret: string; protocol?: number },
     put: (kind: "open" | "frame", frame: Uint8Array) => void,
   ) {
     this.#put = put;

@@ -10,8 +10,7 @@
  * come, first served. The keys of the last GUEST_KEYS_FACTOR × `membersMax` guests are kept in memory.
  *
  * If a stranger takes an id while its owner is disconnected, a member or a server gets it back at once. So does a light
- * client or guest in the server's own cluster; elsewhere it needs a reload, which gives it a new id. Pages of protocol
- * 3 and older have no ticket, so they get their id when the holder closes or answers no ping for 2 seconds.
+ * client or guest in the server's own cluster; elsewhere it needs a reload, which gives it a new id.
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
@@ -58,7 +57,7 @@ export interface JoinRequest {
   readonly socket: SocketId;
   readonly cluster: string;
   readonly node: NodeId;
-  ticket?: JoinTicket;
+  readonly ticket: JoinTicket;
 }
 
 export interface OwnCluster {
@@ -98,10 +97,10 @@ export class Admission {
     });
   }
 
-  /** Returns undefined if the request has to wait: for its ticket, or for the holder of its id to go away. */
+  /** Returns undefined if the request has to wait: for the server to start, or for the holder of its id to go. */
   join(request: JoinRequest, now: Millis): RoomSend[] | undefined {
     const { socket, cluster, node } = request;
-    if (!this.#serves(cluster)) return request.ticket && this.#own.size > 0 ? this.refuse(request) : undefined;
+    if (!this.#serves(cluster)) return this.#own.size > 0 ? this.refuse(request) : undefined;
     if (this.#rooms.seedOf(cluster) === node)
       return refusal(
         socket,
@@ -123,23 +122,17 @@ export class Admission {
   }
 
   /** Ends the wait of a request that `join` did not accept. */
-  refuse({ socket, cluster, ticket }: JoinRequest): RoomSend[] {
+  refuse({ socket, cluster }: JoinRequest): RoomSend[] {
     if (this.#serves(cluster))
       return refusal(
         socket,
-        ticket ? "id-in-use" : "duplicate-node",
+        "id-in-use",
         "Another connection is using this node id. If this persists, reload the page.",
       );
     // The server is still starting. Without an error message, the client retries soon.
     if (this.#own.size === 0) return [{ kind: "close", socket }];
     const message = "This server serves only its own cluster. Use its invite link, or another server.";
-    return refusal(socket, ticket ? "other-cluster" : "too-many-rooms", message);
-  }
-
-  onTicket(place: Place, ticket: JoinTicket): RoomSend[] {
-    if (place.ticket !== undefined) return [];
-    place.ticket = ticket;
-    return this.#checkToken(place);
+    return refusal(socket, "other-cluster", message);
   }
 
   onProved(place: Place): RoomSend[] {
@@ -148,7 +141,7 @@ export class Admission {
     const space = this.#provedSpaceFor(place);
     if (space === "none") return this.#rooms.evict(place, "room-full", this.#reportRoomFull(cluster));
     const rank = isGuestId(node) ? "guest" : "member";
-    if (rank === "guest" && ticket !== undefined) this.#guestKeys.set(node, ticket.key);
+    if (rank === "guest") this.#guestKeys.set(node, ticket.key);
     const sends = space === "free" ? [] : this.#rooms.evict(space, "room-full", this.#reportRoomFull(cluster));
     return [...sends, ...this.#rooms.promote(place, rank)];
   }
@@ -161,21 +154,20 @@ export class Admission {
     if (this.#hasToken(request)) return true;
     // A node's key outlives a new secret, and an excluded member may have seen that key at its own server.
     if (this.#hasToken(holder)) return false;
-    if (request.ticket !== undefined && request.ticket.key === holder.ticket?.key) return true;
+    if (request.ticket.key === holder.ticket.key) return true;
     if (this.#ownsId(request)) return true;
     const isOverdue = holder.rank === "stranger" && now - holder.joinedAt >= this.#options.limits.proveWithinMs;
     return isOverdue && this.#own.has(holder.cluster) && !this.#ownsId(holder);
   }
 
   #ownsId({ node, ticket }: JoinRequest): boolean {
-    if (ticket === undefined) return false;
     if (isGuestId(node)) return this.#guestKeys.get(node) === ticket.key;
     return createHash("sha256").update(ticket.key, "hex").digest("hex").startsWith(node);
   }
 
   #hasToken({ cluster, node, ticket }: JoinRequest): boolean {
     const secret = this.#own.get(cluster)?.secret;
-    if (secret === undefined || ticket === undefined || ticket.token === "") return false;
+    if (secret === undefined || ticket.token === "") return false;
     return timingSafeEqual(Buffer.from(ticket.token), Buffer.from(memberToken(cluster, node, secret)));
   }
 

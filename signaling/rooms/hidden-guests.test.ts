@@ -16,7 +16,15 @@ function room(hasSeed: boolean) {
   const rooms = new Rooms();
   const sends: RoomSend[] = hasSeed ? rooms.attachSeed("shop", idOf(9)) : [];
   for (const socket of [STRANGER, MEMBER, GUEST, OTHER_GUEST, LATE_STRANGER]) {
-    const place: Place = { socket, cluster: "shop", node: idOf(socket), joinedAt: 0, rank: "stranger", isListed: true };
+    const place: Place = {
+      socket,
+      cluster: "shop",
+      node: idOf(socket),
+      ticket: { key: "", token: "" },
+      joinedAt: 0,
+      rank: "stranger",
+      isListed: true,
+    };
     sends.push(...rooms.enter(place));
   }
   /** The sockets that have been told this node's id. */
@@ -63,7 +71,15 @@ test("the join and the departure of a guest or a light client are announced to t
   const rooms = new Rooms();
   rooms.attachSeed("shop", idOf(9));
   const enter = (socket: number, node: NodeId, rank: Place["rank"]) => {
-    const place: Place = { socket, cluster: "shop", node, joinedAt: 0, rank: "stranger", isListed: true };
+    const place: Place = {
+      socket,
+      cluster: "shop",
+      node,
+      ticket: { key: "", token: "" },
+      joinedAt: 0,
+      rank: "stranger",
+      isListed: true,
+    };
     return [...rooms.enter(place), ...rooms.promote(place, rank)];
   };
   const others = (sends: RoomSend[], own: number) =>

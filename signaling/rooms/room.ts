@@ -44,7 +44,7 @@ export interface Place {
   readonly cluster: string;
   readonly node: NodeId;
   readonly joinedAt: Millis;
-  ticket?: JoinTicket;
+  readonly ticket: JoinTicket;
   /** What the socket has proved. A light client with the secret counts as a member. */
   rank: "stranger" | "guest" | "member";
   /** An unlisted socket is told only of the seed, and nobody is told of it. */

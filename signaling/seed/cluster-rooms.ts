@@ -8,15 +8,9 @@
 import { WebSocket } from "ws";
 import { TabringError } from "../../src/base/errors.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
-import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
+import { joinMessage } from "../../src/host/wire/join-ticket.ts";
 import { SERVERS_MAX } from "../../src/host/wire/signaling-news.ts";
-import {
-  SIGNALING_PROTOCOL,
-  decodeRelay,
-  encodeRelay,
-  formatMessage,
-  parseServerMessage,
-} from "../../src/host/wire/signaling.ts";
+import { decodeRelay, encodeRelay, formatMessage, parseServerMessage } from "../../src/host/wire/signaling.ts";
 import { FRAME_BYTES_MAX } from "../limits.ts";
 import type { SeedListeners, SeedRoom } from "./seed-room.ts";
 
@@ -35,6 +29,8 @@ interface Visit {
   seed?: NodeId | undefined;
   /** The remote server has left the cluster, so the visit ends with its connection. */
   isLast?: boolean;
+  /** The operator has been told that the remote server speaks another protocol. */
+  hasToldProtocol?: boolean;
   timer?: NodeJS.Timeout;
   retryMs: number;
 }
@@ -42,22 +38,20 @@ interface Visit {
 export class ClusterRooms implements SeedRoom {
   readonly #attach: () => SeedRoom;
   #own: SeedRoom | undefined;
-  readonly #node: NodeId;
   readonly #join: string;
-  readonly #ticket: string;
   readonly #visits = new Map<string, Visit>();
   /** The route to each node. A route stays fixed while the node is in that room, so that frames arrive in order. */
   readonly #routes = new Map<NodeId, Visit | "own">();
   /** The nodes whose last frame came through this server's own room. */
   readonly #heardInOwn = new Set<NodeId>();
   #listeners: SeedListeners | undefined;
+  /** Tells the operator. */
+  onNotice: (text: string) => void = () => {};
 
   /** `attach` is called when the node listens. Whoever dialled it sooner would wait for a handshake to time out. */
   constructor(attach: () => SeedRoom, cluster: string, node: NodeId, nodeKey: string, secret: Uint8Array) {
     this.#attach = attach;
-    this.#node = node;
-    this.#ticket = formatMessage(ticketMessage(cluster, node, nodeKey, secret));
-    this.#join = formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node });
+    this.#join = formatMessage(joinMessage(cluster, node, nodeKey, secret));
   }
 
   /** The addresses of the other servers. */
@@ -103,6 +97,19 @@ export class ClusterRooms implements SeedRoom {
   /** A frozen server keeps its sockets open, and would hold up every route through its room. */
   onSilent(seed: NodeId): void {
     for (const visit of this.#visits.values()) if (visit.seed === seed && visit.nodes) visit.socket?.terminate();
+  }
+
+  onOtherProtocol(seed: NodeId): void {
+    for (const visit of this.#visits.values()) if (visit.seed === seed) this.#tellProtocol(visit);
+  }
+
+  #tellProtocol(visit: Visit): void {
+    if (visit.hasToldProtocol === true) return;
+    visit.hasToldProtocol = true;
+    this.onNotice(
+      `The server at ${visit.address} runs a release of Tabring with another protocol, so the two exchange nothing. ` +
+        "Upgrade the older one.",
+    );
   }
 
   addressesOf(seed: NodeId): string[] {
@@ -208,10 +215,7 @@ export class ClusterRooms implements SeedRoom {
     const resetIdleTimer = (): void => this.#after(visit, SILENT_MS_MAX, () => socket.terminate());
     visit.socket = socket;
     this.#after(visit, JOIN_WITHIN_MS, () => socket.terminate());
-    socket.on("open", () => {
-      socket.send(this.#join);
-      socket.send(this.#ticket);
-    });
+    socket.on("open", () => socket.send(this.#join));
     socket.on("ping", resetIdleTimer);
     socket.on("message", (data: Buffer, isBinary) => {
       if (!isWanted()) return;
@@ -253,8 +257,11 @@ export class ClusterRooms implements SeedRoom {
     else if (message.type === "absent") {
       visit.nodes?.delete(message.node);
       this.#onAbsent(visit, message.node);
-    } else if (message.type === "signal" && message.from !== this.#node) this.#listeners?.dial?.(message.from);
-    else if (message.type === "error") visit.retryMs = RETRY_MS_MAX;
+    } else if (message.type === "signal") this.#listeners?.dial?.(message.from);
+    else if (message.type === "error" || message.type === "other-protocol") {
+      visit.retryMs = RETRY_MS_MAX;
+      if (message.type === "other-protocol" || message.code === "protocol-version") this.#tellProtocol(visit);
+    }
   }
 
   #setNodes(visit: Visit, nodes: Visit["nodes"]): void {

@@ -28,5 +28,7 @@ export interface SeedRoom {
   proved?(node: NodeId): void;
   /** Called when the link to this node has ended because the node did not answer. */
   onSilent?(node: NodeId): void;
+  /** A link to this node, which may be a server, was refused because it speaks another protocol. */
+  onOtherProtocol?(node: NodeId): void;
   detach(): void;
 }

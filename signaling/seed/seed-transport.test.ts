@@ -15,10 +15,7 @@ const [seed, tab] = ["1", "2"].map((digit) => digit.repeat(32)) as [NodeId, Node
 const list = [{ urls: "stun:one.test" }];
 const nothing = (): void => {};
 
-test.each([
-  ["no news", 2, ["up"]],
-  ["the news, and each change once", 3, ["up", [], list]],
-])("a tab gets %s if it supports protocol %i", async (_, max, expected) => {
+test("a tab gets the news, and each change once", async () => {
   const clock = new LeapingClock();
   const common = { cluster: "a", secret: new Uint8Array(32) };
   const story: unknown[] = [];
@@ -45,7 +42,7 @@ test.each([
   await server.open({ connected: nothing, lost: nothing, received: nothing, refused: nothing });
   const ends = { ...common, self: tab, peer: seed, role: "initiator", nonce: new Uint8Array(NONCE_BYTES) } as const;
   const link = new LinkRunner(
-    { ...ends, binding: undefined, frameBytesMax: RELAYED_FRAME_BYTES_MAX, protocol: { min: 1, max } },
+    { ...ends, binding: undefined, frameBytesMax: RELAYED_FRAME_BYTES_MAX },
     { put, bufferedBytes: 0, close: nothing },
     clock,
     new TurnFlusher(queueMicrotask),
@@ -59,7 +56,7 @@ test.each([
     await clock.pass(1);
     if (turn >= 5) server.handOut(list);
   }
-  expect(story).toEqual(expected);
+  expect(story).toEqual(["up", [], list]);
 });
 
 /** A server with one linked guest. `story` has what the server reports, and the updates that the guest gets. */

@@ -15,7 +15,6 @@ import type { GuestPass } from "../../src/core/extensions/access/guest-protocol.
 import { isGuestId } from "../../src/core/dynamo/protocol/person.ts";
 import type { Lane } from "../../src/core/dynamo/protocol/effect.ts";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL, type ProtocolRange } from "../../src/core/dynamo/protocol/protocol-versions.ts";
 import { CutNotices } from "../../src/host/driver/cut-notices.ts";
 import { type GuestLinkLimits, GuestLinks } from "../../src/host/driver/guest-links.ts";
 import { type FrameChannel, LinkRunner, TurnFlusher } from "../../src/host/driver/link-runner.ts";
@@ -24,7 +23,6 @@ import type { StoreTransport } from "../../src/client/store/parts.ts";
 import { Handshake, NONCE_BYTES, type Role } from "../../src/host/wire/handshake.ts";
 import {
   decodeRelayPayload,
-  EARLY_HELLO,
   encodeRelayPayload,
   NO_FRAME,
   RELAYED_FRAME_BYTES_MAX,
@@ -33,13 +31,7 @@ import {
   wrapNodeMessage,
 } from "../../src/host/wire/link-payload.ts";
 import { readLinkTraffic } from "../../src/host/wire/link-traffic.ts";
-import {
-  type IceServer,
-  NEWS_SINCE_PROTOCOL,
-  SERVERS_MAX,
-  type ServerNews,
-  encodeServerNews,
-} from "../../src/host/wire/signaling-news.ts";
+import { type IceServer, SERVERS_MAX, type ServerNews, encodeServerNews } from "../../src/host/wire/signaling-news.ts";
 import { OversizedError, TabringError } from "../../src/base/errors.ts";
 import type { SeedRoom } from "./seed-room.ts";
 import { useNativeCrypto } from "../../src/client/node/native-crypto.ts";
@@ -77,7 +69,7 @@ const GUEST_LIMITS: GuestLinkLimits = { handshakesPerSecond: 128, heldBytesMax: 
 
 interface SeedLink {
   readonly role: Role;
-  /** The last update sent to the peer, as JSON. Undefined for an older build or a guest that is not admitted. */
+  /** The last update sent to the peer, as JSON. Undefined for a guest that is not admitted. */
   lastUpdate?: string | undefined;
   /** Whether the peer is a light client with the secret, as the command line is. */
   readonly mayOperate: boolean;
@@ -255,12 +247,12 @@ export class SeedTransport implements StoreTransport {
     const nonce = this.#earlyHellos.get(peer)?.nonce ?? this.#options.random(NONCE_BYTES);
     this.#earlyHellos.set(peer, { nonce, sentAt: this.#options.clock.now() });
     const { hello } = new Handshake(this.#endOf(peer, "responder", nonce));
-    this.#sendPayload(peer, { kind: "frame", session: EARLY_HELLO, frame: hello });
+    this.#sendPayload(peer, { kind: "early-hello", session: 0, frame: hello });
   }
 
   #endOf(peer: NodeId, role: Role, nonce: Uint8Array) {
     const { self, cluster, secret } = this.#options;
-    const frames = { binding: undefined, frameBytesMax: RELAYED_FRAME_BYTES_MAX, protocol: PROTOCOL };
+    const frames = { binding: undefined, frameBytesMax: RELAYED_FRAME_BYTES_MAX };
     return { self, peer, cluster, secret, role, nonce, ...frames };
   }
 
@@ -281,7 +273,6 @@ export class SeedTransport implements StoreTransport {
       this.#handlers.refused(error, from);
       return;
     }
-    this.#notices.onRelay(from, payload);
     const { kind, session, frame } = payload;
     switch (kind) {
       case "open":
@@ -303,6 +294,13 @@ export class SeedTransport implements StoreTransport {
         return;
       case "ask":
         this.#dial(from);
+        return;
+      case "cut":
+      case "cut-over":
+        this.#notices.onNotice(from, kind === "cut");
+        return;
+      case "early-hello":
+        // A server that visits another sends its own hello at once, and waits for the ordinary one.
         return;
       default:
         unreachable(kind);
@@ -338,7 +336,7 @@ export class SeedTransport implements StoreTransport {
       clock,
       this.#flusher,
       {
-        up: (_, protocol, guest) => this.#onUp(peer, link, protocol, guest),
+        up: (_, guest) => this.#onUp(peer, link, guest),
         message: (bytes) => this.#onMessage(peer, link, bytes),
         progressed: (progress) => {
           if (this.#up.get(peer) === link) this.#handlers?.progressed?.(peer, progress);
@@ -350,17 +348,17 @@ export class SeedTransport implements StoreTransport {
     this.#opened.set(peer, link);
   }
 
-  #onUp(peer: NodeId, link: SeedLink, protocol: ProtocolRange, guest: GuestPass | undefined): void {
+  #onUp(peer: NodeId, link: SeedLink, guest: GuestPass | undefined): void {
     this.#opened.delete(peer);
     this.#notices.onLinked(peer);
     if (this.#abandon(this.#up, peer)) this.#handlers?.lost(peer, "replaced");
     this.#up.set(peer, link);
-    if (guest !== undefined) return this.#handlers?.connected(peer, { kind: "websocket", protocol, guest });
+    if (guest !== undefined) return this.#handlers?.connected(peer, { kind: "websocket", guest });
     this.#trusted.set(peer, link);
     this.#options.room.proved?.(peer);
-    if (protocol.max >= NEWS_SINCE_PROTOCOL) link.lastUpdate = "";
+    link.lastUpdate = "";
     this.#sendUpdates(link);
-    this.#handlers?.connected(peer, { kind: "websocket", protocol });
+    this.#handlers?.connected(peer, { kind: "websocket" });
   }
 
   #sendUpdates(only?: SeedLink): void {
@@ -415,6 +413,7 @@ export class SeedTransport implements StoreTransport {
 
   #onClosed(peer: NodeId, link: SeedLink, reason: string, error: TabringError | undefined): void {
     if (this.#opened.get(peer) === link) this.#opened.delete(peer);
+    if (error?.code === "protocol-version") this.#options.room.onOtherProtocol?.(peer);
     if (error !== undefined) this.#handlers?.refused(error, peer);
     if (this.#up.get(peer) !== link) return;
     this.#up.delete(peer);

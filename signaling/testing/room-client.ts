@@ -1,13 +1,15 @@
 /** A bare signaling client for tests. */
 
+import { randomBytes } from "node:crypto";
 import { expect } from "vitest";
 import { WebSocket } from "ws";
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
-import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
+import { joinMessage } from "../../src/host/wire/join-ticket.ts";
 import { decodeRelay, parseServerMessage, type ServerMessage } from "../../src/host/wire/signaling.ts";
-import type { RunningServer } from "../../src/server/http/http-server.ts";
 
-type Server = Pick<RunningServer, "signalAddress">;
+interface Server {
+  readonly signalAddress: string;
+}
 
 interface Ticket {
   readonly key: string;
@@ -48,11 +50,9 @@ export class Client {
     return client;
   }
 
-  /** Without a ticket, the client behaves like a page of an older build. */
   static async joining(server: Server, node: NodeId, cluster = "shop", ticket?: Ticket): Promise<Client> {
     const client = await Client.open(server);
-    client.join(node, cluster);
-    if (ticket !== undefined) client.say(ticketMessage(cluster, node, ticket.key, ticket.secret));
+    client.join(node, cluster, ticket);
     return client;
   }
 
@@ -62,8 +62,9 @@ export class Client {
     return client;
   }
 
-  join(node: NodeId, cluster = "shop", protocol = 1): void {
-    this.say({ type: "join", protocol, cluster, node });
+  /** The default ticket has a key of its own, and proves nothing. */
+  join(node: NodeId, cluster = "shop", { key, secret }: Ticket = { key: randomBytes(16).toString("hex") }): void {
+    this.say(joinMessage(cluster, node, key, secret));
   }
 
   say(message: unknown): void {

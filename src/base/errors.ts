@@ -604,14 +604,32 @@ export class UnknownMessageError extends MalformedMessageError {
   }
 }
 
-/** The two ends of a link have no protocol version in common. */
+/** Who speaks another protocol. A "stranger" has not proved that it holds the cluster's secret. */
+export type ProtocolSpeaker = "server" | "tab" | "peer" | "stranger";
+
+const SPEAKERS = { server: "The server", tab: "Another tab", peer: "Another node", stranger: "Another node" };
+
+/** The other end speaks another version of the protocol, so nothing was exchanged. */
 export class ProtocolVersionError extends TabringError {
-  constructor(ours: string, theirs: string) {
+  /** The other end's version, if it has named one. */
+  readonly theirs: number | undefined;
+  /** Set if this side is the outdated one. Anybody can claim a newer version, so a stranger's claim does not count. */
+  readonly newer: Exclude<ProtocolSpeaker, "stranger"> | undefined;
+  constructor(ours: number, theirs: number | undefined, speaker: ProtocolSpeaker) {
+    const isHigher = theirs !== undefined && theirs > ours;
+    const newer = isHigher && speaker !== "stranger" ? speaker : undefined;
+    const versions = theirs === undefined ? "" : ` (protocol ${theirs}, not ${ours})`;
+    const [release, advice] = newer
+      ? ["runs a newer", " Reload this page, or upgrade this program."]
+      : isHigher
+        ? ["claims to run a newer", ""]
+        : ["runs an older", speaker === "server" ? " Its operator must upgrade it." : " It needs a reload or upgrade."];
     super(
       "protocol-version",
-      `The peer speaks protocol ${theirs}, this build ${ours}. ` +
-        "The link was refused and nothing was exchanged. Reload both tabs to get the same build.",
+      `${SPEAKERS[speaker]} ${release} release of Tabring${versions}, so nothing was exchanged.${advice}`,
     );
+    this.theirs = theirs;
+    this.newer = newer;
   }
 }
 

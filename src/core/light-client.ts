@@ -386,6 +386,7 @@ export class LightClient {
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
     "peer-cut": () => undefined,
+    outdated: () => undefined,
     "check-links": () => this.#detector.pace.stir(),
     visibility: ({ hidden }) => (hidden ? undefined : this.#detector.pace.stir()),
     // A light client never bootstraps a cluster and has no disk.

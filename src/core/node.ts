@@ -78,6 +78,7 @@ export class MemberNode {
   /** The wall-clock time at which this node's own clock read 0. */
   #wallAtZero: Millis = 0;
   #phase: NodePhase = "starting";
+  #isOutdated = false;
   #effects: Effect[] = [];
   #completions: Completion[] = [];
   /** Pages of records that this node requested from its own disk. */
@@ -339,7 +340,7 @@ export class MemberNode {
       this.#start();
     },
     "found-cluster": ({ parameters }) => {
-      if (this.view !== undefined) return;
+      if (this.view !== undefined || this.#isOutdated) return;
       this.#parts.membership.found(parameters);
       this.#parts.generations?.onFounded();
     },
@@ -434,6 +435,11 @@ export class MemberNode {
     },
     wake: () => undefined,
     "peer-cut": ({ peer, isCut }) => this.#parts.dormancy.onPeerCut(peer, isCut),
+    outdated: () => {
+      this.#isOutdated = true;
+      this.#parts.dormancy.onOutdated();
+      this.#parts.autoRemoval?.onOutdated();
+    },
     "check-links": () => this.#parts.detector.pace.stir(),
     visibility: ({ hidden }) => {
       if (!hidden) this.#parts.detector.pace.stir();

@@ -255,6 +255,7 @@ async function start(
     const guestRefusal = () => (refuses() ? HELD_FOR_GUESTS : undefined);
     const attach = () => server.attachSeed(cluster, node, secretBytes, { former: formerSecrets, guestRefusal });
     const rooms = new ClusterRooms(attach, cluster, node, nodeKey, secretBytes);
+    rooms.onNotice = notice;
     const address = signalAddressOf(server.network[0] ?? server.address);
     const peer = own.peerAddress === undefined ? undefined : signalAddressOf(String(own.peerAddress));
     const addresses = { local: server.signalAddress, announced: address, peer };

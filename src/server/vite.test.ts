@@ -13,6 +13,8 @@ import { newCertificate } from "./http/certificate.ts";
 import { findDataFolder } from "./storage/default-folder.ts";
 import { type App, runningServer, startServer } from "./store-server.ts";
 import tabring, { type PluginOptions } from "./vite.ts";
+import { joinMessage } from "../host/wire/join-ticket.ts";
+import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
 
 const PATIENT = { timeout: 60_000 };
 
@@ -52,7 +54,7 @@ async function seedAt(link: string): Promise<string> {
   const { cluster, seeds } = parseInvite(link)!;
   const socket = new WebSocket(seeds[0]!);
   await once(socket, "open");
-  socket.send(JSON.stringify({ type: "join", protocol: 1, cluster, node: "a".repeat(32) }));
+  socket.send(JSON.stringify(joinMessage(cluster, "a".repeat(32) as NodeId, "0".repeat(32))));
   return (JSON.parse(String(await once(socket, "message").then(([text]) => text as Buffer))) as { seed: string }).seed;
 }
 

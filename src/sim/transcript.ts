@@ -366,6 +366,7 @@ const events: Formats<NodeEvent, "kind"> = {
   "leaves-loaded": (event) => `leaves-loaded #${event.ticket} leaves=${event.leaves.length}`,
   closing: () => "closing",
   "peer-cut": (event) => `peer-cut ${event.isCut ? "on" : "off"}`,
+  outdated: () => "outdated",
   "check-links": () => "check-links",
   visibility: (event) => `visibility ${event.hidden ? "hidden" : "shown"}`,
 };

@@ -57,6 +57,8 @@ export abstract class MemoryNodes {
   storageOf: ((n: number) => Storage) | undefined;
   /** Overrides other parts of a node, such as its zone. */
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
+  /** Makes a node speak another protocol version, as a different release would. */
+  readonly protocols = new Map<number, number>();
   readonly #members = new Set<NodeId>();
   readonly #keyrings = new Map<number, MemoryKeyring>();
   readonly #browserDevices = new Map<string, MemoryDevice>();
@@ -83,7 +85,8 @@ export abstract class MemoryNodes {
     const { clock } = this;
     const secret = new Uint8Array(32);
     const link = guest?.newNode(random) ?? { self: node, secret };
-    const transport = Object.assign(new MemoryTransport(this.hub, { ...link, cluster, clock, random }), {
+    const protocol = this.protocols.get(n);
+    const transport = Object.assign(new MemoryTransport(this.hub, { ...link, cluster, clock, random, protocol }), {
       setCut,
       setServerCut: () => undefined,
       seedState: "none" as const,

@@ -24,3 +24,27 @@ export function NewVersion() {
     </aside>
   );
 }
+
+/** Shown when the store has met a newer release. It cannot send the user's changes until the page is reloaded. */
+export function Outdated() {
+  return (
+    <aside className="card row" role="alert">
+      <span>This page is out of date. Your changes are kept, and are sent after a reload.</span>
+      <button onClick={() => void reloadNewBuild()}>Reload</button>
+    </aside>
+  );
+}
+
+/** A plain reload would get the old build from the service worker again. */
+async function reloadNewBuild() {
+  const registration = await navigator.serviceWorker?.getRegistration();
+  await registration?.update().catch(() => undefined);
+  const worker = registration?.installing ?? registration?.waiting;
+  if (!worker) return location.reload();
+  const advance = () => {
+    if (worker.state === "installed") worker.postMessage({ type: "SKIP_WAITING" });
+    if (worker.state === "activated" || worker.state === "redundant") location.reload();
+  };
+  worker.addEventListener("statechange", advance);
+  advance();
+}

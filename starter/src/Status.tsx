@@ -6,6 +6,7 @@ import { useLive, useStatus, useStore } from "tabring/react";
 import { Expense } from "../shared/data.ts";
 import { messageOf, useAction } from "./action.tsx";
 import { describe } from "./money.ts";
+import { Outdated } from "./NewVersion.tsx";
 
 type Watch = (what: string, write: Promise<unknown> | undefined) => void;
 
@@ -16,7 +17,7 @@ export const useWatch = (): Watch => use(WatchContext);
 
 export function Status({ children }: { children: ReactNode }) {
   const store = useStore();
-  const { reason } = useStatus();
+  const { reason, outdated } = useStatus();
   // A write that is refused while its call waits makes the call reject. One that is refused later is listed here.
   const refused = useLive(store.refusedWrites);
   const [failures, setFailures] = useState<readonly string[]>([]);
@@ -31,6 +32,7 @@ export function Status({ children }: { children: ReactNode }) {
 
   return (
     <main>
+      {outdated && <Outdated />}
       <p role="status">
         {reason} {isSaved && "All changes are saved."}
       </p>

@@ -107,7 +107,7 @@ const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "src/client/open/", to: ["src/client/node/"] },
   { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
   { from: "signaling/", to: ["cli/"], except: /^signaling\/main\.ts$|\.test\.ts$/ },
-  { from: "signaling/", to: ["src/server/"], except: TEST_CODE },
+  { from: "signaling/", to: ["src/server/"] },
   { from: "src/server/", to: ["app/", "playwright/", "e2e/"] },
   { from: "src/server/", to: ["cli/"], except: /\.test\.ts$/ },
   { from: "cli/", to: ["playwright/", "e2e/"] },

@@ -90,7 +90,7 @@ export const LINK_TARGETS: Readonly<Record<string, Target>> = {
   },
 
   relay(prng) {
-    const kind = prng.pick(["open", "frame", "closed", "ask"] as const)!;
+    const kind = prng.pick(["open", "frame", "closed", "ask", "early-hello", "cut", "cut-over"] as const)!;
     const payload = encodeRelayPayload({ kind, session: prng.uint32(), frame: randomBytes(prng, prng.below(20)) });
     const envelope = prng.chance(0.5)
       ? mutateFields(prng, encodeRelay(MEMBER, payload), decodeRelay)

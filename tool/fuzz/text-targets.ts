@@ -14,7 +14,6 @@ import { Refused } from "../../src/core/tables/rows/refused.ts";
 import type { ItemWrite } from "../../src/core/tables/table-request.ts";
 import { parseInvite } from "../../src/client/open/invite.ts";
 import { REPAIRED } from "../../src/client/open/testing/invite-variants.ts";
-import { parseTicket } from "../../src/host/wire/join-ticket.ts";
 import { parseClientMessage, parseRoomMessage, parseServerMessage } from "../../src/host/wire/signaling.ts";
 import { GUEST, MEMBER } from "../../src/host/wire/testing/guest-ends.ts";
 import { type Target, unlessRejected } from "./fuzzer.ts";
@@ -89,7 +88,7 @@ function evaluate(write: ItemWrite): void {
 
 export const TEXT_TARGETS: Readonly<Record<string, Target>> = {
   "client-message": jsonTarget(parseClientMessage, [
-    { type: "join", protocol: 1, cluster: "shop", node: GUEST },
+    { type: "join", protocol: 2, cluster: "shop", node: GUEST, ticket: { key: MEMBER, token: MEMBER } },
     { ...signal, to: MEMBER },
     { type: "leave" },
   ]),
@@ -104,11 +103,9 @@ export const TEXT_TARGETS: Readonly<Record<string, Target>> = {
   ]),
 
   "room-message": jsonTarget(parseRoomMessage, [
-    { type: "here", protocol: 1, node: GUEST },
+    { type: "here", protocol: 2, node: GUEST },
     { ...signal, from: GUEST, to: MEMBER },
   ]),
-
-  ticket: (prng) => parseTicket(mutateText(prng, `${prng.hex(32)}.${prng.pick(["", prng.hex(16)])!}`)) !== undefined,
 
   "signal-payload"(prng) {
     const payload = parseSignalPayload(mutateJson(prng, { sequence: 1, signal: prng.pick(RTC_SIGNALS) }));

@@ -17,7 +17,7 @@ export const QUICK = [
   "src/host/wire/frame.test.ts",
   "src/host/wire/link.test.ts",
   // Tests of whole stores and servers cost more, so each file is chosen by name.
-  "signaling/server.test.ts",
+  "src/server/http/signaling.test.ts",
   "src/server/http/http-server.test.ts",
   "src/server/store-server.test.ts",
   "src/client/bindings/checks/check.test.ts",

@@ -110,6 +110,13 @@ export interface StoreEvents {
    * parameters or malformed bytes.
    */
   refused: { readonly error: Error; readonly peer: NodeId | undefined };
+  /**
+   * Fires once, when `status.outdated` becomes true. Ask the user to reload the page. The cause is one of:
+   * - "server", "tab", "peer": the server, a tab of this browser, or a node with the secret speaks a newer protocol.
+   * - "database": a tab of a newer release has upgraded a database of this page.
+   * - "schema": a newer version of the application wrote a value that this page's schema cannot read.
+   */
+  outdated: { readonly cause: "server" | "tab" | "peer" | "database" | "schema" };
   /** Fires for each trace event of the node. Intended for logs and tools. */
   trace: { readonly atMs: number; readonly note: Note };
   /** Fires when `faults.catchNext` intercepts a message. */

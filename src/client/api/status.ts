@@ -49,8 +49,9 @@ export interface StoreStatus {
    */
   readonly signedOut?: true;
   /**
-   * True once this store has met a value that a newer version of the application wrote, and that its schema cannot
-   * read. Ask the user to reload the page. See `docs/schemas.md`.
+   * True once this store has met a newer release of Tabring, or a value of a newer version of the application that its
+   * schema cannot read (`docs/schemas.md`). Ask the user to reload the page; the outbox keeps its writes until then.
+   * The event `outdated` gives the cause.
    */
   readonly outdated?: true;
   /**

@@ -180,6 +180,7 @@ export class PageStore extends TabringStore {
       if (isOver()) return;
       this.#page = "closed";
       this.#unwatch();
+      if (error instanceof Error && error.name === "NewerDatabaseError") this.markOutdated("database");
       const why = `the page was restored, but the store could not reopen (${String(error)})`;
       await super.closeBecause(why);
       this.explainClosing(why);

@@ -262,6 +262,7 @@ export function listOptions(call: "list" | "live", given: unknown): ListOptions 
 const EVENTS: Readonly<Record<keyof StoreEvents, true>> = {
   status: true,
   membership: true,
+  outdated: true,
   siblings: true,
   conflict: true,
   warning: true,

@@ -111,7 +111,8 @@ export interface StoreGuest extends GuestHost {
 export interface RunningStore {
   readonly host: StoreHost;
   /** See `membership/refusals.ts`. */
-  readonly refusals: Readonly<Record<"verdict" | "otherVersion" | "otherParameters", Error | undefined>> & {
+  readonly refusals: Readonly<Record<"verdict" | "otherParameters", Error | undefined>> & {
+    readonly otherVersionNotice: string | undefined;
     clear(): void;
   };
   /** Closes the store permanently and empties its live values, because its person has gone. */
@@ -212,6 +213,8 @@ export interface StoreHost {
   readonly ringOf: (view: View | undefined) => Ring | undefined;
   /** Whether a member has rejected this node because its cluster parameters differ. */
   readonly parametersDiffer: () => boolean;
+  /** Whether this node is outdated, or its server speaks another protocol. */
+  meetsOtherProtocol(): boolean;
   /** Whether `faults` has partitioned this node from other nodes. */
   readonly isCut: () => boolean;
   /** Whether the members reject this node because of its secret, its version or its parameters. */

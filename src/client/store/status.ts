@@ -128,6 +128,8 @@ const DATA_MESSAGES: Readonly<Record<Closure["data"], string>> = {
   "signed-out": "Its replica is kept.",
 };
 
+const OUTDATED = "This page or program is outdated. Reload or upgrade it; saved changes are kept.";
+
 const NOT_JOINED = "This node has not reached a member of its cluster yet, and ";
 
 const OTHER_DEVICES: Readonly<Partial<Record<Contact, StoreStatus["otherDevices"]>>> = {
@@ -275,6 +277,13 @@ export function statusOf(
     tables: closure === undefined ? tables : undefined,
     faults,
   };
+}
+
+/** Adds what the store knows about other releases. `notice` describes a peer of another protocol. */
+export function withReleases(status: StoreStatus, isSuperseded: boolean, notice: string | undefined): StoreStatus {
+  if (isSuperseded) return { ...status, reason: `${OUTDATED} ${status.reason}` };
+  const isTold = notice === undefined || status.guest !== undefined || status.state === "closed";
+  return isTold ? status : { ...status, reason: `${status.reason} ${notice}` };
 }
 
 function count(n: number, what: string): string {

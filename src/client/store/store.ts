@@ -30,7 +30,7 @@ import type {
   SignOutOptions,
 } from "../api.ts";
 import { toHex } from "../../base/bytes.ts";
-import { NobodyThereError, NotReadyError, RtcRefusedError } from "../../base/errors.ts";
+import { NobodyThereError, NotReadyError, ProtocolVersionError, RtcRefusedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { Prng } from "../../base/prng.ts";
 import {
@@ -96,7 +96,7 @@ import { type Spares, type StoreHost, type StoreParts, configOf } from "./parts.
 import { copyOfDot, copyOfSibling } from "./sibling-copies.ts";
 import { type Validator, validatorIn } from "./schema.ts";
 import { ExpectedLinks } from "./expected-links.ts";
-import { type Closure, changesStatus, nodesOf, statusOf, warningOf } from "./status.ts";
+import { type Closure, changesStatus, nodesOf, statusOf, warningOf, withReleases } from "./status.ts";
 import { StoreTables } from "./tables/store-tables.ts";
 import { decodeContext, encodeContext } from "../../host/wire/context.ts";
 
@@ -148,6 +148,7 @@ export class TabringStore implements Store {
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
+    meetsOtherProtocol: () => this.#isSuperseded || this.#parts.transport.serverRefusal instanceof ProtocolVersionError,
     isCut: () => this.faults.on.includes("cut"),
     isRefused: () => this.#refusals.verdict !== undefined,
     isStranger: (node) => this.#refusals.isStranger(node),
@@ -167,10 +168,10 @@ export class TabringStore implements Store {
   readonly #over = new AbortController();
   readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
   #outdated: Pick<StoreStatus, "outdated"> | undefined;
-  readonly #onNewerValue = (): void => {
-    if (this.#outdated === undefined) this.#queueStatus();
-    this.#outdated = { outdated: true };
-  };
+  /** Whether a newer release of Tabring has been met. A newer schema alone does not keep the node from its duties. */
+  #isSuperseded = false;
+  #newerProtocol: ProtocolVersionError | undefined;
+  readonly #onNewerValue = (): void => this.markOutdated("schema");
   readonly #tables = new StoreTables(this.#host, this.#over.signal, this.#onNewerValue);
   readonly [EXTENSION_HOST] = this.#channels.extensionHost;
   readonly #buckets = bucketHost(
@@ -200,6 +201,7 @@ export class TabringStore implements Store {
     this.begin(parts);
     const { device } = this.#buckets;
     device.onLoss = () => {
+      if (device.isOutdated) this.markOutdated("database");
       if (device.loss !== undefined) this.#listeners.tell("warning", { kind: "storage-lost", key: "", count: 1 });
       this.#queueStatus();
     };
@@ -558,7 +560,8 @@ export class TabringStore implements Store {
       this.#expectedLinks.members(closure === undefined ? node : undefined, this.#parts),
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
-    const own = this.#parts.guest?.status(status, backlog, closure?.why) ?? status;
+    const ofRole = this.#parts.guest?.status(status, backlog, closure?.why) ?? status;
+    const own = withReleases(ofRole, this.#isSuperseded, this.#refusals.otherVersionNotice);
     return plainCopy({ ...own, ...this.#outdated, persistent: this.#parts.persistent?.(this.#host.statusChanged) });
   }
 
@@ -591,7 +594,7 @@ export class TabringStore implements Store {
       if (state === "starting" || state === "waiting") {
         if (giveUpTimeout.signal.aborted) throw guest?.verdict ?? this.#refusals.lastVerdict ?? this.#nobodyThere();
         // Until the link timeout, ignore rejections: a member that accepts this node may still join the room.
-        const refusal = isAwaitingLink ? undefined : (guest ?? this.#refusals).verdict;
+        const refusal = isAwaitingLink ? undefined : ((guest ?? this.#refusals).verdict ?? this.#newerProtocol);
         if (refusal !== undefined) throw refusal;
         return false;
       }
@@ -668,6 +671,11 @@ export class TabringStore implements Store {
       },
       onRefused: (error, peer) => {
         this.#refusals.note(error, peer);
+        // One early page must not keep a server from its duties until it restarts. Its operator is told instead.
+        if (error instanceof ProtocolVersionError && error.newer !== undefined && parts.isServer !== true) {
+          this.#newerProtocol = error;
+          this.markOutdated(peer !== undefined && peer === parts.transport.seedNode ? "server" : error.newer);
+        }
         if (error instanceof RtcRefusedError)
           this.#listeners.tell("warning", { kind: "rtc-refused", key: error.url ?? "", count: 1 });
         this.#listeners.tell("refused", { error, peer });
@@ -714,6 +722,7 @@ export class TabringStore implements Store {
   /** Opens the disk and links. With `found`, creates the cluster unless it already exists; see `founding.ts`. */
   async open(found: ClusterParameters | undefined): Promise<void> {
     await Promise.all([this.#personal.open(), this.#driver.open()]);
+    if (this.#isSuperseded) this.#driver.setOutdated();
     if (found === undefined || this.#parts.light === true) return;
     this.#founding = new this.#memberCode.Founding(this.#host, found);
     await this.#founding.start();
@@ -771,6 +780,20 @@ export class TabringStore implements Store {
   /** Replaces the reason that the status gives for this store being closed. */
   protected explainClosing(why: string): void {
     this.#closure = { ...this.#closure, why };
+    this.#queueStatus();
+  }
+
+  /** Sets `status.outdated`, which stays set even if the page is restored. */
+  markOutdated(cause: StoreEvents["outdated"]["cause"]): void {
+    if (cause !== "schema" && !this.#isSuperseded) {
+      this.#isSuperseded = true;
+      // The driver may be in the middle of a step.
+      queueMicrotask(() => this.#driver.setOutdated());
+      this.#queueStatus();
+    }
+    if (this.#outdated !== undefined) return;
+    this.#outdated = { outdated: true };
+    this.#listeners.tell("outdated", { cause });
     this.#queueStatus();
   }
 

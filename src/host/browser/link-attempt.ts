@@ -4,25 +4,22 @@
  *
  * Dialer states: opening (offers a relayed link, which moves to a data channel once it is up), dialing (opens a WebRTC
  * connection, and a second if the first fails), relaying (links through the room after all). The dialer skips or leaves
- * the first state if no room lists the peer, the relay does not answer, or the peer's build cannot move a link.
+ * the first state if no room lists the peer, or the relay does not answer.
  * States of the other node: asking (sends a `want` every 2 s), answering.
  *
  * An attempt ends when a link is up, when the peer refuses, or after 12 s. The timeout restarts when the first offer is
  * created and whenever an offer is received, because a hidden tab can take seconds to create an offer.
  */
 
-import { TabringError } from "../../base/errors.ts";
+import type { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
-import { FRAME_KIND, FrameReader } from "../wire/frame.ts";
 import type { Session } from "../wire/link-payload.ts";
 import { deadline } from "./page-clock.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { RtcSignal } from "./signal-payload.ts";
 
 export const ATTEMPT_MS_MAX = 12_000;
-/** Older builds cannot move a relayed link to a data channel. */
-export const MOVES_SINCE_PROTOCOL = 5;
 /** A server may have its relay turned off, and does not say so. After this long, WebRTC is tried beside the relay. */
 const RELAY_ALONE_MS = 1_000;
 const WANT_RETRY_MS = 2_000;
@@ -154,11 +151,6 @@ export class LinkAttempt {
   onRelayAnswered(frame: Uint8Array): void {
     const { offered } = this;
     if (offered === undefined) return;
-    if (isOlderHello(frame)) {
-      // Tabs that can reach each other must end up on a data channel, so an older peer gets WebRTC first.
-      this.#dropOffered();
-      return this.#dial(SERVER);
-    }
     this.offered = undefined;
     this.#dropLink();
     this.#stopTimer();
@@ -324,17 +316,5 @@ export class LinkAttempt {
   #arm(delayMs: number, callback: () => void): void {
     this.#stopTimer();
     this.#stopTimer = this.#host.clock.after(delayMs, callback);
-  }
-}
-
-/** Every build's hello begins with its lowest and highest protocol version. */
-function isOlderHello(frame: Uint8Array): boolean {
-  const reader = new FrameReader(frame);
-  try {
-    return reader.byte() === FRAME_KIND.hello && Math.max(reader.uint(), reader.uint()) < MOVES_SINCE_PROTOCOL;
-  } catch (error) {
-    if (!(error instanceof TabringError)) throw error;
-    // The handshake reports the malformed frame.
-    return false;
   }
 }

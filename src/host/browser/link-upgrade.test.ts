@@ -2,8 +2,6 @@
 
 import { expect, test } from "vitest";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import { FRAME_KIND } from "../wire/frame.ts";
-import { decodeRelayPayload, encodeRelayPayload } from "../wire/link-payload.ts";
 import type { IceFactory } from "./ice-servers.ts";
 import { type Tab, World } from "./testing/transport-world.ts";
 
@@ -123,27 +121,4 @@ test("a relay that answers after WebRTC was dialled beside it still makes the li
   for (const deliver of held) deliver();
   await world.time.run(0);
   expect([a.story, b.story]).toEqual([["connected 2 relayed"], ["connected 1 relayed"]]);
-});
-
-test("a peer of 0.3.0, which cannot move a link, is offered WebRTC instead of a proof", async () => {
-  const world = new World();
-  const a = await world.add(n1);
-  const older = world.room.client(n2);
-  const heard: string[] = [];
-  const ignore = (): void => {};
-  older.start({
-    ...{ joined: ignore, present: ignore, absent: ignore, undeliverable: ignore },
-    ...{ drained: ignore, refused: ignore, down: ignore },
-    signal: (_from, _session, payload) => heard.push(payload.includes("offer") ? "offer" : payload),
-    relay: (from, bytes) => {
-      const { kind, session } = decodeRelayPayload(bytes);
-      heard.push(kind);
-      const frame = Uint8Array.of(FRAME_KIND.hello, 1, 4);
-      if (kind === "open") older.relay(from, encodeRelayPayload({ kind: "frame", session, frame }));
-    },
-  });
-  await world.time.run(0);
-  a.transport.connect(n2);
-  await world.time.run(0);
-  expect([heard, a.story]).toEqual([["open", "closed", "offer"], []]);
 });

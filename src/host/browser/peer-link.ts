@@ -12,7 +12,6 @@ import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import type { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
-import { PROTOCOL, type ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
 import type { GuestLinks } from "../driver/guest-links.ts";
 import { LinkRunner, type TurnFlusher } from "../driver/link-runner.ts";
 import type { Clock, LinkInfo } from "../driver/ports.ts";
@@ -65,8 +64,6 @@ export class PeerLink {
   #earlyHello: Uint8Array | undefined;
   /** When the link came up, or moved to its data channel. */
   upAtMs = 0;
-  /** The protocol versions that the peer reads; known when the link is up. */
-  protocol: ProtocolRange = PROTOCOL;
   /** Set when the link is up, if the peer is a guest. */
   guest: GuestPass | undefined;
   /** Whether the peer is a guest that the node's gate currently admits. */
@@ -149,7 +146,7 @@ export class PeerLink {
     if (!this.#ended) this.#connection?.signal(data);
   }
 
-  /** See `EARLY_HELLO`. It is ignored unless this link to a server is still waiting for a hello. */
+  /** See `RelayPayload`. The hello is ignored unless this link to a server is still waiting for a hello. */
   receiveEarlyHello(frame: Uint8Array): void {
     if (this.kind !== "websocket" || this.#hasReceived) return;
     this.receive(frame);
@@ -235,10 +232,9 @@ export class PeerLink {
     const ends = { self, peer: this.peer, cluster, secret, role: this.#role };
     const options = { ...ends, nonce: random(NONCE_BYTES), binding, frameBytesMax, guests };
     this.#runner = new LinkRunner(options, channel, clock, flusher, {
-      up: (_, protocol, guest) => {
+      up: (_, guest) => {
         this.guest = guest;
         this.upAtMs = clock.now();
-        this.protocol = protocol;
         this.#environment.up(this);
       },
       message: (bytes) => this.#environment.message(this, bytes),

@@ -76,7 +76,7 @@ async function stranger(cluster: string, node: NodeId): Promise<{ leave(): void 
       .catch(() => {});
   });
   const channel = openChannel(cluster);
-  channel.postMessage(formatMessage({ type: "here", protocol: 1, node }));
+  channel.postMessage(formatMessage({ type: "here", protocol: 2, node }));
   return { leave: () => frame.remove() };
 }
 
@@ -187,7 +187,7 @@ test("a tab that announces itself without a lock is reported as gone", async () 
   const ada = new Guest(cluster);
   await ada.until("joined");
   const nobody = newId();
-  openChannel(cluster).postMessage(formatMessage({ type: "here", protocol: 1, node: nobody }));
+  openChannel(cluster).postMessage(formatMessage({ type: "here", protocol: 2, node: nobody }));
   await ada.until(`absent ${nobody}`);
 });
 
@@ -205,11 +205,21 @@ test("an invalid message changes nothing, and only the first is reported", async
   const bob = new Guest(cluster);
   await bob.until(`joined ${ada.node}`);
   const channel = openChannel(cluster);
-  for (const rubbish of [7, null, { type: "here" }, "{", "x".repeat(70_000), '{"type":"here","protocol":9}'])
-    channel.postMessage(rubbish);
+  for (const rubbish of [7, null, { type: "here" }, "{", "x".repeat(70_000)]) channel.postMessage(rubbish);
   bob.room.signal(ada.node, "1", "after it");
   await ada.until(`signal ${bob.node} 1 after it`);
   expect(ada.count("refused")).toBe(1);
+});
+
+test("a tab reports each greeting of another protocol, and answers only an older one", async () => {
+  const cluster = newCluster();
+  const ada = new Guest(cluster);
+  await ada.until("joined");
+  const channel = openChannel(cluster);
+  const answer = new Promise((resolve) => (channel.onmessage = ({ data }) => resolve(data)));
+  for (const protocol of [9, 1]) channel.postMessage(JSON.stringify({ type: "here", protocol }));
+  expect(await answer).toBe(formatMessage({ type: "here", protocol: 2, node: ada.node }));
+  expect(ada.count("refused")).toBe(2);
 });
 
 test("only a limited number of signals is accepted from one tab", async () => {

@@ -13,7 +13,7 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { TokenBucket } from "../../base/token-bucket.ts";
-import { TabringError } from "../../base/errors.ts";
+import { ProtocolVersionError, TabringError } from "../../base/errors.ts";
 import { isNodeId, type NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import {
   formatJson,
@@ -54,8 +54,6 @@ interface OtherTab {
 /** The state of one visit to the room. Its lock requests are aborted when the visit ends. */
 interface Stay {
   readonly channel: RoomChannel;
-  /** Carries the first relayed frame to a tab. Older builds would reject that frame on `channel`. */
-  readonly relays: RoomChannel;
   readonly ended: AbortController;
   readonly others: Map<NodeId, OtherTab>;
   readonly newcomers: TokenBucket;
@@ -113,7 +111,7 @@ export class SameBrowserRoom implements Signaling {
     const other = stay?.others.get(to);
     if (stay === undefined || other === undefined) return false;
     // Copy the payload, because posting a view would clone its whole underlying buffer.
-    (other.listens ? other.channel : stay.relays).postMessage([this.#options.self, to, payload.slice()]);
+    (other.listens ? other.channel : stay.channel).postMessage([this.#options.self, to, payload.slice()]);
     return true;
   }
 
@@ -136,8 +134,9 @@ export class SameBrowserRoom implements Signaling {
     const { self, cluster, clock } = this.#options;
     // Start listening before this tab becomes visible to others, so that it notices tabs that enter meanwhile.
     const stay: Stay = {
-      channel: this.#listen(`tabring-room-${cluster}`, (data) => this.#onMessage(stay, data)),
-      relays: this.#listen(`tabring-relay/${cluster}`, (data) => this.#onRelay(stay, data)),
+      channel: this.#listen(`tabring-room-${cluster}`, (data) =>
+        Array.isArray(data) ? this.#onRelay(stay, data) : this.#onMessage(stay, data),
+      ),
       ended: new AbortController(),
       others: new Map(),
       newcomers: new TokenBucket(PER_SECOND, BURST, clock.now()),
@@ -203,6 +202,7 @@ export class SameBrowserRoom implements Signaling {
       message = parseRoomMessage(typeof data === "string" ? data : "");
     } catch (error) {
       if (!(error instanceof TabringError)) throw error;
+      if (error instanceof ProtocolVersionError) return this.#onOtherProtocol(stay, error);
       if (!stay.hasReportedInvalid) this.#handlers?.refused(error);
       stay.hasReportedInvalid = true;
       return;
@@ -226,11 +226,21 @@ export class SameBrowserRoom implements Signaling {
     }
   }
 
+  #onOtherProtocol(stay: Stay, error: ProtocolVersionError): void {
+    const { self, clock } = this.#options;
+    if (!stay.newcomers.tryTake(1, clock.now())) return;
+    this.#deliver(stay, (handlers) => handlers.refused(error));
+    this.#needed?.();
+    // The older tab has missed this tab's greeting. Only the newer one answers, so the exchange ends.
+    if (error.newer === undefined && stay.joined)
+      this.#broadcast(stay, { type: "here", protocol: SIGNALING_PROTOCOL, node: self });
+  }
+
   #onRelay(stay: Stay, data: unknown): void {
     const [from, to, payload] = Array.isArray(data) ? (data as unknown[]) : [];
     if (to !== this.#options.self || typeof from !== "string" || !isNodeId(from)) return;
     if (!(payload instanceof Uint8Array) || payload.length > RELAY_BYTES_MAX) return;
-    // The sender's `here` travels on another channel and may arrive later.
+    // The sender may be unknown because its `here` was rate-limited.
     if (!stay.others.has(from) && stay.newcomers.tryTake(1, this.#options.clock.now())) this.#meet(stay, from);
     const other = stay.others.get(from);
     if (other === undefined) return;
@@ -266,7 +276,6 @@ export class SameBrowserRoom implements Signaling {
     if (stay === undefined) return;
     stay.ended.abort();
     stay.channel.onmessage = null;
-    stay.relays.close();
     for (const { channel } of [stay, ...stay.others.values()]) channel.close();
     if (stay.joined) this.#handlers?.down();
   }

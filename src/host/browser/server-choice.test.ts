@@ -15,7 +15,6 @@ class World {
   /** Servers whose address does not answer the clients. */
   readonly hidden = new Set<string>();
   readonly clients: Client[] = [];
-  protocol = 5;
 
   constructor(servers: string, clients: number) {
     this.members = servers.split("") as NodeId[];
@@ -57,19 +56,18 @@ class Client {
   }
 
   step(): void {
-    const { members, down, hidden, protocol } = this.#world;
+    const { members, down, hidden } = this.#world;
     const servers = members.filter((node) => !down.has(node)).map((node) => ({ node, address: addressOf(node) }));
     for (const node of new Set([...members, ...this.linked])) {
       const isUp = this.addresses.includes(addressOf(node)) && !down.has(node) && !hidden.has(node);
       if (isUp && !this.linked.has(node)) {
         this.linked.add(node);
         this.choice.onJoined(addressOf(node), node);
-        if (protocol < 5) this.choice.widen();
       } else if (!isUp && this.linked.delete(node)) {
         this.choice.onDown(addressOf(node));
         this.choice.onLinkLost(node);
       }
-      if (isUp) this.choice.onNews(node, { servers, iceServers: [] }, protocol);
+      if (isUp) this.choice.onNews(node, { servers, iceServers: [] });
     }
     this.choice.update({ members: [...members], up: [...this.linked], needsAll: this.needsAll });
   }
@@ -145,11 +143,6 @@ test("a client uses all servers while a call needs them, and if they run an olde
   world.clients[0]!.needsAll = false;
   await world.pass(4);
   expect(world.clients[0]!.linked.size).toBe(1);
-
-  const older = new World("abc", 1);
-  older.protocol = 4;
-  await older.pass(60);
-  expect(older.counts).toEqual([1, 1, 1]);
 });
 
 test.each([true, false])(
@@ -162,7 +155,7 @@ test.each([true, false])(
     const choice = new ServerChoice({ ...options, redial: (at) => redialled.push(at) }, () => {});
     choice.start();
     choice.onJoined(address, home);
-    choice.onNews(home, { iceServers: [], servers: members.map((node) => ({ node, address })), balanced }, 6);
+    choice.onNews(home, { iceServers: [], servers: members.map((node) => ({ node, address })), balanced });
     choice.update({ members, up: [home], needsAll: false });
     await clock.pass(60_000);
     expect(redialled).toEqual([]);

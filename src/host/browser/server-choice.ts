@@ -3,8 +3,7 @@
  * forwards its requests. States:
  *
  *   searching  No server is usable, so the known addresses are added one after another. A server is usable once it is
- *              linked, responds, is not leaving, and has reported the servers that it reaches. Servers before protocol
- *              5 never are, so a client uses all of them, as their own release did.
+ *              linked, responds, is not leaving, and has reported the servers that it reaches.
  *   settled    The client stays with the usable server that reaches most others. If that is no majority, the home may
  *              be cut off, so the client also connects to the servers that the home does not reach.
  *   moving     The home reaches a server that comes earlier in the client's rendezvous order. After a random delay the
@@ -24,7 +23,6 @@ import { SERVERS_MAX, type ServerNews } from "../wire/signaling-news.ts";
 import { dialable } from "./server-addresses.ts";
 import type { ServerMemory } from "./server-memory.ts";
 
-export const ONE_SERVER_SINCE_PROTOCOL = 5;
 /** How long an address may take to join before the next one is added, and how long its link may take after that. */
 const JOIN_MS = 1_000;
 const LINK_MS = 4_000;
@@ -133,13 +131,13 @@ export class ServerChoice implements ClientServers {
     this.#evaluateSoon();
   }
 
-  /** Makes a search use all servers at once, as when it has reached an older one or one without a node. */
+  /** Makes a search use all servers at once, as when it has reached one that refuses it or has no node. */
   widen(): void {
     this.#mayVisit ||= this.#home === undefined;
     this.#evaluateSoon();
   }
 
-  onNews(from: NodeId, news: ServerNews, protocol: number): void {
+  onNews(from: NodeId, news: ServerNews): void {
     const { seeds } = this.#options;
     const before = [...this.#reach.values()].flat();
     const reached = [...new Set([from, ...news.servers.map(({ node }) => node)])];
@@ -152,7 +150,7 @@ export class ServerChoice implements ClientServers {
       if (this.#known.size >= seeds.length + SERVERS_MAX) this.#forget((other) => !reached.includes(other!));
       if (this.#known.size < seeds.length + SERVERS_MAX || this.#known.has(address)) this.#known.set(address, node);
     }
-    if (protocol >= ONE_SERVER_SINCE_PROTOCOL) this.#reach.set(from, reached);
+    this.#reach.set(from, reached);
     this.#evaluateSoon();
   }
 

@@ -22,7 +22,7 @@ function world(...seeds: string[]) {
     }
     send = (data: unknown): void => {
       if (typeof data !== "string" || !data.includes('"probe"')) story.push(`sent to ${this.#address}`);
-      else this.dispatchEvent(new MessageEvent("message", { data: data.replace('"to"', '"from"') }));
+      else this.dispatchEvent(new MessageEvent("message", { data: '{"type":"probe-reply"}' }));
     };
     close = (): void => void open.delete(this.#address);
   }

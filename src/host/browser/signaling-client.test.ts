@@ -23,8 +23,7 @@ class FakeSocket implements SocketLike {
   }
   send(data: string | Uint8Array): void {
     this.sent.push(typeof data === "string" ? JSON.parse(data) : data);
-    if (!this.isDead && typeof data === "string" && data.includes(`"to":"${ada}"`))
-      this.happens("message", data.replace('"to"', '"from"'));
+    if (!this.isDead && data === '{"type":"probe"}') this.happens("message", '{"type":"probe-reply"}');
   }
   close(): void {
     this.closed = true;
@@ -101,8 +100,7 @@ test("the client joins when the socket opens, and reports what the server says",
   expect(client.signal(bob, "1", "too early")).toBe(false);
   latest().happens("open");
   expect(latest().sent).toEqual([
-    { type: "join", protocol: 1, cluster: "shop", node: ada },
-    { type: "signal", to: ada, session: "ticket", payload: `${"0".repeat(32)}.` },
+    { type: "join", protocol: 2, cluster: "shop", node: ada, ticket: { key: "0".repeat(32), token: "" } },
   ]);
   expect(client.relay(bob, new Uint8Array(1))).toBe(false);
   latest().says({ type: "joined", node: ada, members: [bob], seed });
@@ -221,7 +219,7 @@ test("a suspended client leaves in every state, and stays away until it is resta
   join();
   client.suspend();
   expect(told.at(-1)).toEqual(["down"]);
-  expect([latest().closed, latest().sent.length]).toEqual([true, 2]);
+  expect([latest().closed, latest().sent.length]).toEqual([true, 1]);
   latest().happens("close");
   pass(60_000);
   expect(sockets).toHaveLength(1);
@@ -318,4 +316,14 @@ test.each([true, false])("a socket that does not open is replaced early only beh
   client.restart();
   pass(3_000);
   expect(sockets).toHaveLength(isBalanced ? 3 : 2);
+});
+
+test.each([
+  [{ type: "other-protocol", protocol: 3 }, "server", "Reload this page"],
+  [{ type: "error", code: "protocol-version", message: "" }, undefined, "Its operator must upgrade it"],
+] as const)("the refusal %o says which side is outdated", (refusal, newer, advice) => {
+  const { client, latest } = world();
+  latest().happens("open");
+  latest().says(refusal);
+  expect(client.refusal).toMatchObject({ newer, message: expect.stringContaining(advice) as string });
 });

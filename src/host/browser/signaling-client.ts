@@ -6,21 +6,19 @@
  * jitter either way), suspended (no socket until `restart`, to simulate a server outage), closed.
  *
  * A socket that died while the device slept still looks open, and a page cannot see the server's pings. So after 25 s
- * without a message the client sends a signal to itself, which every server version echoes, and replaces the socket if
- * nothing comes back.
+ * without a message the client sends a probe, and replaces the socket if nothing comes back.
  *
  * Nothing is queued while the room is not joined: the send returns false, and the caller tries another path.
  */
 
 import { unreachable } from "../../base/assert.ts";
 import { toHex } from "../../base/bytes.ts";
-import { TabringError } from "../../base/errors.ts";
+import { ProtocolVersionError, TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
-import { ICE_SESSION, checkIceServers } from "../wire/ice-list.ts";
-import { ticketMessage } from "../wire/join-ticket.ts";
+import { checkIceServers } from "../wire/ice-list.ts";
+import { joinMessage } from "../wire/join-ticket.ts";
 import { ANSWER_MS_MAX, LOW_WATER_BYTES } from "../wire/link.ts";
-import { parseJson } from "../wire/room-messages.ts";
 import {
   decodeRelay,
   encodeRelay,
@@ -84,13 +82,13 @@ export class SignalingClient implements Signaling {
   readonly #options: SignalingClientOptions;
   readonly #address: string;
   readonly #nodeKey: string;
-  refusal: SignalingError | undefined;
+  refusal: TabringError | undefined;
   /** Whether the address may lead to another server each time. */
   isBalanced = false;
   /** How long the last socket took to open. */
   #openedInMs = 0;
   /** The error that the current socket received last, unless another message followed. */
-  #lastError: SignalingError | undefined;
+  #lastError: TabringError | undefined;
   #handlers: SignalingHandlers | undefined;
   #socket: SocketLike | undefined;
   #isOpen = false;
@@ -194,8 +192,7 @@ export class SignalingClient implements Signaling {
       this.#openedInMs = this.#options.clock.now() - dialledAt;
       const { self, cluster, secret } = this.#options;
       this.#awaitJoining();
-      this.#put(formatMessage({ type: "join", protocol: SIGNALING_PROTOCOL, cluster, node: self }));
-      this.#put(formatMessage(ticketMessage(cluster, self, this.#nodeKey, secret)));
+      this.#put(formatMessage(joinMessage(cluster, self, this.#nodeKey, secret)));
     });
     socket.addEventListener("message", ({ data }) => {
       if (isCurrent()) this.#onMessage(data);
@@ -234,7 +231,7 @@ export class SignalingClient implements Signaling {
 
   #probe(withinMs: number): void {
     this.#listen(withinMs, () => this.#lost());
-    this.signal(this.#options.self, "probe", "");
+    this.#send({ type: "probe" });
   }
 
   #onMessage(data: unknown): void {
@@ -269,24 +266,31 @@ export class SignalingClient implements Signaling {
       case "absent":
         return this.#handlers?.absent(message.node);
       case "signal":
-        if (message.from === this.#options.self) return this.#onOwnSignal(message);
         return this.#handlers?.signal(message.from, message.session, message.payload);
       case "undeliverable":
         return this.#handlers?.undeliverable(message.to, message.session);
+      case "probe-reply":
+        return;
+      case "ice-servers": {
+        const list = checkIceServers(message.iceServers);
+        return typeof list === "object" ? this.#handlers?.offered?.(list) : undefined;
+      }
+      case "other-protocol":
+        return this.#onRefused(new ProtocolVersionError(SIGNALING_PROTOCOL, message.protocol, "server"));
       case "error":
-        // Use the longest backoff if this node was refused, or was replaced by its own newer connection.
-        this.#retryMs = RETRY_MS_MAX;
-        this.refusal = this.#lastError = new SignalingError(message.code, message.message);
-        return this.#handlers?.refused(this.refusal);
+        if (message.code !== "protocol-version")
+          return this.#onRefused(new SignalingError(message.code, message.message));
+        return this.#onRefused(new ProtocolVersionError(SIGNALING_PROTOCOL, undefined, "server"));
       default:
         return unreachable(message);
     }
   }
 
-  /** Apart from the server's list of STUN servers, these are the echoes of probes. */
-  #onOwnSignal({ session, payload }: { readonly session: string; readonly payload: string }): void {
-    const list = session === ICE_SESSION && checkIceServers(parseJson(payload));
-    if (typeof list === "object") this.#handlers?.offered?.(list);
+  #onRefused(error: TabringError): void {
+    // Use the longest backoff if this node was refused, or was replaced by its own newer connection.
+    this.#retryMs = RETRY_MS_MAX;
+    this.refusal = this.#lastError = error;
+    this.#handlers?.refused(error);
   }
 
   #send(message: ClientMessage): boolean {

@@ -156,7 +156,7 @@ test("a guest tries a member that has refused it again only with a new grant", a
 test("a guest that an older server refuses goes on to a newer member", async () => {
   const world = new World();
   await world.add(OTHER);
-  const older = memberEnd({ protocol: { min: 1, max: 3 } });
+  const older = memberEnd({ protocol: 3 });
   const server = lurk(world, MEMBER, (from, bytes) => {
     const { session, frame: hello } = decodeRelayPayload(bytes);
     older.receive(hello, 0);

@@ -24,7 +24,6 @@ import { TurnFlusher, type TurnScheduler } from "../driver/link-runner.ts";
 import type { LinkInfo, Transport, TransportHandlers } from "../driver/ports.ts";
 import {
   decodeRelayPayload,
-  EARLY_HELLO,
   encodeRelayPayload,
   encodeRoute,
   NO_FRAME,
@@ -34,11 +33,11 @@ import {
   wrapNodeMessage,
 } from "../wire/link-payload.ts";
 import { readLinkTraffic } from "../wire/link-traffic.ts";
-import { NEWS_SINCE_PROTOCOL, type ServerNews } from "../wire/signaling-news.ts";
+import type { ServerNews } from "../wire/signaling-news.ts";
 import { type Cut, Cuts } from "./cuttable-channel.ts";
 import { IceConnections, type IceFactory, type IceOptions } from "./ice-servers.ts";
 import { mayBeMember, mayLink, worthGreeting } from "./light-ids.ts";
-import { type AttemptHost, LinkAttempt, MOVES_SINCE_PROTOCOL, type SignalPath } from "./link-attempt.ts";
+import { type AttemptHost, LinkAttempt, type SignalPath } from "./link-attempt.ts";
 import { LinkHistory } from "./link-history.ts";
 import { MemberSearch, SEARCH_EVERY_MS } from "./member-search.ts";
 import { MemberSignaling } from "./member-signaling.ts";
@@ -46,7 +45,6 @@ import { type LinkEnvironment, PeerLink } from "./peer-link.ts";
 import { PeerSearch } from "./peer-search.ts";
 import { connectWithSimplePeer } from "./late-connection.ts";
 import type { RtcFactory } from "./rtc-connection.ts";
-import { ONE_SERVER_SINCE_PROTOCOL } from "./server-choice.ts";
 import { ServerRooms, type ServerRoomsOptions } from "./server-rooms.ts";
 import { formatSignalPayload, parseRtcSignal, parseSignalPayload, type RtcSignal } from "./signal-payload.ts";
 import type { Signaling } from "./signaling.ts";
@@ -363,7 +361,7 @@ export class WebRtcTransport implements Transport {
 
   #onServerUpdate(link: PeerLink, news: ServerNews): void {
     const { servers, iceServers } = news;
-    this.#signaling?.choice?.onNews(link.peer, news, link.protocol.max);
+    this.#signaling?.choice?.onNews(link.peer, news);
     for (const { node } of servers) this.#noteSeed(node);
     this.#signaling?.learn?.(link.peer, news);
     if (link.peer === this.seedNode) {
@@ -425,7 +423,7 @@ export class WebRtcTransport implements Transport {
   /**
    * Opens links that the node has not requested, so that a new node finds its cluster: to the seeds or, without seeds,
    * to up to three random nodes if there is no link except to guests. A guest also turns to other nodes if all seeds
-   * refuse it, as those of older builds do. Repeats while the transport is open.
+   * refuse it. Repeats while the transport is open.
    */
   #greet(): void {
     this.#stopGreeting();
@@ -573,8 +571,8 @@ export class WebRtcTransport implements Transport {
       this.#handlers.refused(error, from);
       return;
     }
-    this.#notices.onRelay(from, payload);
     const { kind, session, frame } = payload;
+    if (kind === "cut" || kind === "cut-over") return this.#notices.onNotice(from, kind === "cut");
     const attempt = this.#attempts.get(from);
     const link = [this.#links.get(from), attempt?.link, attempt?.offered].find(
       (each) => each?.session === session && each.kind !== "webrtc",
@@ -586,9 +584,11 @@ export class WebRtcTransport implements Transport {
         if (from < this.#options.self && !this.#isSeed(from) && session > (this.#links.get(from)?.session ?? 0))
           this.#answering(from)?.onRelayOpened(session, frame);
         return;
+      case "early-hello":
+        attempt?.link?.receiveEarlyHello(frame);
+        return;
       case "frame":
-        if (session === EARLY_HELLO) attempt?.link?.receiveEarlyHello(frame);
-        else if (link === undefined) this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
+        if (link === undefined) this.#relay(from, { kind: "closed", session, frame: NO_FRAME });
         else if (link === attempt?.offered) attempt.onRelayAnswered(frame);
         else link.receive(frame);
         return;
@@ -620,13 +620,11 @@ export class WebRtcTransport implements Transport {
     const older = this.#links.get(link.peer);
     if (older !== undefined) this.#loseLink(older, "replaced by a newer link");
     this.#links.set(link.peer, link);
-    const { kind, protocol, guest } = link;
-    if (kind === "relayed" && protocol.max >= MOVES_SINCE_PROTOCOL) this.#upgrade(link);
-    if (guest !== undefined) return this.#handlers?.connected(link.peer, { kind, protocol, guest });
+    const { kind, guest } = link;
+    if (kind === "relayed") this.#upgrade(link);
+    if (guest !== undefined) return this.#handlers?.connected(link.peer, { kind, guest });
     this.#search.onLinked(link.peer);
-    if (kind === "websocket" && protocol.max < NEWS_SINCE_PROTOCOL) this.#ice.handedOut([]);
-    if (kind === "websocket" && protocol.max < ONE_SERVER_SINCE_PROTOCOL) this.#signaling?.choice?.widen();
-    this.#handlers?.connected(link.peer, { kind, protocol });
+    this.#handlers?.connected(link.peer, { kind });
     for (const other of [...this.#attempts.values()]) other.onNewWay();
   }
 

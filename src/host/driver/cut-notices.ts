@@ -9,7 +9,7 @@
  */
 
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { RelayPayload } from "../wire/link-payload.ts";
+import { NO_FRAME, type RelayPayload } from "../wire/link-payload.ts";
 
 export class CutNotices {
   readonly #send: (peer: NodeId, notice: RelayPayload) => void;
@@ -52,14 +52,13 @@ export class CutNotices {
     this.#set(this.#received, peer, false);
   }
 
-  onRelay(peer: NodeId, { kind, session, frame }: RelayPayload): void {
-    if (kind === "closed" && session === 0 && frame.length === 1) this.#set(this.#received, peer, frame[0] === 1);
+  onNotice(peer: NodeId, isCut: boolean): void {
+    this.#set(this.#received, peer, isCut);
   }
 
   #sendNotice(peer: NodeId): void {
     const isCut = this.#isCut(peer);
-    // No link has session 0, so older builds ignore the notice.
-    this.#send(peer, { kind: "closed", session: 0, frame: Uint8Array.of(Number(isCut)) });
+    this.#send(peer, { kind: isCut ? "cut" : "cut-over", session: 0, frame: NO_FRAME });
     this.#set(this.#sent, peer, isCut);
   }
 

@@ -276,6 +276,11 @@ export class Driver {
     this.#step({ kind: "channel-post", post });
   }
 
+  /** See the event `outdated`. */
+  setOutdated(): void {
+    this.#step({ kind: "outdated" });
+  }
+
   checkLinks(): void {
     this.#step({ kind: "check-links" });
   }

@@ -42,6 +42,7 @@ interface FoundingHost {
     linkOf(peer: NodeId): LinkInfo["kind"] | undefined;
   };
   parametersDiffer(): boolean;
+  meetsOtherProtocol(): boolean;
   isStranger(node: NodeId): boolean;
 }
 
@@ -123,6 +124,8 @@ export class Founding {
       this.#situation = situation;
       this.#since = clock.now();
     }
+    // Nodes of another release may have the cluster, and cannot say so.
+    if (this.#host.meetsOtherProtocol()) return CLAIM_AGAIN_MS;
     if (clock.now() - this.#since < requiredMs) return POLL_MS;
     this.#release = await claimFounding();
     if (this.#release === undefined) return CLAIM_AGAIN_MS;

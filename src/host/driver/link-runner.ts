@@ -14,7 +14,6 @@ import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import type { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
-import type { ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { GUEST_HANDSHAKE_BYTES_MAX } from "../wire/handshake.ts";
 import { Link, type LinkEvent, type LinkOptions } from "../wire/link.ts";
 import type { GuestLink, GuestLinks } from "./guest-links.ts";
@@ -38,7 +37,7 @@ export interface FrameChannel {
 }
 
 export interface LinkRunnerHandlers {
-  up(peer: NodeId, protocol: ProtocolRange, guest: GuestPass | undefined): void;
+  up(peer: NodeId, guest: GuestPass | undefined): void;
   message(bytes: Uint8Array): void;
   /** Called at most once, as the last call, after the channel was closed. */
   closed(reason: string, error: TabringError | undefined): void;
@@ -199,7 +198,7 @@ export class LinkRunner implements GuestLink {
       if (this.#ended) return;
       switch (event.kind) {
         case "up":
-          this.#handlers.up(event.peer, event.protocol, event.guest);
+          this.#handlers.up(event.peer, event.guest);
           break;
         case "message":
           this.#handlers.message(event.bytes);

@@ -216,9 +216,9 @@ export class MemoryTransport implements Transport {
     const { clock, random, ...options } = this.#options;
     const link = { ...options, peer, role, nonce: random(NONCE_BYTES), binding: undefined, guests: this.#guests };
     end.runner = new LinkRunner({ ...link, frameBytesMax: FRAME_BYTES_MAX }, end, clock, this.#flusher, {
-      up: (_, protocol, guest) => {
+      up: (_, guest) => {
         session.isUp = true;
-        this.#handlers?.connected(peer, { kind: "memory", protocol, ...(guest && { guest }) });
+        this.#handlers?.connected(peer, { kind: "memory", ...(guest && { guest }) });
       },
       message: (bytes) => this.#handlers?.received(peer, bytes),
       progressed: (progress) => this.#handlers?.progressed?.(peer, progress),

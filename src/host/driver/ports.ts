@@ -7,7 +7,6 @@ import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
-import type { ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 
 export type StoreName = "records" | "hints" | "meta" | "leaves" | "history";
@@ -149,8 +148,6 @@ export interface LinkInfo {
    * process.
    */
   readonly kind: "webrtc" | "websocket" | "relayed" | "memory";
-  /** The protocol versions that the peer reads, from its greeting. */
-  readonly protocol: ProtocolRange;
   /** Set if the peer is a guest: what its grant says. */
   readonly guest?: GuestPass | undefined;
 }

@@ -2,7 +2,6 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
-import { PROTOCOL } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import type { LineSpeed } from "./memory-line.ts";
 import { MemoryHub, MemoryTransport } from "./memory-transport.ts";
@@ -15,14 +14,14 @@ const CRAWLING = { kbps: 100, latencyMs: 100 };
 class World extends LeapingClock {
   readonly hub = new MemoryHub((task) => void this.after(0, task));
   readonly lost: string[] = [];
-  readonly device = this.#add(0, PROTOCOL.max);
+  readonly device = this.#add(0);
   readonly peers;
   readonly line;
 
-  constructor(speed: LineSpeed, peers = 1, protocol = PROTOCOL.max) {
+  constructor(speed: LineSpeed, peers = 1) {
     super();
     this.line = this.hub.throttle(this.device.id, speed, this);
-    this.peers = Array.from({ length: peers }, (_, i) => this.#add(i + 1, protocol));
+    this.peers = Array.from({ length: peers }, (_, i) => this.#add(i + 1));
     for (const { id } of this.peers) this.device.transport.connect(id);
     this.run(3_000);
   }
@@ -41,12 +40,12 @@ class World extends LeapingClock {
     return this.time - start;
   }
 
-  #add(n: number, max: number) {
+  #add(n: number) {
     const id = String(n).repeat(32) as NodeId;
     const prng = Prng.fromNumber(n);
     const random = (length: number) => Uint8Array.from({ length }, () => prng.uint32());
     const options = { self: id, cluster: "shop", secret: new Uint8Array(32), clock: this, random };
-    const transport = new MemoryTransport(this.hub, { ...options, protocol: { min: 1, max } });
+    const transport = new MemoryTransport(this.hub, options);
     const [got, reports] = [[] as number[], [] as LinkProgress[]];
     void transport.open({
       connected: () => undefined,
@@ -69,16 +68,14 @@ const lineMs = (bytes: number, { kbps }: { kbps: number }) => (bytes * 8) / kbps
 
 describe("a transfer fills the line, and loses no link", () => {
   test.each([
-    [CRAWLING, 200_000, "foreground", 5, 1.1],
-    [SLOW, 1_000_000, "foreground", 5, 1.1],
-    [BAD, 1_000_000, "background", 5, 1.15],
-    [{ kbps: 1_000, latencyMs: 1_200 }, 2_000_000, "foreground", 5, 1.7],
-    [{ kbps: 10_000, latencyMs: 300 }, 8_000_000, "foreground", 5, 1.3],
-    [{ kbps: 10_000, latencyMs: 300 }, 8_000_000, "background", 5, 1.3],
-    [CRAWLING, 200_000, "foreground", 4, 1.1],
-    [BAD, 1_000_000, "foreground", 4, 1.15],
-  ] as const)("%o, %i bytes in the %s, protocol %i", (speed, bytes, lane, protocol, slack) => {
-    const world = new World(speed, 1, protocol);
+    [CRAWLING, 200_000, "foreground", 1.1],
+    [SLOW, 1_000_000, "foreground", 1.1],
+    [BAD, 1_000_000, "background", 1.15],
+    [{ kbps: 1_000, latencyMs: 1_200 }, 2_000_000, "foreground", 1.7],
+    [{ kbps: 10_000, latencyMs: 300 }, 8_000_000, "foreground", 1.3],
+    [{ kbps: 10_000, latencyMs: 300 }, 8_000_000, "background", 1.3],
+  ] as const)("%o, %i bytes in the %s", (speed, bytes, lane, slack) => {
+    const world = new World(speed);
     const peer = world.peers[0]!;
     world.device.send(peer, bytes, lane);
     expect(world.until(() => peer.got.length === 1) / lineMs(bytes, speed)).toBeLessThan(slack);

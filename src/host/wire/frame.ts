@@ -8,8 +8,6 @@
  *     control frame  kind | notes
  *     notes          one byte of flags | granted totals | total received | one byte: the lanes with more queued
  *
- * The medium and bulk lanes and the last two notes exist since protocol 5.
- *
  * Flow control is credit-based: the receiver grants each lane a total number of bytes, and the sender starts a frame
  * only if its credit covers a frame of maximum size. So at most one window of data waits for a tab that is not reading.
  * The constants below are the limits.
@@ -30,10 +28,9 @@ export const WINDOW_BYTES: Readonly<Record<LinkLane, number>> = {
   foreground: 1_048_576,
   medium: 1_048_576,
   bulk: 1_048_576,
-  background: 262_144,
+  // This fills a line of 10 Mbit with a round trip of 300 ms.
+  background: 655_360,
 };
-/** The background lane's window since protocol 5. It fills a line of 10 Mbit with a round trip of 300 ms. */
-export const WIDE_BACKGROUND_BYTES = 655_360;
 /**
  * How many bytes may be queued for sending. An empty queue accepts any single message. All lanes but the background
  * share one allowance.
@@ -265,7 +262,7 @@ export class LaneSender {
   #largeBytes = 0;
   #sequence = 0;
   #sentBytes = 0;
-  #windowBytes: number;
+  readonly #windowBytes: number;
   #grantedBytes: number;
   /** How many messages were ever queued, and how many of them were sent completely. */
   enqueued = 0;
@@ -284,11 +281,6 @@ export class LaneSender {
 
   get unsentBytes(): number {
     return this.#queuedBytes - (this.#queue.length - this.#first) * QUEUE_ENTRY_BYTES - this.#sentOfFirst;
-  }
-
-  /** Both ends call this before the first frame. */
-  widen(windowBytes: number): void {
-    this.#grantedBytes = this.#windowBytes = windowBytes;
   }
 
   /** Copies the message. False if it is too large, or the allowance, which the `sharers` use together, is exhausted. */
@@ -400,7 +392,7 @@ export class LaneReceiver {
   readonly #lane: LinkLane;
   #sequence = 0;
   #takenBytes = 0;
-  #windowBytes: number;
+  readonly #windowBytes: number;
   #grantedBytes: number;
   #partial: PartialMessage | undefined;
   #progressAt: Millis = 0;
@@ -409,11 +401,6 @@ export class LaneReceiver {
   constructor(lane: LinkLane) {
     this.#lane = lane;
     this.#grantedBytes = this.#windowBytes = WINDOW_BYTES[lane];
-  }
-
-  /** Both ends call this before the first frame. */
-  widen(windowBytes: number): void {
-    this.#grantedBytes = this.#windowBytes = windowBytes;
   }
 
   /**

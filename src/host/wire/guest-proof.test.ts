@@ -236,9 +236,9 @@ test("the members' handshake refuses a guest's id, even from a peer with the sec
   expect(outcomes(guestEnd(issuer), memberEnd({ guestProof: undefined }))[1]).toBe("wrong-peer");
 });
 
-test("a build of protocol 3 refuses a guest by its version", () => {
-  const older = memberEnd({ protocol: { min: 1, max: 3 } });
-  expect(outcomes(guestEnd(), older)).toEqual(["protocol-version", "protocol-version"]);
+test("a guest and a member of different protocols refuse each other", () => {
+  const newer = memberEnd({ protocol: 99 });
+  expect(outcomes(guestEnd(), newer)).toEqual(["protocol-version", "protocol-version"]);
 });
 
 test("a guest's messages are limited in size, and a member's replies may be larger", () => {

@@ -12,7 +12,7 @@ import {
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { FRAME_KIND } from "./frame.ts";
 import { Handshake, type HandshakeOptions, refuseFrame, WrongPeerError } from "./handshake.ts";
-import { PROTOCOL, PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 
 const ada = "a".repeat(32) as NodeId;
 const bob = "b".repeat(32) as NodeId;
@@ -29,7 +29,6 @@ function initiator(given: Partial<HandshakeOptions> = {}): Handshake {
     nonce: filled(1),
     binding: { local: filled(10), remote: filled(11) },
     frameBytesMax: 65_536,
-    protocol: PROTOCOL,
     ...given,
   });
 }
@@ -71,8 +70,8 @@ function run(a: Handshake, b: Handshake) {
 // Paper: D50.
 test("two nodes of one cluster complete the handshake", () => {
   const { a, b } = run(initiator({ frameBytesMax: 20_000 }), responder({ peer: undefined }));
-  expect(a).toEqual({ kind: "done", peer: bob, frameBytesMax: 20_000, protocol: PROTOCOL, keys: undefined });
-  expect(b).toEqual({ kind: "done", peer: ada, frameBytesMax: 20_000, protocol: PROTOCOL, keys: undefined });
+  expect(a).toEqual({ kind: "done", peer: bob, frameBytesMax: 20_000, keys: undefined });
+  expect(b).toEqual({ kind: "done", peer: ada, frameBytesMax: 20_000, keys: undefined });
 });
 
 test("without DTLS each link gets a new key for each direction", () => {
@@ -98,7 +97,6 @@ describe("refused by both sides", () => {
       WrongSecretError,
     ],
     ["no fingerprints at one side", { binding: undefined }, WrongSecretError],
-    ["no protocol version in common", { protocol: { min: 8, max: 9 } }, ProtocolVersionError],
     ["the same role", { role: "initiator" as const }, MalformedMessageError],
     ["the same node", { self: ada }, WrongPeerError],
   ])("%s", (_, given, kind) => {
@@ -149,22 +147,38 @@ test("a hello that was modified in transit makes the proof invalid", () => {
   expect(() => a.receive(proof)).toThrow(WrongSecretError);
 });
 
-test("incompatible builds report their versions even if the rest of the hello is unreadable", () => {
-  const future = new Uint8Array([FRAME_KIND.hello, 7, 9, 255, 255, 255]);
-  expect(() => initiator().receive(future)).toThrow(`protocol 7 to 9, this build 1 to ${PROTOCOL_VERSION}.`);
-});
+describe("another protocol version", () => {
+  const protocol = PROTOCOL_VERSION + 1;
 
-test("overlapping version ranges are enough", () => {
-  const { a, b } = run(initiator({ protocol: { min: 1, max: 3 } }), responder({ protocol: { min: 2, max: 5 } }));
-  expect(a).toMatchObject({ kind: "done", protocol: { min: 2, max: 5 } });
-  expect(b).toMatchObject({ kind: "done", protocol: { min: 1, max: 3 } });
+  test("both sides refuse after the proof, and only the older one is outdated", () => {
+    const { a, b } = run(initiator(), responder({ protocol }));
+    expect(a).toMatchObject({ kind: "refused", error: { code: "protocol-version", newer: "peer" } });
+    expect(b).toMatchObject({ kind: "refused", error: { code: "protocol-version", newer: undefined } });
+  });
+
+  test("a newer node without the secret is just a stranger", () => {
+    expect(run(initiator(), responder({ protocol, secret: filled(9) })).a).toBeInstanceOf(WrongSecretError);
+  });
+
+  test("a refusal without a proof does not make a node outdated", () => {
+    const a = initiator();
+    proofOf(a, responder({ protocol }).hello);
+    const step = a.receive(refuseFrame(new ProtocolVersionError(protocol, PROTOCOL_VERSION, "peer")));
+    expect(step).toMatchObject({
+      error: { newer: undefined, message: expect.not.stringMatching(/reload/i) as string },
+    });
+  });
+
+  test("a hello begins with what 0.6.0 reads as a range of versions", () => {
+    expect([...initiator().hello.subarray(0, 3)]).toEqual([FRAME_KIND.hello, PROTOCOL_VERSION, PROTOCOL_VERSION]);
+  });
 });
 
 test("a refusal arrives with the same error code", () => {
   for (const error of [
     new WrongSecretError("x"),
     new WrongPeerError("x"),
-    new ProtocolVersionError("1", "2"),
+    new ProtocolVersionError(1, 2, "peer"),
     new MalformedMessageError("x"),
     new OversizedError("x"),
   ]) {
@@ -223,7 +237,7 @@ test("random and changed frames end in a typed error and never complete the hand
 test("no error and no frame contains the secret", () => {
   const shown: string[] = [];
   const secretText = toHex(secret);
-  for (const given of [{ secret: filled(9) }, { cluster: "other" }, { protocol: { min: 3, max: 3 } }, { self: ada }]) {
+  for (const given of [{ secret: filled(9) }, { cluster: "other" }, { protocol: 3 }, { self: ada }]) {
     const [a, b] = [initiator(), responder(given)];
     const outcome = run(a, b);
     for (const error of [outcome.a, outcome.b])

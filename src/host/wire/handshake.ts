@@ -2,12 +2,16 @@
  * The handshake of a link: both sides prove that they know the cluster's secret before they exchange anything else. The
  * states are `greeting` (our hello is sent), `proving` (the peer's hello has arrived and our proof is sent) and `done`.
  *
- *     hello   kind | lowest and highest protocol version | role | node id | nonce | largest frame accepted | cluster
+ *     hello   kind | protocol version, twice | role | node id | nonce | largest frame accepted | cluster
  *     proof   kind | HMAC-SHA256(K, sender's role, label, both hellos, both DTLS fingerprints)
  *     refuse  kind | one byte for the reason
  *
  * K is derived from the secret by HKDF-SHA256, with the cluster's name as salt. On a link between a member and a guest,
  * the hellos and refusals are the same, and the proof frames carry a Noise handshake instead (`guest-proof.ts`).
+ *
+ * Nodes of different protocol versions complete the proof, and only then end the link. The older one thus knows that it
+ * is outdated, and a stranger cannot make it believe so. Every future version must therefore keep these frames as they
+ * are. The version is written twice because releases up to 0.6.0 read a range there, and then report the mismatch.
  *
  * Limits: the proof shows knowledge of the secret, not identity, so a member can claim another member's id. Anyone on
  * the network path can forge a refusal before the link is up, which has the same effect as dropping the connection.
@@ -30,7 +34,7 @@ import {
 import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import { isGuestId } from "../../core/dynamo/protocol/person.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
+import { PROTOCOL_VERSION } from "../../core/dynamo/protocol/protocol-versions.ts";
 import {
   FRAME_BYTES_MAX,
   FRAME_BYTES_MIN,
@@ -50,8 +54,6 @@ export const FINGERPRINT_BYTES = 32;
 export const HANDSHAKE_BYTES_MAX = 1_024;
 /** The largest frame of a handshake with a guest, which has to hold a grant. */
 export const GUEST_HANDSHAKE_BYTES_MAX = 2_048;
-/** Older builds have no gate. A guest announces this as its lowest version, so that they refuse it. */
-const GUESTS_SINCE_PROTOCOL = 4;
 const ID_BYTES = 16;
 const PROOF_BYTES = 32;
 
@@ -88,7 +90,8 @@ export interface HandshakeOptions {
   readonly binding: { readonly local: Uint8Array; readonly remote: Uint8Array } | undefined;
   /** The largest frame that this side accepts, 16,384 to 65,536 bytes. The smaller of the two sides' values applies. */
   readonly frameBytesMax: number;
-  readonly protocol: ProtocolRange;
+  /** Defaults to this release's version. Only tests pass another. */
+  readonly protocol?: number | undefined;
 }
 
 /** A key of 32 bytes for each direction, and how many frames the handshake itself has sealed with each. */
@@ -115,8 +118,6 @@ export type HandshakeStep =
   | /** Their proof is valid. */ {
       readonly kind: "done";
       readonly peer: NodeId;
-      /** The protocol versions that the other side reads. They overlap with this side's. */
-      readonly protocol: ProtocolRange;
       readonly frameBytesMax: number;
       /** Set if the channel has no binding. */
       readonly keys: LinkKeys | undefined;
@@ -125,9 +126,15 @@ export type HandshakeStep =
       /** A last frame to send. */
       readonly proof: Uint8Array | undefined;
     }
-  | /** They refused. */ { readonly kind: "refused"; readonly error: TabringError };
+  | /** They refused, or have proved that they speak another protocol. */ {
+      readonly kind: "refused";
+      readonly error: TabringError;
+      /** A last frame to send. */
+      readonly proof?: Uint8Array | undefined;
+    };
 
 interface Hello {
+  readonly protocol: number;
   readonly role: Role;
   readonly id: NodeId;
   readonly nonce: Uint8Array;
@@ -138,7 +145,6 @@ interface Hello {
 /** The other side's hello, and the proof that has begun with it. */
 interface Greeted {
   readonly hello: Hello;
-  readonly protocol: ProtocolRange;
   readonly proof: Proof;
 }
 
@@ -155,10 +161,10 @@ type Refusal = (typeof REFUSALS)[number];
 
 export class Handshake {
   readonly #options: HandshakeOptions;
+  readonly #protocol: number;
   /** Our first frame. */
   readonly hello: Uint8Array;
   #theirs: Greeted | undefined;
-  #theirVersions: ProtocolRange | undefined;
 
   constructor(options: HandshakeOptions) {
     const isGuest = isGuestId(options.self);
@@ -170,8 +176,9 @@ export class Handshake {
     );
     for (const fingerprint of options.binding === undefined ? [] : [options.binding.local, options.binding.remote])
       assert(fingerprint.length === FINGERPRINT_BYTES, "a fingerprint has 32 bytes");
-    this.#options = isGuest ? { ...options, protocol: { ...options.protocol, min: GUESTS_SINCE_PROTOCOL } } : options;
-    this.hello = encodeHello(this.#options);
+    this.#options = options;
+    this.#protocol = options.protocol ?? PROTOCOL_VERSION;
+    this.hello = encodeHello(options, this.#protocol);
   }
 
   /**
@@ -190,10 +197,7 @@ export class Handshake {
   }
 
   #onHello(frame: Uint8Array, reader: FrameReader): HandshakeStep {
-    const { self, peer, cluster, nonce, role, protocol } = this.#options;
-    this.#theirVersions = { min: reader.uint(), max: reader.uint() };
-    if (this.#theirVersions.max < protocol.min || this.#theirVersions.min > protocol.max)
-      throw new ProtocolVersionError(rangeText(protocol), rangeText(this.#theirVersions));
+    const { self, peer, cluster, nonce, role } = this.#options;
     const hello = readHello(reader);
     if (hello.id === self || equalBytes(hello.nonce, nonce))
       throw new WrongPeerError(
@@ -211,7 +215,7 @@ export class Handshake {
       );
     if (hello.role === role) throw malformedFrame(`both sides claim to be the ${role}`);
     const proof = this.#proofFor(hello.id, this.#transcript(frame));
-    this.#theirs = { hello, protocol: this.#theirVersions, proof };
+    this.#theirs = { hello, proof };
     return { kind: "proving", proof: proofFrame(proof.first) };
   }
 
@@ -227,13 +231,17 @@ export class Handshake {
     );
   }
 
-  #onProof({ hello, protocol, proof }: Greeted, reader: FrameReader): HandshakeStep {
+  #onProof({ hello, proof }: Greeted, reader: FrameReader): HandshakeStep {
     const { reply, keys, guest } = proof.receive(reader.view(reader.left));
     if (keys === undefined) return { kind: "proving", proof: proofFrame(reply) };
+    if (hello.protocol !== this.#protocol) {
+      // A guest's word does not count, or any guest could tell the members that they are outdated.
+      const error = new ProtocolVersionError(this.#protocol, hello.protocol, guest === undefined ? "peer" : "stranger");
+      return { kind: "refused", error, proof: proofFrame(reply) };
+    }
     return {
       kind: "done",
       peer: hello.id,
-      protocol,
       frameBytesMax: Math.min(this.#options.frameBytesMax, hello.frameBytesMax),
       keys: this.#options.binding === undefined ? keys : undefined,
       guest,
@@ -264,10 +272,7 @@ export class Handshake {
     const text = `The peer refused this link: ${refusal}. No data was exchanged.`;
     switch (refusal) {
       case "protocol-version":
-        return new ProtocolVersionError(
-          rangeText(this.#options.protocol),
-          this.#theirVersions === undefined ? "of another version" : rangeText(this.#theirVersions),
-        );
+        return new ProtocolVersionError(this.#protocol, this.#theirs?.hello.protocol, "stranger");
       case "wrong-secret":
         return new WrongSecretError(`${text} Open both tabs with the same invite link.`);
       case "wrong-peer":
@@ -320,16 +325,14 @@ export function refuseFrame(error: TabringError): Uint8Array {
   return new Uint8Array([FRAME_KIND.refuse, place]);
 }
 
-function encodeHello(options: HandshakeOptions): Uint8Array {
+function encodeHello(options: HandshakeOptions, protocol: number): Uint8Array {
   const id = fromHex(options.self);
   assert(id?.length === ID_BYTES, "a node id has 32 hexadecimal digits");
   const cluster = utf8Encode(options.cluster);
   assert(cluster.length > 0 && cluster.length <= CLUSTER_BYTES_MAX, "a cluster's name has 1 to 256 bytes");
-  const { min, max } = options.protocol;
   const frame = new Uint8Array(
     2 +
-      uintBytes(min) +
-      uintBytes(max) +
+      2 * uintBytes(protocol) +
       ID_BYTES +
       NONCE_BYTES +
       uintBytes(options.frameBytesMax) +
@@ -337,7 +340,7 @@ function encodeHello(options: HandshakeOptions): Uint8Array {
       cluster.length,
   );
   frame[0] = FRAME_KIND.hello;
-  let at = writeUint(frame, writeUint(frame, 1, min), max);
+  let at = writeUint(frame, writeUint(frame, 1, protocol), protocol);
   frame[at++] = options.role === "initiator" ? 0 : 1;
   frame.set(id, at);
   frame.set(options.nonce, at + ID_BYTES);
@@ -346,11 +349,8 @@ function encodeHello(options: HandshakeOptions): Uint8Array {
   return frame;
 }
 
-/**
- * Reads the rest of a hello, after the protocol versions. The versions come first and are checked first, so that builds
- * of any age can report a mismatch to each other.
- */
 function readHello(reader: FrameReader): Hello {
+  const protocol = Math.max(reader.uint(), reader.uint());
   const role = reader.byte();
   if (role > 1) throw malformedFrame("a hello without a role");
   const id = toHex(reader.view(ID_BYTES)) as NodeId;
@@ -361,7 +361,7 @@ function readHello(reader: FrameReader): Hello {
   const cluster = clusterBytes <= CLUSTER_BYTES_MAX ? utf8Decode(reader.view(clusterBytes)) : undefined;
   if (cluster === undefined || cluster === "") throw malformedFrame("a hello without a cluster");
   reader.end();
-  return { role: role === 0 ? "initiator" : "responder", id, nonce, frameBytesMax, cluster };
+  return { protocol, role: role === 0 ? "initiator" : "responder", id, nonce, frameBytesMax, cluster };
 }
 
 function joined(pieces: readonly Uint8Array[]): Uint8Array {
@@ -373,8 +373,4 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array {
     at += piece.length;
   }
   return bytes;
-}
-
-function rangeText({ min, max }: ProtocolRange): string {
-  return min === max ? `${min}` : `${min} to ${max}`;
 }

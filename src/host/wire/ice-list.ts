@@ -16,12 +16,6 @@ const ADDRESS =
 export const ICE_SERVERS_WANTED =
   'a list of at most 16 servers such as { urls: "stun:example.org" }, with `username` and `credential` for TURN';
 
-/**
- * The session of the signal in which a server offers its list, as JSON, in a room where it has no node. The signal
- * names its recipient as its sender, which no other node can do.
- */
-export const ICE_SESSION = "ice";
-
 /** Returns a copy of a valid list, or a description of the first problem. It never contains a password. */
 export function checkIceServers(given: unknown): IceServer[] | string {
   if (!Array.isArray(given)) return "it is not an array";

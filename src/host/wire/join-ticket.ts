@@ -1,9 +1,6 @@
 /**
- * The ticket that a node sends to a server right after its `join`. It shows that the connection is the node's own, so
- * that the node can replace an earlier connection immediately and nobody else can.
- *
- * The ticket travels as a signal from the node to itself. Older servers reject unknown fields and messages, but echo
- * such a signal to its sender and to nobody else.
+ * The ticket in a node's `join`. It shows that the connection is the node's own, so that the node can replace an
+ * earlier connection immediately and nobody else can.
  *
  * Limit: a ticket can be replayed by a server that received it, or by an eavesdropper on ws://. It gives them that
  * node's place in a room, but no link and no data.
@@ -13,9 +10,7 @@ import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { ClientMessage } from "./signaling.ts";
-
-export const TICKET_SESSION = "ticket";
+import { type ClientMessage, SIGNALING_PROTOCOL } from "./signaling.ts";
 
 /** Both fields are hexadecimal. */
 export interface JoinTicket {
@@ -30,13 +25,7 @@ export function memberToken(cluster: string, node: NodeId, secret: Uint8Array): 
   return toHex(hkdf(sha256, secret, utf8Encode(cluster), utf8Encode(`tabring ticket 1 ${node}`), 16));
 }
 
-export function ticketMessage(cluster: string, node: NodeId, key: string, secret?: Uint8Array): ClientMessage {
+export function joinMessage(cluster: string, node: NodeId, key: string, secret?: Uint8Array): ClientMessage {
   const token = secret === undefined ? "" : memberToken(cluster, node, secret);
-  return { type: "signal", to: node, session: TICKET_SESSION, payload: `${key}.${token}` };
-}
-
-/** Returns undefined if the payload is malformed. */
-export function parseTicket(payload: string): JoinTicket | undefined {
-  const [, key, token = ""] = /^((?:[0-9a-f]{2}){16,128})\.([0-9a-f]{32})?$/.exec(payload) ?? [];
-  return key === undefined ? undefined : { key, token };
+  return { type: "join", protocol: SIGNALING_PROTOCOL, cluster, node, ticket: { key, token } };
 }

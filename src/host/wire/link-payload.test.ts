@@ -26,7 +26,7 @@ const routes: fc.Arbitrary<Route> = fc.record({
   payload: fc.string({ minLength: 1, maxLength: 200, unit: "grapheme" }),
 });
 const relayPayloads: fc.Arbitrary<RelayPayload> = fc.record({
-  kind: fc.constantFrom("open", "frame", "closed", "ask"),
+  kind: fc.constantFrom("open", "frame", "closed", "ask", "early-hello", "cut", "cut-over"),
   session: numbers,
   frame: fc.uint8Array({ maxLength: 2_000 }),
 });

@@ -9,7 +9,7 @@
  * member forwards a route to its target. If it has no link to the target and hops are left, it forwards the route to
  * its neighbours.
  *
- *     relay payload  open, frame, closed or ask | session | a frame of the link (open and frame only)
+ *     relay payload  kind | session | a frame of the link, if the kind has one
  *
  * A relay payload is the content of a relay envelope. The dialing node gives its attempts ascending session numbers,
  * which keep the frames of an earlier attempt out of a later one.
@@ -114,15 +114,17 @@ export function decodeLinkPayload(message: Uint8Array): LinkPayload {
   return { kind: "route", route };
 }
 
-const relayKinds = ["open", "frame", "closed", "ask"] as const;
+const relayKinds = ["open", "frame", "closed", "ask", "early-hello", "cut", "cut-over"] as const;
 
 /**
  * - `open`: the first frame of a new attempt.
  * - `frame`: a later frame.
- * - `closed`: the sender does not have this link, or no longer has it. With session 0 and one byte, it is a notice of
- *   a simulated partition (`host/driver/cut-notices.ts`).
+ * - `closed`: the sender does not have this link, or no longer has it.
  * - `ask`: asks the receiver to dial. With a session, it asks to dial again because that session's WebRTC connection
- *   failed at the sender; older tabs ignore this.
+ *   failed at the sender.
+ * - `early-hello`: the hello with which a server will answer the tab's next `open`. It follows `joined`, so the tab can
+ *   send its proof a round trip sooner.
+ * - `cut`, `cut-over`: a simulated partition has begun or ended (`host/driver/cut-notices.ts`).
  */
 export interface RelayPayload {
   readonly kind: (typeof relayKinds)[number];
@@ -131,11 +133,6 @@ export interface RelayPayload {
 }
 
 export const NO_FRAME = new Uint8Array();
-/**
- * A `frame` of this session is a server's early hello: the hello with which it will answer the tab's next `open`. It
- * follows `joined`, so the tab can send its proof a round trip sooner. Older tabs answer `closed`, which has no effect.
- */
-export const EARLY_HELLO: Session = 0;
 
 export function encodeRelayPayload({ kind, session, frame }: RelayPayload): Uint8Array {
   const encoder = startEncoding();

@@ -3,17 +3,9 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
-import { PROTOCOL } from "../../core/dynamo/protocol/protocol-versions.ts";
 import { MalformedMessageError, OversizedError, ProtocolVersionError, WrongSecretError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import {
-  controlFrame,
-  FRAME_BYTES_MIN,
-  FRAME_KIND,
-  NO_NOTES,
-  QUEUE_BYTES_MAX,
-  WIDE_BACKGROUND_BYTES,
-} from "./frame.ts";
+import { controlFrame, FRAME_BYTES_MIN, FRAME_KIND, NO_NOTES, QUEUE_BYTES_MAX, WINDOW_BYTES } from "./frame.ts";
 import { LARGE_MESSAGE_BYTES_MAX, MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import {
   BACKGROUND_WATER_BYTES,
@@ -113,8 +105,8 @@ function pair(a: Partial<LinkOptions> = {}, b: Partial<LinkOptions> = {}): { a: 
 
 function upPair(sealed = false): { a: End; b: End } {
   const { a, b } = sealed ? pair({ binding: undefined }, { binding: undefined }) : pair();
-  expect(a.events).toEqual([{ kind: "up", peer: bob, protocol: PROTOCOL }]);
-  expect(b.events).toEqual([{ kind: "up", peer: ada, protocol: PROTOCOL }]);
+  expect(a.events).toEqual([{ kind: "up", peer: bob }]);
+  expect(b.events).toEqual([{ kind: "up", peer: ada }]);
   return { a, b };
 }
 
@@ -160,7 +152,7 @@ describe("establishing a link", () => {
     ["a wrong secret", { secret: filled(9) }, WrongSecretError],
     ["another cluster", { cluster: "other" }, WrongSecretError],
     ["a server in the middle", { binding: { local: filled(11), remote: filled(99) } }, WrongSecretError],
-    ["other versions", { protocol: { min: 9, max: 9 } }, ProtocolVersionError],
+    ["other versions", { protocol: 9 }, ProtocolVersionError],
   ])("%s is reported at both ends, and nothing is delivered", (_, given, kind) => {
     const { a, b } = pair({}, given);
     for (const end of [a, b]) {
@@ -246,11 +238,10 @@ describe("messages", () => {
       fc.property(
         fc.boolean(),
         fc.integer({ min: 16_384, max: 65_536 }),
-        fc.constantFrom(4, PROTOCOL.max),
         fc.array(action, { maxLength: 60 }),
-        (sealed, frameBytesMax, max, actions) => {
+        (sealed, frameBytesMax, actions) => {
           const given = sealed ? { binding: undefined } : {};
-          const { a, b } = pair({ ...given, frameBytesMax, protocol: { min: 1, max } }, given);
+          const { a, b } = pair({ ...given, frameBytesMax }, given);
           const sent = { a: [] as Uint8Array[], b: [] as Uint8Array[] };
           let serial = 0;
           for (const each of actions) {
@@ -404,19 +395,6 @@ describe("messages", () => {
     expect(b.messages.findIndex(({ length }) => length === 5_000)).toBe(100);
   });
 
-  test("a peer of protocol 4 is sent only the frames and notes that it reads, and has no bulk lane", () => {
-    const { a, b } = pair({}, { protocol: { min: 1, max: 4 } });
-    for (const { link } of [a, b]) link.send(new Uint8Array(3_000_000), "foreground");
-    while (b.messages.length === 0) {
-      for (const [kind, flags] of a.poll()) expect([kind! <= FRAME_KIND.control, flags! < 16]).toEqual([true, true]);
-      while (a.deliver(b));
-      b.poll();
-      while (b.deliver(a));
-    }
-    a.events.push(...a.link.receive(Uint8Array.of(FRAME_KIND.bulk, 0, 0, 4, 9), 0));
-    expect(a.closed?.error).toBeInstanceOf(MalformedMessageError);
-  });
-
   test("an acknowledgement of bytes that were not sent closes the link", () => {
     const { a } = upPair();
     a.events.push(...a.link.receive(controlFrame({ ...NO_NOTES, received: 1 }), 0));
@@ -435,7 +413,7 @@ describe("messages", () => {
     }
     expect(a.closed.error).toBeInstanceOf(OversizedError);
     expect(a.closed.error?.message).toContain("credit");
-    expect(a.messages).toHaveLength(Math.floor(WIDE_BACKGROUND_BYTES / 16_000));
+    expect(a.messages).toHaveLength(Math.floor(WINDOW_BYTES.background / 16_000));
   });
 });
 

@@ -25,7 +25,6 @@ import {
   PROGRESS_EVERY_MS,
   trafficIn,
 } from "../../core/dynamo/protocol/link-progress.ts";
-import { PROTOCOL, type ProtocolRange } from "../../core/dynamo/protocol/protocol-versions.ts";
 import {
   controlFrame,
   FRAME_BYTES_MIN,
@@ -40,7 +39,6 @@ import {
   oversized,
   readGoodbye,
   readNotes,
-  WIDE_BACKGROUND_BYTES,
 } from "./frame.ts";
 import { Handshake, type HandshakeOptions, refuseFrame } from "./handshake.ts";
 import { OutgoingLanes } from "./outgoing-lanes.ts";
@@ -56,8 +54,6 @@ export const BACKGROUND_WATER_BYTES = 65_536;
 /** The host sets the channel's `bufferedAmountLowThreshold` to this, and then calls {@link Link.poll} again. */
 export const LOW_WATER_BYTES = 32_768;
 
-/** The version that added the medium and bulk lanes, and acknowledgements. */
-const BULK_SINCE_PROTOCOL = 5;
 /** Foreground frames may exceed the send window by this much, so that a request need not wait for room in it. */
 const FOREGROUND_EXTRA_BYTES = 2 * BULK_ABOVE_BYTES;
 /** A frame that is sent anyway acknowledges the peer's data once this much of it has arrived. */
@@ -75,8 +71,7 @@ const GUEST_HANDSHAKE_MS_MAX = 10_000;
 export const QUIET_MS = 500;
 /**
  * After this long without receiving a frame, the link sends its own ping. This bounds how long a dead link stays open
- * when the node has many peers and pings each one rarely. Builds up to protocol 3 ping after one second, and only need
- * the reply.
+ * when the node has many peers and pings each one rarely.
  */
 export const PING_AFTER_MS = 30_000;
 /** The same while the peer has more to send, so that a link that dies during a transfer is noticed promptly. */
@@ -91,20 +86,16 @@ export const SILENT_AFTER_MS = 3_500;
 /** How long an unfinished message may wait while no data arrives, plus {@link SendWindow.patienceMs}. */
 export const UNFINISHED_MS_MAX = 10_000;
 
-export interface LinkOptions extends Omit<HandshakeOptions, "protocol"> {
+export interface LinkOptions extends HandshakeOptions {
   readonly now: Millis;
   /** Set if this side's hello was sent earlier, so that the handshake's duration still covers a round trip. */
   readonly helloSentAt?: Millis | undefined;
-  /** The protocol versions of this build. Only tests pass others. */
-  readonly protocol?: ProtocolRange;
 }
 
 export type LinkEvent =
   | /** Once: both sides are authenticated, and `send` works from now on. */ {
       readonly kind: "up";
       readonly peer: NodeId;
-      /** The protocol versions that the other side reads. */
-      readonly protocol: ProtocolRange;
       /** Set if the peer is a guest. */
       readonly guest: GuestPass | undefined;
     }
@@ -124,7 +115,6 @@ export type LinkState = "greeting" | "proving" | "up" | "closed";
 export class Link {
   readonly #expectedPeer: NodeId | undefined;
   readonly #handshake: Handshake;
-  readonly #protocolMax: number;
   readonly #handshakeMsMax: Millis;
   readonly #startedAt: Millis;
   #state: LinkState = "greeting";
@@ -144,7 +134,7 @@ export class Link {
     background: new LaneReceiver("background"),
   };
   /** Replaced when the handshake is done. */
-  #window = new SendWindow(false, 0);
+  #window = new SendWindow(0);
   /** The window's total after each lane's last frame. */
   readonly #sentUpTo = { foreground: 0, medium: 0, bulk: 0, background: 0 };
   /** The bytes of all data frames that have arrived, and how many of them the peer was told of. */
@@ -168,12 +158,11 @@ export class Link {
   constructor(options: LinkOptions) {
     this.#expectedPeer = options.peer;
     this.#frameBytesMax = options.frameBytesMax;
-    this.#handshake = new Handshake({ ...options, protocol: options.protocol ?? PROTOCOL });
+    this.#handshake = new Handshake(options);
     this.#ready = [this.#handshake.hello];
     this.#now = options.now;
     this.#heardAt = options.now;
     this.#startedAt = options.helloSentAt ?? options.now;
-    this.#protocolMax = (options.protocol ?? PROTOCOL).max;
     this.#handshakeMsMax = options.guestProof === undefined ? HANDSHAKE_MS_MAX : GUEST_HANDSHAKE_MS_MAX;
   }
 
@@ -317,7 +306,7 @@ export class Link {
   #onHandshakeFrame(frame: Uint8Array): LinkEvent[] {
     const step = this.#handshake.receive(frame);
     this.#heardAt = this.#now;
-    if (step.kind !== "refused" && step.proof !== undefined) this.#ready.push(step.proof);
+    if (step.proof !== undefined) this.#ready.push(step.proof);
     switch (step.kind) {
       case "proving":
         this.#state = "proving";
@@ -330,11 +319,9 @@ export class Link {
           this.#sealer = new FrameSealer(step.keys.send, step.keys.sent);
           this.#opener = new FrameOpener(step.keys.receive, step.keys.received);
         }
-        this.#setUpLanes(
-          Math.min(this.#protocolMax, step.protocol.max) >= BULK_SINCE_PROTOCOL,
-          step.guest !== undefined,
-        );
-        return [{ kind: "up", peer: step.peer, protocol: step.protocol, guest: step.guest }];
+        this.#window = new SendWindow(this.#now - this.#startedAt);
+        if (step.guest !== undefined) this.#limitToGuest();
+        return [{ kind: "up", peer: step.peer, guest: step.guest }];
       case "refused":
         return this.#closed(step.error, `refused: ${step.error.code}`, undefined);
       default:
@@ -342,19 +329,14 @@ export class Link {
     }
   }
 
-  #setUpLanes(hasBulk: boolean, isGuest: boolean): void {
-    this.#window = new SendWindow(hasBulk, this.#now - this.#startedAt);
-    this.#lanes.hasBulk = hasBulk;
-    if (hasBulk)
-      for (const ends of [this.#lanes.senders, this.#receivers]) ends.background.widen(WIDE_BACKGROUND_BYTES);
-    this.#isPeerGuest = isGuest;
-    if (!isGuest) return;
+  #limitToGuest(): void {
+    this.#isPeerGuest = true;
     for (const lane of LANES) {
       this.#receivers[lane].messageBytesMax = GUEST_MESSAGE_BYTES_MAX;
       this.#lanes.senders[lane].largeBytesMax = QUEUE_BYTES_MAX[lane];
     }
     // A guest's large messages move to the bulk lane, so that it cannot make this side hold more of them.
-    if (hasBulk) this.#receivers.foreground.messageBytesMax = BULK_ABOVE_BYTES;
+    this.#receivers.foreground.messageBytesMax = BULK_ABOVE_BYTES;
     this.#receivers.medium.messageBytesMax = MEDIUM_BYTES_MAX;
   }
 
@@ -384,7 +366,6 @@ export class Link {
         return this.#onData("foreground", reader, frame.length);
       case FRAME_KIND.medium:
       case FRAME_KIND.bulk:
-        if (!this.#lanes.hasBulk) throw malformedFrame("this protocol version has no medium or bulk lane");
         return this.#onData(kind === FRAME_KIND.bulk ? "bulk" : "medium", reader, frame.length);
       case FRAME_KIND.background:
         if (received.length > FRAME_BYTES_MIN) throw oversized(`a background frame of ${received.length} bytes`);
@@ -451,8 +432,7 @@ export class Link {
 
   /** The notes that are due. Each is returned once. */
   #takeNotes(queued: readonly LinkLane[]): Notes {
-    const { hasBulk } = this.#lanes;
-    const tells = hasBulk && this.#receivedBytes - this.#toldBytes >= (this.#pongDue ? 1 : ACKNOWLEDGE_BYTES);
+    const tells = this.#receivedBytes - this.#toldBytes >= (this.#pongDue ? 1 : ACKNOWLEDGE_BYTES);
     const notes: Notes = {
       ping: this.#pingDue,
       pong: this.#pongDue,
@@ -461,7 +441,7 @@ export class Link {
       bulk: this.#receivers.bulk.grantDue,
       medium: this.#receivers.medium.grantDue,
       received: tells ? this.#receivedBytes : undefined,
-      queued: hasBulk && queued.length > 0 ? queued : undefined,
+      queued: queued.length > 0 ? queued : undefined,
     };
     this.#pingDue = false;
     this.#pongDue = false;

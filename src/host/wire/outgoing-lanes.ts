@@ -71,8 +71,6 @@ export class OutgoingLanes {
     bulk: new LaneSender("bulk"),
     background: new LaneSender("background"),
   };
-  /** Whether the peer reads the medium and bulk lanes. */
-  hasBulk = false;
   readonly #slower: Partial<Record<LinkLane, SlowerLane>> = {
     medium: new SlowerLane(this.senders.medium, [this.senders.foreground]),
     bulk: new SlowerLane(this.senders.bulk, [this.senders.foreground, this.senders.medium]),
@@ -85,7 +83,7 @@ export class OutgoingLanes {
   /** Copies the message. False if its queue is full or it is too large. */
   enqueue(bytes: Uint8Array, lane: Lane, stream: string | undefined): boolean {
     if (lane === "background") return this.senders.background.enqueue(bytes);
-    const taken = this.hasBulk ? laneFor(bytes.length, (each) => this.#slower[each]!.holds(stream)) : "foreground";
+    const taken = laneFor(bytes.length, (each) => this.#slower[each]!.holds(stream));
     if (!this.senders[taken].enqueue(bytes, this.#sharers)) return false;
     this.#slower[taken]?.onEnqueued(stream);
     return true;

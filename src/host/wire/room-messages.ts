@@ -4,7 +4,7 @@
  */
 
 import { LoneSurrogateError, utf8Length } from "../../base/bytes.ts";
-import { OversizedError, ProtocolVersionError } from "../../base/errors.ts";
+import { OversizedError, type ProtocolSpeaker, ProtocolVersionError } from "../../base/errors.ts";
 import {
   fitting,
   integer,
@@ -18,8 +18,11 @@ import {
 } from "../../core/dynamo/protocol/shapes.ts";
 import { malformed, oversized } from "./primitives.ts";
 
-/** The version of these messages and envelopes. Both ends must use the same. */
-export const SIGNALING_PROTOCOL = 1;
+/**
+ * The version of these messages and envelopes. Both ends must use the same. Every future version must keep what tells
+ * an end that it is outdated: the `type` and `protocol` of a greeting, and the server's `other-protocol`.
+ */
+export const SIGNALING_PROTOCOL = 2;
 /** The largest text message, in bytes of UTF-8. */
 export const TEXT_BYTES_MAX = 65_536;
 /**
@@ -61,7 +64,7 @@ export function formatJson(message: { readonly type: string }): string {
 export function greeted(text: string): unknown {
   const parsed = parseJson(text);
   const greeting = fitting(anyGreeting, parsed);
-  if (greeting !== undefined) assertProtocol(greeting.protocol);
+  if (greeting !== undefined) assertProtocol(greeting.protocol, "tab");
   return parsed;
 }
 
@@ -85,8 +88,8 @@ function assertTextLength(text: string): void {
   if (length > TEXT_BYTES_MAX) throw oversized("A signaling message", length, TEXT_BYTES_MAX);
 }
 
-export function assertProtocol(theirs: number): void {
-  if (theirs !== SIGNALING_PROTOCOL) throw new ProtocolVersionError(`${SIGNALING_PROTOCOL}`, `${theirs}`);
+export function assertProtocol(theirs: number, speaker: ProtocolSpeaker): void {
+  if (theirs !== SIGNALING_PROTOCOL) throw new ProtocolVersionError(SIGNALING_PROTOCOL, theirs, speaker);
 }
 
 export function validate<T>(shape: Shape<T>, parsed: unknown): T {

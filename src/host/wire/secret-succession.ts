@@ -82,7 +82,7 @@ export function successionCheck(
   };
 }
 
-/** Any other reply, such as the error from a server of 0.6.0, proves nothing. */
+/** Any other reply, such as an error, proves nothing. */
 export function parseSuccessionReply(data: unknown): SuccessionReply {
   try {
     return fitting(replyShape, JSON.parse(data as string)) ?? NO_SUCCESSION;

@@ -4,8 +4,8 @@
  *
  * The window follows the delay, like FAST TCP's: if `n` bytes in flight took `rtt` to be acknowledged, then
  * `n * target / rtt` bytes would take the target time. Links that share a line see the same queue, so together they
- * keep it at the target. The sender asks for an acknowledgement with a ping. A peer of protocol 5 replies with the
- * number of bytes that it has received. An older peer may answer two pings with one pong, so it is asked one at a time.
+ * keep it at the target. The sender asks for an acknowledgement with a ping. The peer replies with the number of
+ * bytes that it has received.
  */
 
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
@@ -37,7 +37,6 @@ interface Ask {
 }
 
 export class SendWindow {
-  readonly #peerCounts: boolean;
   #bytes = FIRST_WINDOW_BYTES;
   #sent = 0;
   #acknowledged = 0;
@@ -54,9 +53,8 @@ export class SendWindow {
   /** A round trip that a smaller window did not shorten. Forgotten after a pause. */
   #imposedRttMs: Millis = 0;
 
-  /** `peerCounts`: the peer's pongs say how much it has received. `handshakeMs` is at least one round trip. */
-  constructor(peerCounts: boolean, handshakeMs: Millis) {
-    this.#peerCounts = peerCounts;
+  /** `handshakeMs` is at least one round trip. */
+  constructor(handshakeMs: Millis) {
     this.#lowestRttMs = handshakeMs;
     // A handshake also waits for code to load, so it does not count in full.
     this.#recentRttMs = Math.min(handshakeMs / 2, TARGET_MS);
@@ -88,8 +86,7 @@ export class SendWindow {
   /** Whether another frame may be sent, if it may exceed the window by `extraBytes`. */
   hasRoom(now: Millis, extraBytes = 0): boolean {
     if (this.#isPaused(now)) this.#bytes = Math.min(this.#bytes, FIRST_WINDOW_BYTES);
-    // An older peer acknowledges one window at a time, and a second one keeps the line busy meanwhile.
-    return this.#inFlight < this.#bytes * (this.#peerCounts ? 1 : 2) + extraBytes;
+    return this.#inFlight < this.#bytes + extraBytes;
   }
 
   /**
@@ -98,13 +95,12 @@ export class SendWindow {
    */
   wantsAnswer(bytes: number, hasMore: boolean): boolean {
     const unasked = this.#sent + bytes - (this.#asks.at(-1)?.sent ?? this.#acknowledged);
-    if (!this.#peerCounts) return !this.isAsking && unasked >= this.#bytes;
     return hasMore || unasked > Math.max(BULK_ABOVE_BYTES, this.frameBytes / 2);
   }
 
   /** Whether a ping would tell anything that the pings in flight will not. */
   get mayAsk(): boolean {
-    return !this.isAsking || (this.#peerCounts && this.#asks.at(-1)!.sent < this.#sent);
+    return !this.isAsking || this.#asks.at(-1)!.sent < this.#sent;
   }
 
   /** Records a frame. Only data frames have `bytes`. */
@@ -116,7 +112,7 @@ export class SendWindow {
 
   /** Records the notes of a frame from the peer. */
   onAnswer(received: number | undefined, hasPong: boolean, now: Millis): void {
-    const total = (this.#peerCounts ? received : hasPong ? this.#asks[0]?.sent : undefined) ?? this.#acknowledged;
+    const total = received ?? this.#acknowledged;
     if (total < this.#acknowledged || total > this.#sent)
       throw malformedFrame(`an acknowledgement of ${total} bytes is out of range`);
     this.#acknowledged = total;

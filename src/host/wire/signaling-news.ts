@@ -10,14 +10,12 @@ import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { malformed } from "./primitives.ts";
 import { fitting, list, node, object, or, type Shape, text, where } from "../../core/dynamo/protocol/shapes.ts";
 
-/** Older builds close the link if they receive this message. */
-export const NEWS_SINCE_PROTOCOL = 3;
 /** The maximum number of servers that a node learns about. */
 export const SERVERS_MAX = 8;
 const SERVER_NEWS = 2;
 
 const CHARACTERS_MAX = 2_048;
-// More lenient than `ice-list.ts`, because older servers send such addresses and that must not close the link.
+// Only the form is checked, because one address that a browser rejects must not close the link.
 const iceUrl = text(1, CHARACTERS_MAX, /^(stun|turn)s?:[^\s/]+$/);
 const iceUrls = where(list(16, iceUrl), ({ length }) => length > 0);
 const oneOrMore: Shape<string | string[]> = (given, path) => (Array.isArray(given) ? iceUrls : iceUrl)(given, path);

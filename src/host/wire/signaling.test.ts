@@ -27,12 +27,14 @@ const ofClient: { readonly [T in ClientMessage["type"]]: fc.Arbitrary<Extract<Cl
   join: fc.record(
     {
       type: fc.constant("join"),
-      protocol: fc.constant(1),
+      protocol: fc.constant(2),
       cluster: fc.stringMatching(/^[A-Za-z0-9_-]{1,64}$/),
       node: nodeId,
+      ticket: fc.record({ key: nodeId, token: nodeId }, { noNullPrototype: true }),
     },
     { noNullPrototype: true },
   ),
+  probe: fc.constant({ type: "probe" }),
   signal: fc.record({ type: fc.constant("signal"), to: nodeId, session, payload }, { noNullPrototype: true }),
   leave: fc.record({ type: fc.constant("leave") }, { noNullPrototype: true }),
   succession: fc.record(
@@ -59,13 +61,16 @@ const ofServer: { readonly [T in ServerMessage["type"]]: fc.Arbitrary<Extract<Se
   absent: fc.record({ type: fc.constant("absent"), node: nodeId }, { noNullPrototype: true }),
   signal: fc.record({ type: fc.constant("signal"), from: nodeId, session, payload }, { noNullPrototype: true }),
   undeliverable: fc.record({ type: fc.constant("undeliverable"), to: nodeId, session }, { noNullPrototype: true }),
+  "other-protocol": fc.constant({ type: "other-protocol", protocol: 3 }),
+  "probe-reply": fc.constant({ type: "probe-reply" }),
+  "ice-servers": fc.constant({ type: "ice-servers", iceServers: [{ urls: "stun:one.test" }] }),
   error: fc.record(
     { type: fc.constant("error"), code: fc.constantFrom(...signalingErrorCodes), message: payload },
     { noNullPrototype: true },
   ),
 };
 const ofRoom: { readonly [T in RoomMessage["type"]]: fc.Arbitrary<Extract<RoomMessage, { type: T }>> } = {
-  here: fc.record({ type: fc.constant("here"), protocol: fc.constant(1), node: nodeId }, { noNullPrototype: true }),
+  here: fc.record({ type: fc.constant("here"), protocol: fc.constant(2), node: nodeId }, { noNullPrototype: true }),
   signal: fc.record(
     { type: fc.constant("signal"), from: nodeId, to: nodeId, session, payload },
     { noNullPrototype: true },
@@ -95,7 +100,7 @@ describe("round trip", () => {
 });
 
 describe("refused", () => {
-  const join = { type: "join", protocol: 1, cluster: "shop", node: alice };
+  const join = { type: "join", protocol: 2, cluster: "shop", node: alice, ticket: { key: alice, token: "" } };
   const signal = { type: "signal", to: alice, session: "s", payload: "{}" };
   const malformed: Record<string, string> = {
     "not JSON": "{",
@@ -130,7 +135,7 @@ describe("refused", () => {
   test("among tabs of one browser: messages for the server, incomplete ones, and other protocols", () => {
     expect(() => parseRoomMessage(JSON.stringify(join))).toThrow(MalformedMessageError);
     expect(() => parseRoomMessage(JSON.stringify(signal))).toThrow(MalformedMessageError);
-    expect(() => parseRoomMessage(JSON.stringify({ type: "here", protocol: 2, name: "x" }))).toThrow(
+    expect(() => parseRoomMessage(JSON.stringify({ type: "here", protocol: 3, name: "x" }))).toThrow(
       ProtocolVersionError,
     );
     const long = { ...signal, from: alice, payload: "x".repeat(PAYLOAD_CHARACTERS_MAX + 1) };
@@ -160,7 +165,7 @@ describe("refused", () => {
   });
 
   test("another protocol version, whatever its join looks like", () => {
-    const later = { type: "join", protocol: 2, rooms: ["shop"] };
+    const later = { type: "join", protocol: 3, rooms: ["shop"] };
     expect(() => parseClientMessage(JSON.stringify(later))).toThrow(ProtocolVersionError);
   });
 
@@ -220,7 +225,7 @@ describe("relay envelopes", () => {
     for (let end = 0; end < envelope.length; end++) {
       expect(() => decodeRelay(envelope.subarray(0, end))).toThrow(MalformedMessageError);
     }
-    envelope[0] = 2;
+    envelope[0] = 3;
     expect(() => decodeRelay(envelope)).toThrow(ProtocolVersionError);
   });
 });

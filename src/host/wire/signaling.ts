@@ -22,7 +22,7 @@ import {
   writeByte,
   writeRaw,
 } from "./primitives.ts";
-import { list, node, oneOf, or, text, variant } from "../../core/dynamo/protocol/shapes.ts";
+import { integer, list, node, object, oneOf, or, text, variant } from "../../core/dynamo/protocol/shapes.ts";
 import {
   RELAY_BYTES_MAX,
   ROOM_MEMBERS_MAX,
@@ -54,24 +54,28 @@ const RELAY_HEADER_BYTES = 1 + NODE_BYTES;
 export const signalingErrorCodes = [
   "malformed",
   "oversized",
+  // Protocol 1 has this in place of the message `other-protocol`.
   "protocol-version",
   "room-full",
   "too-many-rooms",
   "rate-limited",
   "duplicate-node",
   "not-joined",
-  // Older builds reject the following codes, so they are sent only to a node that has presented a ticket.
   "id-in-use",
   "other-cluster",
 ] as const;
 export type SignalingErrorCode = (typeof signalingErrorCodes)[number];
 
 const cluster = text(1, Infinity, /^[A-Za-z0-9_-]{1,64}$/);
+/** See `join-ticket.ts`. */
+const ticket = object({ key: text(32, 256, /^(?:[0-9a-f]{2})*$/), token: text(0, 32, /^(?:[0-9a-f]{32})?$/) });
 const clientMessage = variant(
   {
-    join: { protocol, cluster, node },
+    join: { protocol, cluster, node, ticket },
     signal: { to: node, session, payload },
     leave: {},
+    /** Asks for a `probe-reply`, because a page cannot see the pings of its WebSocket. */
+    probe: {},
     /** Sent in place of a join; see `secret-succession.ts`, which also has the reply. */
     succession: { cluster, challenge: text(64, 64, /^[0-9a-f]*$/), pins: list(64, text(32, 32)) },
   },
@@ -91,6 +95,11 @@ const serverMessage = variant(
     absent: { node },
     signal: { from: node, session, payload },
     undeliverable: { to: node, session },
+    "probe-reply": {},
+    /** The STUN and TURN servers for a room in which the server has no node. `checkIceServers` validates them. */
+    "ice-servers": { iceServers: list(16, (entry): unknown => entry) },
+    /** Refuses a `join` of another protocol, and names the server's own. */
+    "other-protocol": { protocol: integer() },
     error: { code: oneOf(...signalingErrorCodes), message: text(0, 1_024) },
   },
   "refused",
@@ -139,6 +148,6 @@ export function decodeRelay(envelope: Uint8Array): { node: NodeId; bytes: Uint8A
   }
   const decoder = startDecoding(envelope);
   const version = readByte(decoder, "the version");
-  assertProtocol(version);
+  assertProtocol(version, "server");
   return { node: nodeId.read(decoder), bytes: readRest(decoder) };
 }

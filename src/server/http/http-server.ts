@@ -180,6 +180,7 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
     ownClusterOnly,
     relay,
     onFull,
+    onOtherProtocol: (text) => options.onNotice?.(text),
     isForSignaling: (request) => isForSignaling(request, options),
     onUpgraded: (request) => host.connections?.onUpgraded(request),
   });

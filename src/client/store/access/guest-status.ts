@@ -11,7 +11,7 @@ interface Obstacles {
   readonly isRefused: boolean;
   /** Undefined, although the guest is refused, while its login is being asked for another grant. */
   readonly verdict: Error | undefined;
-  readonly hasMetOtherProtocol: boolean;
+  readonly otherProtocol: string | undefined;
   readonly transport:
     | Pick<StoreTransport, "loadError" | "serverRefusal" | "permissionAdvice" | "rtcRefusal">
     | undefined;
@@ -19,7 +19,6 @@ interface Obstacles {
 
 const CONNECTIONS = { connecting: "Connecting.", online: "Online.", offline: "Offline." };
 const RENEWING = "Access is being renewed.";
-const OTHER_PROTOCOL = "The members that replied run another release of Tabring. Reload this page, or upgrade them.";
 const NOT_REMEMBERED = "This browser could not store the guest's identity, so a reload may lose it.";
 
 export function withGuestStatus(
@@ -27,11 +26,11 @@ export function withGuestStatus(
   guest: GuestStatus & Required<Omit<GuestStatus, "storage">>,
   obstacles: Obstacles,
 ): StoreStatus {
-  const { whyClosed, isRefused, verdict, hasMetOtherProtocol, transport } = obstacles;
+  const { whyClosed, isRefused, verdict, otherProtocol, transport } = obstacles;
   const { connection, waiting, refused, loginFailure, remembered } = guest;
   if (whyClosed !== undefined) return { ...base, guest, reason: `Closed: ${whyClosed}.` };
   const causes = [
-    hasMetOtherProtocol && !isRefused && OTHER_PROTOCOL,
+    !isRefused && otherProtocol,
     transport?.loadError?.message,
     transport?.serverRefusal?.message,
     transport?.permissionAdvice,

@@ -1,7 +1,5 @@
-import { expect, onTestFinished, test } from "vitest";
-import { MemoryCluster } from "../../../testing/memory-cluster.ts";
+import { expect, test } from "vitest";
 import { issueGrant } from "../../../host/wire/grant.ts";
-import { withGuestStatus } from "./guest-status.ts";
 import { BYTES, PUPIL, classroom, refusedAs } from "./testing/classroom.ts";
 
 const foreignGrant = (secret: Uint8Array, role = "pupil") =>
@@ -121,18 +119,6 @@ test("a tab over the role's limit of links is admitted when another tab closes",
   await first.close();
   await cluster.pass(5_000);
   expect(second.status).toMatchObject({ state: "online", guest: { access: "admitted" } });
-});
-
-test("a guest that meets only members of another protocol says so", async () => {
-  const cluster = new MemoryCluster("test");
-  onTestFinished(() => cluster.close());
-  const { status } = await cluster.guest(2, foreignGrant(new Uint8Array(32)));
-  const calm = { whyClosed: undefined, isRefused: false, verdict: undefined, transport: undefined };
-  const reasonIf = (hasMetOtherProtocol: boolean) =>
-    withGuestStatus(status, status.guest as Parameters<typeof withGuestStatus>[1], { ...calm, hasMetOtherProtocol })
-      .reason;
-  expect(reasonIf(true)).toContain("another release");
-  expect(reasonIf(false)).not.toContain("another release");
 });
 
 test("a guest's status reports its connection and its writes, and not the members", async () => {

@@ -264,7 +264,7 @@ export class Guest implements StoreGuest {
         whyClosed,
         verdict: this.verdict,
         isRefused: this.#isRefused,
-        hasMetOtherProtocol: this.#store?.refusals.otherVersion !== undefined,
+        otherProtocol: this.#store?.refusals.otherVersionNotice,
         transport: this.#store?.host.parts().transport,
       },
     );

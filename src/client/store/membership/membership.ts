@@ -1,6 +1,7 @@
 /** Validates an operator's membership changes and passes them to the node. `change-plans.ts` previews them. */
 
 import type { MembershipPlan, OperatorChange } from "../../api.ts";
+import { NotReadyError } from "../../../base/errors.ts";
 import { plainCopy } from "../../../base/plain-copy.ts";
 import { FORCING, TIMED, isNotShared, operatorChange } from "../call-options.ts";
 import type { MembershipChange } from "../../../core/dynamo/membership/membership-change.ts";
@@ -68,6 +69,7 @@ export class StoreMembership {
     assertNotGuest(this.#host, "goOnWithout");
     const nodes = parseArgument<string[]>("The argument of goOnWithout", given, TEXTS, NOTHING_CHANGED);
     this.#host.assertOpen();
+    this.#assertSeesCluster();
     const node = this.#driver.inspect();
     if (node?.view === undefined && nodes.length === 0) {
       this.#driver.found(parametersFrom(this.#host.parts().expects ?? {}));
@@ -78,7 +80,16 @@ export class StoreMembership {
     for (const gone of nodes) await this.#change(nodeChange({ kind: "remove", node: gone }, undefined, true));
   }
 
+  #assertSeesCluster(): void {
+    if (this.#host.meetsOtherProtocol())
+      throw new NotReadyError(
+        "Other nodes run another release of Tabring, so this node cannot tell who is gone. " +
+          `${NOTHING_CHANGED} Reload or upgrade the older ones first.`,
+      );
+  }
+
   async #change(change: MembershipChange): Promise<void> {
+    if (change.kind === "remove") this.#assertSeesCluster();
     const refusal = await this.#driver.changeMembership(change);
     if (refusal !== undefined) throw new MembershipChangeError(refusal);
     this.#host.statusChanged();

@@ -20,6 +20,7 @@ export class Refusals {
   readonly #strangers = new Set<NodeId>();
   #wrongSecret: Error | undefined;
   otherVersion: ProtocolVersionError | undefined;
+  #otherVersionPeer: NodeId | undefined;
   /** Comes from a member that has proved that it knows the secret, so it takes precedence over other rejections. */
   otherParameters: ParametersDifferError | undefined;
 
@@ -29,12 +30,20 @@ export class Refusals {
 
   note(error: Error, peer: NodeId | undefined): void {
     if (error instanceof ParametersDifferError) this.otherParameters = error;
-    if (error instanceof ProtocolVersionError) this.otherVersion = error;
+    if (error instanceof ProtocolVersionError) [this.otherVersion, this.#otherVersionPeer] = [error, peer];
     if (!(error instanceof (this.#host.guest() ? AccessError : WrongSecretError))) return;
     this.#wrongSecret = error;
     if (peer === undefined) return;
     this.#strangers.add(peer);
     for (const oldest of this.#strangers) if (this.#strangers.size > STRANGERS_MAX) this.#strangers.delete(oldest);
+  }
+
+  /** Says that a node of another protocol was refused, for as long as that node is online and has no link. */
+  get otherVersionNotice(): string | undefined {
+    const peer = this.#otherVersionPeer;
+    if (peer === undefined || this.#isLinked(peer)) return undefined;
+    const { seedNode, present } = this.#host.parts().transport;
+    return peer === seedNode || (present?.includes(peer) ?? true) ? this.otherVersion?.message : undefined;
   }
 
   /** Forgets the failed handshakes of a guest that has been admitted or has a new grant. */

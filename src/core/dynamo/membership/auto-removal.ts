@@ -58,6 +58,7 @@ export class AutoRemoval {
   /** A digest of the current members, and the time at which their last change counts as settled. */
   #members = 0;
   #settlesAt: Millis = 0;
+  #isOutdated = false;
 
   constructor(env: Environment, membership: Membership, actions: AutoRemovalActions) {
     this.#env = env;
@@ -102,6 +103,11 @@ export class AutoRemoval {
     this.#silences.delete(node);
   }
 
+  /** See the event `outdated`. */
+  onOutdated(): void {
+    this.#isOutdated = true;
+  }
+
   /** This node was suspended, so it cannot know whether its peers were silent. */
   onClockJump(): void {
     this.#silences.clear();
@@ -138,7 +144,7 @@ export class AutoRemoval {
   /** The members that may be removed now, longest silence first. */
   #overdue(ring: Ring): NodeId[] {
     const { now, self, config } = this.#env;
-    if (now < this.#settlesAt || !this.#node.isFullMember()) return [];
+    if (this.#isOutdated || now < this.#settlesAt || !this.#node.isFullMember()) return [];
     const reached = this.#reachableMembers(ring);
     if (!isMajority(reached.length + 1, ring)) return [];
     const turn = reached.filter((node) => node < self).length;

@@ -83,6 +83,7 @@ export class Dormancy {
   /** When a member last joined or returned. */
   #arrivalAt: Millis = -Infinity;
   #roundAt: Millis = 0;
+  #isOutdated = false;
 
   constructor(env: Environment, actions: DormancyActions) {
     this.#env = env;
@@ -131,6 +132,11 @@ export class Dormancy {
     else if (this.#cutUntil.delete(node) && this.#present?.has(node)) this.#cutUntil.set(node, now + RELOAD_MS);
   }
 
+  /** See the event `outdated`. */
+  onOutdated(): void {
+    this.#isOutdated = true;
+  }
+
   /** This node was suspended, so it cannot know whether its peers were silent. */
   onClockJump(): void {
     for (const absence of this.#absences.values()) absence.silentMs = 0;
@@ -151,7 +157,7 @@ export class Dormancy {
     const { now, ring } = this.#env;
     if (ring === undefined) return;
     const present = presentMembers(ring.view);
-    const mayDeclare = this.#mayDeclare(ring.view, present);
+    const mayDeclare = !this.#isOutdated && this.#mayDeclare(ring.view, present);
     this.#measureSilences(present, mayDeclare ? Math.min(AWAKE_MS_MAX, now - this.#roundAt) : undefined);
     if (this.#absences.size > 0) this.#arm();
     if (!mayDeclare || this.#absences.size === 0) return this.#probes.clear();

@@ -3,10 +3,3 @@
  * Raise it with any change to what nodes send each other, including the JSON inside table and access messages.
  */
 export const PROTOCOL_VERSION = 7;
-
-/** TEMP */
-export interface ProtocolRange {
-  readonly min: number;
-  readonly max: number;
-}
-export const PROTOCOL: ProtocolRange = { min: PROTOCOL_VERSION, max: PROTOCOL_VERSION };

@@ -8,7 +8,6 @@ import type { Lane } from "../../../core/dynamo/protocol/effect.ts";
 import { bytesEqual, utf8Encode } from "../../../base/bytes.ts";
 import { WrongSecretError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
-import { PROTOCOL_VERSION } from "../../../core/dynamo/protocol/protocol-versions.ts";
 import type { LinkInfo, Transport, TransportHandlers } from "../ports.ts";
 
 /** Two transports that can reach each other, and a third one that does not belong to the cluster. None is open yet. */
@@ -48,8 +47,6 @@ export function describeTransportContract(name: string, make: () => Promise<Tran
     for (const end of [world.a, world.b]) expect(end.count("connected"), "times connected").toBe(1);
     expect(world.a.log[0]?.peer, "the peer that a met").toBe(world.b.id);
     expect(world.b.log[0]?.peer, "the peer that b met").toBe(world.a.id);
-    for (const { log } of [world.a, world.b])
-      expect(log[0]?.link?.protocol.max, "protocol of the peer").toBe(PROTOCOL_VERSION);
   });
 
   check("connect is idempotent, also when both sides call it at once", async (world) => {

@@ -10,7 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { type RunningServer, type ServerLimits, startSignaling } from "../../src/server/http/http-server.ts";
+import { type RunningServer, type ServerLimits, startSignaling } from "./http-server.ts";
+import { joinMessage } from "../../host/wire/join-ticket.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 
 const BATCH = 100;
 const PAGE = "<h1>shop</h1>";
@@ -88,9 +90,7 @@ async function assertServing({ address, signalAddress }: RunningServer): Promise
   expect(await (await fetch(address)).text()).toBe(PAGE);
   const socket = new WebSocket(signalAddress);
   const answer = new Promise((resolve, reject) => socket.once("message", resolve).once("error", reject));
-  socket.once("open", () =>
-    socket.send(JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node: "a".repeat(32) })),
-  );
+  socket.once("open", () => socket.send(JSON.stringify(joinMessage("shop", "a".repeat(32) as NodeId, "0".repeat(32)))));
   expect(String(await answer)).toContain('"joined"');
   socket.terminate();
 }

@@ -4,8 +4,8 @@ import * as https from "node:https";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
-import { startSignaling } from "../src/server/http/http-server.ts";
-import { newCertificate } from "../src/server/http/certificate.ts";
+import { startSignaling } from "./http-server.ts";
+import { newCertificate } from "./certificate.ts";
 
 const OFFER = { Connection: "Upgrade, HTTP2-Settings", Upgrade: "h2c", "HTTP2-Settings": "AAMAAABk", "X-Name": "é" };
 

@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import type { NodeId } from "../src/core/dynamo/protocol/identifiers.ts";
-import { encodeRelay, type ServerMessage } from "../src/host/wire/signaling.ts";
-import { type RunningServer, type ServerOptions, startSignaling } from "../src/server/http/http-server.ts";
-import { Client } from "./testing/room-client.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { encodeRelay, type ServerMessage } from "../../host/wire/signaling.ts";
+import { type RunningServer, type ServerOptions, startSignaling } from "./http-server.ts";
+import { Client } from "../../../signaling/testing/room-client.ts";
+import { joinMessage } from "../../host/wire/join-ticket.ts";
 
 const [ada, bob, eve, seed] = ["a", "b", "e", "5"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId, NodeId];
 
@@ -37,7 +38,7 @@ describe("signaling", () => {
     expect(await elsewhere.next()).toEqual({ type: "undeliverable", to: ada, session: "1" });
   });
 
-  test("a room holds 250 clients from one address, and even an old tab learns of all @long", async () => {
+  test("a room holds 250 clients from one address, and each learns of all @long", async () => {
     const server = await start();
     const nodes = Array.from({ length: 249 }, (_, i) => `${i + 1}`.padStart(32, "0") as NodeId);
     for (const node of nodes) (await Client.joined(server, node)).socket.removeAllListeners("message");
@@ -119,11 +120,11 @@ describe("bad input", () => {
   test.each([
     ["no JSON", "}{", "malformed"],
     ["an unknown type", JSON.stringify({ type: "obey" }), "malformed"],
-    ["a bad node id", JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node: "me" }), "malformed"],
-    ["a bad cluster name", JSON.stringify({ type: "join", protocol: 1, cluster: "../etc", node: ada }), "malformed"],
+    ["a bad node id", JSON.stringify(joinMessage("shop", "me" as NodeId, "0".repeat(32))), "malformed"],
+    ["a bad cluster name", JSON.stringify(joinMessage("../etc", ada, "0".repeat(32))), "malformed"],
     ["a text over 64 KiB", JSON.stringify({ type: "leave", more: "x".repeat(70_000) }), "oversized"],
     ["a prototype", '{"type":"leave","__proto__":{"admin":true}}', "malformed"],
-    ["half an envelope", new Uint8Array([1, 2, 3]), "malformed"],
+    ["half an envelope", new Uint8Array([2, 2, 3]), "malformed"],
     ["a signal before the join", JSON.stringify({ type: "signal", to: ada, session: "1", payload: "" }), "not-joined"],
   ])("%s is refused with an error code, and the third time closes the socket", async (_, data, code) => {
     const server = await start();
@@ -149,11 +150,17 @@ describe("bad input", () => {
     expect(await client.next()).toEqual(closed);
   });
 
-  test("another protocol version is refused immediately with an error code", async () => {
-    const client = await Client.open(await start());
-    client.join(ada, "shop", 99);
-    expect(await client.next()).toEqual(error("protocol-version"));
-    expect(await client.next()).toEqual(closed);
+  test("other protocols are refused in a form that they read, and the operator is told once of each", async () => {
+    const notices: string[] = [];
+    const server = await start({ onNotice: (text) => notices.push(text) });
+    for (const protocol of [1, 1, 99, 99]) {
+      const client = await Client.open(server);
+      client.say({ type: "join", protocol, cluster: "shop", node: ada });
+      const refusal = protocol === 1 ? error("protocol-version") : { type: "other-protocol", protocol: 2 };
+      expect(await client.next()).toEqual(refusal);
+      expect(await client.next()).toEqual(closed);
+    }
+    expect(notices).toEqual([expect.stringContaining("an older release"), expect.stringContaining("a newer release")]);
   });
 
   test("a frame over 128 KiB closes only its own socket", async () => {
@@ -213,7 +220,7 @@ describe("bad input", () => {
     const server = await start({ limits: { pingMs: 20 } });
     const witness = await Client.joined(server, bob);
     const dead = new WebSocket(server.signalAddress, { autoPong: false });
-    dead.on("open", () => dead.send(JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node: ada })));
+    dead.on("open", () => dead.send(JSON.stringify(joinMessage("shop", ada, "0".repeat(32)))));
     dead.on("error", () => {});
     expect(await witness.next()).toEqual({ type: "present", node: ada });
     expect(await witness.next()).toEqual({ type: "absent", node: ada });
@@ -235,7 +242,7 @@ describe("bad input", () => {
   test("a socket whose messages arrive is kept, even if its pongs do not", async () => {
     const server = await start({ limits: { pingMs: 100 } });
     const busy = new WebSocket(server.signalAddress, { autoPong: false });
-    busy.on("open", () => busy.send(JSON.stringify({ type: "join", protocol: 1, cluster: "shop", node: ada })));
+    busy.on("open", () => busy.send(JSON.stringify(joinMessage("shop", ada, "0".repeat(32)))));
     busy.on("error", () => {});
     let pings = 0;
     await new Promise((resolve) => {

@@ -4,12 +4,12 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { guestId } from "../../src/core/dynamo/protocol/person.ts";
-import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
-import { ticketMessage } from "../../src/host/wire/join-ticket.ts";
-import { encodeRelay } from "../../src/host/wire/signaling.ts";
-import { type ServerLimits, startSignaling } from "../../src/server/http/http-server.ts";
-import { Client } from "../testing/room-client.ts";
+import { guestId } from "../../core/dynamo/protocol/person.ts";
+import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { joinMessage } from "../../host/wire/join-ticket.ts";
+import { encodeRelay } from "../../host/wire/signaling.ts";
+import { type ServerLimits, startSignaling } from "./http-server.ts";
+import { Client } from "../../../signaling/testing/room-client.ts";
 
 const HOUR_MS = 3_600_000;
 const secret = new Uint8Array(32).fill(7);
@@ -58,7 +58,7 @@ describe("capacity", () => {
     expect(notices).toEqual([expect.stringContaining("--own-cluster-only")]);
   });
 
-  test("strangers in the cluster's room evict each other, but no member, guest or proved older build", async () => {
+  test("strangers in the cluster's room evict each other, but no member, guest or node proved by its link", async () => {
     const { room, enter, member, guest } = await world({ membersMax: 4, strangersMax: 4 });
     const proved = [await member(1), await guest(2), await enter(idOf(3))];
     room.proved!(idOf(3));
@@ -130,26 +130,25 @@ describe("capacity", () => {
     expect(await slow.standing()).toBe("present");
   });
 
-  test("with ownClusterOnly, another cluster is refused with a code that its build knows", async () => {
+  test("with ownClusterOnly, another cluster is refused", async () => {
     const { refusal, member } = await world({}, true);
     await member(1);
     expect(await refusal(idOf(2), "other", { key: keyOf(2) })).toBe("other-cluster");
-    expect(await (await world({ claimWithinMs: 1 }, true)).refusal(idOf(2), "other")).toBe("too-many-rooms");
   });
 });
 
 describe.each(["shop", "without-a-seed"])("ids in the room %s", (cluster) => {
   test("a join with a listed id displaces nobody, even if the holder of a ticket is silent", async () => {
     const { enter, refusal } = await world({ claimWithinMs: 1_000 });
-    const [current, older] = [await enter(guestOf(1), cluster, { key: keyOf(1) }), await enter(idOf(2), cluster)];
+    const [current, other] = [await enter(guestOf(1), cluster, { key: keyOf(1) }), await enter(idOf(2), cluster)];
     current.socket.pause();
     const joins = [guestOf(1), idOf(2)].flatMap((id) => [
       refusal(id, cluster),
       refusal(id, cluster, { key: keyOf(9) }),
     ]);
-    expect(await Promise.all(joins)).toEqual(["duplicate-node", "id-in-use", "duplicate-node", "id-in-use"]);
+    expect(await Promise.all(joins)).toEqual(Array(4).fill("id-in-use"));
     current.socket.resume();
-    expect(await standings(current, older)).toEqual(["present", "present"]);
+    expect(await standings(current, other)).toEqual(["present", "present"]);
   });
 
   test("a node replaces its own connection without waiting, and the room is told", async () => {
@@ -171,17 +170,14 @@ describe.each(["shop", "without-a-seed"])("ids in the room %s", (cluster) => {
     expect(await stranger.standing()).toBe("duplicate-node");
   });
 
-  test("an older build gets its id as soon as its previous socket closes", async () => {
+  test("a join with another key gets its id as soon as the holder's socket closes", async () => {
     const { server, enter } = await world();
     const { socket } = await enter(idOf(1), cluster);
-    socket.once("ping", () => socket.close());
-    await Client.joined(server, idOf(1), cluster);
-  });
-
-  test("an older build gets its id if its previous socket answers no ping", async () => {
-    const { enter } = await world({ claimWithinMs: 20 });
-    (await enter(idOf(1), cluster)).socket.pause();
-    await enter(idOf(1), cluster);
+    const waiting = await Client.joining(server, idOf(1), cluster);
+    waiting.say({ type: "probe" });
+    expect(await waiting.next()).toEqual({ type: "probe-reply" });
+    socket.close();
+    expect(await waiting.next()).toMatchObject({ type: "joined" });
   });
 });
 
@@ -199,7 +195,7 @@ describe("ids in the server's own cluster", () => {
     const { enter, guest, refusal } = await world({ proveWithinMs: 0, claimWithinMs: 20 });
     const stranger = await enter(guestOf(1), "shop", { key: keyOf(9) });
     await guest(1);
-    expect([await stranger.standing(), await refusal(guestOf(1))]).toEqual(["duplicate-node", "duplicate-node"]);
+    expect([await stranger.standing(), await refusal(guestOf(1))]).toEqual(["duplicate-node", "id-in-use"]);
   });
 
   test("a member is not displaced by its key with an old secret, or by another member's ticket", async () => {
@@ -209,8 +205,8 @@ describe("ids in the server's own cluster", () => {
       [idOf(1), new Uint8Array(32)],
       [idOf(2), secret],
     ] as const) {
-      const client = await Client.joining(server, idOf(1));
-      client.say(ticketMessage("shop", node, keyOf(1), given));
+      const client = await Client.open(server);
+      client.say({ ...joinMessage("shop", node, keyOf(1), given), node: idOf(1) });
       expect(await client.next()).toMatchObject({ type: "error" });
     }
     expect(await holder.standing()).toBe("present");
@@ -223,9 +219,12 @@ describe("ids in the server's own cluster", () => {
     expect(await stranger.standing()).toBe("duplicate-node");
   });
 
-  test.each(["", "zz.", `${keyOf(1)}.00`, `${"0".repeat(258)}.`])("malformed ticket %# is refused", async (payload) => {
-    const client = await (await world()).enter(idOf(1));
-    client.say({ type: "signal", to: idOf(1), session: "ticket", payload });
-    expect(await client.next()).toMatchObject({ code: "malformed" });
-  });
+  test.each([undefined, { key: "zz", token: "" }, { key: keyOf(1), token: "00" }, { key: "0".repeat(33), token: "" }])(
+    "malformed ticket %# is refused",
+    async (ticket) => {
+      const client = await Client.open((await world()).server);
+      client.say({ ...joinMessage("shop", idOf(1), keyOf(1)), ticket });
+      expect(await client.next()).toMatchObject({ code: "malformed" });
+    },
+  );
 });
