@@ -3,6 +3,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
+/** Maps today's path of a file to its path up to 0.6.0. */
+const ONCE_AT_TOP = new Map([
+  ["src/client/store/store.ts", "src/store.ts"],
+  ["src/testing/memory-cluster.ts", "src/memory-cluster.ts"],
+]);
+
 /** Each pair is a part of today's path, and what stood in its place up to 0.5.0. */
 const FORMER = [
   ["src/core/dynamo/", "src/core/"],
@@ -15,6 +21,7 @@ const FORMER = [
 
 /** Returns where the checkout has the file that is at `path` today. Paths are relative, and may start with `dist/`. */
 export function pathIn(checkout, path) {
+  if (ONCE_AT_TOP.has(path) && !existsSync(join(checkout, path))) return ONCE_AT_TOP.get(path);
   if (existsSync(join(checkout, "src", "host"))) return path;
   return FORMER.reduce((former, [today, then]) => former.replace(today, then), path);
 }

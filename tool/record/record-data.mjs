@@ -18,12 +18,12 @@ if (tree === undefined || file === undefined) {
   process.exit(2);
 }
 const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, `src/${path}`))).href);
-const { TabringStore } = await older("store.ts");
+const { TabringStore } = await older("client/store/store.ts");
 const { MemoryHub, MemoryTransport } = await older("host/driver/memory-transport.ts");
 const { MemoryDisk, MemoryStorage, STORE_NAMES } = await older("host/driver/memory-storage.ts");
 const { LeapingClock } = await older("host/driver/leaping-clock.ts");
 const { defaultParameters } = await older("core/dynamo/protocol/config.ts");
-const { nodeId } = await older("memory-cluster.ts");
+const { nodeId } = await older("testing/memory-cluster.ts");
 const { dynamodbConfig } = await older("dynamodb.ts");
 
 const [clock, hub, stores] = [new LeapingClock(), new MemoryHub(), []];

@@ -24,7 +24,7 @@ if (tree === undefined || file === undefined) {
   process.exit(2);
 }
 const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, `src/${path}`))).href);
-const { TabringStore } = await older("store.ts");
+const { TabringStore } = await older("client/store/store.ts");
 const { MemoryHub, MemoryTransport } = await older("host/driver/memory-transport.ts");
 const { JOURNAL_LIMITS, Journal } = await older("host/driver/journal.ts");
 const { IndexedDbStorage } = await older("host/browser/indexeddb-storage.ts");
