@@ -1,7 +1,7 @@
 /**
  * The implementation of `Store`: this tab's node of a cluster, and the methods that applications call. `api.ts`
- * documents each method. `put` and `get` validate their arguments here, the driver (`host/driver/driver.ts`) passes
- * them to the node (`core/node.ts`), and the node coordinates or forwards the request.
+ * documents each method. This class creates and closes the node, and passes most calls on, such as `get` and `put` to
+ * `raw-calls.ts`.
  *
  * A store is open or closed. After `close`, the next `openStore` resumes as the same node, with its data.
  */
@@ -29,59 +29,35 @@ import type {
   StoreStatus,
   SignOutOptions,
 } from "../api.ts";
-import { toHex } from "../../base/bytes.ts";
-import { NobodyThereError, NotReadyError, ProtocolVersionError, RtcRefusedError } from "../../base/errors.ts";
+import { NotReadyError, ProtocolVersionError, RtcRefusedError } from "../../base/errors.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
 import { Prng } from "../../base/prng.ts";
-import {
-  accessCalls,
-  assertAdmitted,
-  assertAllowed,
-  assertNotGuest,
-  loadMemberCalls,
-  personOf,
-} from "./access/store-access.ts";
-import { withCheckedContext } from "../offline/context-checks.ts";
+import { accessCalls, assertNotGuest, loadMemberCalls, personOf } from "./access/store-access.ts";
 import { makeBucket } from "./buckets/bucket.ts";
 import { bucketHost } from "./buckets/bucket-host.ts";
-import type { Acknowledged, Got, ReadOptions, SendOptions, WriteOptions, WriteTerms } from "../offline/request-host.ts";
-import {
-  CANARY,
-  TIMED_AND_STOPPABLE,
-  EVENT,
-  LIST_BUCKETS,
-  SETTINGS,
-  STOPPABLE,
-  isNotShared,
-  requestOptions,
-} from "./call-options.ts";
+import { CANARY, TIMED_AND_STOPPABLE, EVENT, LIST_BUCKETS, SETTINGS, STOPPABLE, isNotShared } from "./call-options.ts";
 import { CANARY_BUCKET, CANARY_INTERVAL_MS, LIGHT_CANARY, validateCanaryInterval, clientKey } from "./canary.ts";
 import type { RunningCanary } from "../../host/driver/running-canary.ts";
 import type { BucketEntry } from "../../core/dynamo/membership/buckets.ts";
-import { holds, memberOf } from "../../core/dynamo/membership/membership.ts";
 import type { NodeView } from "../../core/node.ts";
 import { type ClusterParameters, defaultParameters } from "../../core/dynamo/protocol/config.ts";
-import { type Key, type NodeId, type OperationId, VALUE_BYTES_MAX } from "../../core/dynamo/protocol/identifiers.ts";
-import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
-import { partitionOf, positionOf } from "../../core/dynamo/ring/address.ts";
 import { Ring } from "../../core/dynamo/ring/ring.ts";
 import { NO_STATISTICS, type StatisticsFigures, figuresOf } from "../../core/dynamo/statistics/statistics.ts";
 import { FUNCTION, OBJECT, parseArgument, rejectOptions, parseOptions } from "../../host/driver/arguments.ts";
 import { Driver } from "../../host/driver/driver.ts";
 import { FreezableInput } from "../../host/driver/freezable-input.ts";
-import { reworded } from "../../host/driver/guest-errors.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
-import { checkQuorum, parseKey, parseOperation, parseValue } from "../../host/driver/request.ts";
-import { type Deadline, loadedWithin } from "../../host/driver/time-limit.ts";
-import { isError, notOpenError } from "../../host/driver/request-errors.ts";
-import { expiryOf, readableAt, withDeadline } from "../values/expiry.ts";
-import { onOwnClock } from "../values/call-order.ts";
+import { parseKey } from "../../host/driver/request.ts";
+import { loadedWithin } from "../../host/driver/time-limit.ts";
+import { notOpenError } from "../../host/driver/request-errors.ts";
 import { CLOCK_CHANNEL, ExpiryClock } from "./expiry-clock.ts";
 import { EXTENSION_HOST } from "./extension-host.ts";
 import type { Founding } from "../../host/driver/founding.ts";
 import { SIGNED_OUT } from "../values/live.ts";
 import { PersonalData } from "./access/personal-data.ts";
-import { loneServerFor } from "./lone-requests.ts";
+import { RawCalls } from "./raw-calls.ts";
+import { abortError, until, untilReady } from "./readiness.ts";
+import { preferenceListOf, ringOwnersOf } from "./key-owners.ts";
 import { Listeners } from "./listeners.ts";
 import { InvalidClusterOptionsError } from "./open-options.ts";
 import { DepartedError } from "./membership/operator.ts";
@@ -93,12 +69,10 @@ import { inspectorOf } from "./inspector.ts";
 import { INTERNALS, type StoreInternals } from "./internals.ts";
 import { StoreMembership } from "./membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./parts.ts";
-import { copyOfDot, copyOfSibling } from "./sibling-copies.ts";
 import { type Validator, validatorIn } from "./schema.ts";
 import { ExpectedLinks } from "./expected-links.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf, withReleases } from "./status.ts";
 import { StoreTables } from "./tables/store-tables.ts";
-import { decodeContext, encodeContext } from "../../host/wire/context.ts";
 
 const loadBucketNames = onDemand("listBuckets", () => import("./buckets/bucket-names.ts"));
 const loadPurge = onDemand("purge", () => import("./purge.ts"));
@@ -107,14 +81,6 @@ const loadClusterMetrics = onDemand("statistics", () => import("./cluster-figure
 
 /** Status changes within this interval are reported as one event. */
 const STATUS_MS = 30;
-/** How long `ready` waits for a link to another member, or for a member that does not reject this node. */
-const LINK_TIMEOUT_MS = 4_000;
-/**
- * How long `ready` waits to find any member. A node that may create the cluster waits BOOTSTRAP_TIMEOUT_MS instead,
- * because it first has to make sure that no cluster exists.
- */
-const GIVE_UP_TIMEOUT_MS = 15_000;
-const BOOTSTRAP_TIMEOUT_MS = 60_000;
 
 const NOTHING_CHANGED = "Nothing was changed.";
 
@@ -174,17 +140,18 @@ export class TabringStore implements Store {
   readonly #onNewerValue = (): void => this.markOutdated("schema");
   readonly #tables = new StoreTables(this.#host, this.#over.signal, this.#onNewerValue);
   readonly [EXTENSION_HOST] = this.#channels.extensionHost;
+  readonly #raw: RawCalls = new RawCalls(this, this.#host, this.#listeners, () => this.#buckets);
   readonly #buckets = bucketHost(
     this,
     this.#host,
     {
-      get: (key, options) => this.#get(clientKey(key), options),
-      read: (key, options) => this.#read(key, options),
-      resultOf: (key, got) => this.#resultOf(key, got),
-      prepare: (...write) => this.#prepare(...write),
-      send: (...write) => this.#send(...write),
+      get: (key, options) => this.#raw.getKey(clientKey(key), options),
+      read: (key, options) => this.#raw.read(key, options),
+      resultOf: (key, got) => this.#raw.resultOf(key, got),
+      prepare: (...write) => this.#raw.prepare(...write),
+      send: (...write) => this.#raw.send(...write),
       undeliverable: (key, error) => this.#listeners.tell("undeliverable", { key, error }),
-      put: (key, value, options, terms) => this.#put(clientKey(key), value, options, terms),
+      put: (key, value, options, terms) => this.#raw.putKey(clientKey(key), value, options, terms),
     },
     this.#over.signal,
   );
@@ -213,119 +180,16 @@ export class TabringStore implements Store {
     return plainCopy(this.#parts.invite ?? { cluster: this.#parts.cluster, secret: "", seeds: [] });
   }
 
-  async get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
-    const parsed = clientKey(key);
-    const asked: ReadOptions = requestOptions("get", options);
-    const server = loneServerFor(this, this.#driver.view, parsed, asked);
-    if (server === undefined) return this.#get(parsed, asked);
-    const got = await this.#get(parsed, { ...asked, r: 1 });
-    // The other server may have just returned, and answered first with outdated data.
-    return got.report.answered.includes(server) ? { ...got, reached: false } : this.#get(parsed, asked);
+  get(key: string | Uint8Array, options?: GetOptions): Promise<GetResult> {
+    return this.#raw.get(key, options);
   }
 
-  async #get(key: Key, options: ReadOptions): Promise<GetResult> {
-    assertAdmitted(this.#host);
-    return this.#resultOf(key, await this.#read(key, options));
+  put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult> {
+    return this.#raw.put(key, value, options);
   }
 
-  #read(key: Key, options: ReadOptions): Promise<Got> {
-    const quorum = {
-      r: checkQuorum("r", options.r, this.#n()),
-      pr: checkQuorum("pr", options.pr, this.#n()),
-    };
-    this.#assertOpen();
-    assertAllowed(this.#host, "read", key);
-    const askedAt = this.#host.wall();
-    return this.#driver
-      .get(key, quorum, this.#timeLimit(options), options.signal)
-      .then((got) => ({ ...got, report: onOwnClock(got.report, askedAt, this.#host.wall()) }));
-  }
-
-  #resultOf(key: Key, { set, first, report }: Got): GetResult {
-    const context = encodeContext({ key, clock: set.clock, first });
-    if (set.siblings.length > 1) this.#listeners.tell("siblings", { key, siblings: set.siblings.length });
-    this.#buckets.expired.onRead(key, set);
-    const wall = this.#expiry.reading();
-    const siblings = set.siblings.map((sibling) => readableAt(wall, copyOfSibling(sibling)));
-    const clock = set.clock.map(copyOfDot);
-    const live = siblings.filter(({ value }) => value !== null);
-    return { values: live.map(({ value }) => value!), siblings, clock, context, report, ...expiryOf(live) };
-  }
-
-  async put(key: string | Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult> {
-    const bytes = parseValue(value);
-    return this.#putAsCaller(clientKey(key), bytes, requestOptions("put", options));
-  }
-
-  async delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult> {
-    return this.#putAsCaller(clientKey(key), null, requestOptions("delete", options));
-  }
-
-  #putAsCaller(key: Key, value: Uint8Array | null, options: WriteOptions): Promise<PutResult> {
-    const put = (left: WriteOptions) => {
-      const asked = { ...left, isCallersId: true };
-      if (loneServerFor(this, this.#driver.view, key, left) === undefined) return this.#put(key, value, asked);
-      return this.#put(key, value, { ...asked, w: 1 }).then((result) => ({ ...result, reached: false }));
-    };
-    return this.#parts.guest?.doubt?.hold(options, put) ?? put(options);
-  }
-
-  async #put(
-    key: Key,
-    value: Uint8Array | null,
-    options: WriteOptions,
-    terms: WriteTerms = { at: this.#host.wall() },
-  ): Promise<PutResult> {
-    const { write, prefer } = this.#prepare(key, value, options, terms);
-    assertAdmitted(this.#host);
-    const isCallersId = options.operation !== undefined && options.isCallersId === true;
-    const { timeoutMs, endsAt, signal, isChecked } = options;
-    const asked = { prefer, timeoutMs, endsAt, signal, isCallersId, isChecked };
-    const { clock, siblings, report } = await this.#send(key, write, asked);
-    return { context: encodeContext({ key, clock, first: report.coordinator }), siblings, report };
-  }
-
-  #prepare(key: Key, value: Uint8Array | null, options: WriteOptions, { at, siblingsMax }: WriteTerms) {
-    const w = checkQuorum("w", options.w, this.#n());
-    const pw = checkQuorum("pw", options.pw, this.#n());
-    const dw = checkQuorum("dw", options.dw, this.#n());
-    const id =
-      options.operation === undefined
-        ? (toHex(this.#parts.random(16)) as OperationId)
-        : parseOperation(options.operation);
-    const operation = this.#parts.guest?.operation(id) ?? id;
-    const context = options.context === undefined ? undefined : decodeContext(key, options.context);
-    const deadline =
-      options.expiresMs === undefined ? options.deadline : at + this.#expiry.behindMs() + options.expiresMs;
-    const bytes = value && withDeadline(value, deadline);
-    // Only an update that shrinks a merged value gets here with one that is over the limit already.
-    const stored = bytes === value || value!.length > VALUE_BYTES_MAX ? bytes : parseValue(bytes);
-    assertAllowed(this.#host, "write", key, stored?.length);
-    const { policy, actor } = options;
-    const write = { value: stored, context: context?.clock ?? [], operation, at, siblingsMax, w, pw, dw, policy };
-    return { write: actor === undefined ? write : { ...write, actor }, prefer: context?.first };
-  }
-
-  #send(key: Key, write: ClientWrite, options: SendOptions): Promise<Acknowledged> {
-    this.#assertOpen();
-    const { prefer, signal, isCallersId = false } = options;
-    const put = { key, write, prefer, timeoutMs: this.#timeLimit(options), signal };
-    const { device, operations } = this.#buckets;
-    const sending = operations.send(put, isCallersId, (sent) => {
-      const attempt = (final: ClientWrite) => this.#driver.put(key, final, sent.prefer, sent.timeoutMs, signal);
-      return device.stamps.send(
-        key,
-        device.withNamedDot(key, write),
-        options.restamped,
-        (stamped) => withCheckedContext(this.#buckets, key, stamped, options)?.then(attempt) ?? attempt(stamped),
-      );
-    });
-    device.keepReceipt(key, write, sending);
-    return sending;
-  }
-
-  #timeLimit({ timeoutMs, endsAt }: SendOptions): Deadline | number | undefined {
-    return endsAt ?? timeoutMs;
+  delete(key: string | Uint8Array, options?: PutOptions): Promise<PutResult> {
+    return this.#raw.delete(key, options);
   }
 
   bucket<Value, Output extends Value = Value, Input = Output>(
@@ -409,30 +273,11 @@ export class TabringStore implements Store {
   }
 
   preferenceList(key: string | Uint8Array): readonly PreferenceEntry[] {
-    const parsed = parseKey(key);
-    const node = this.#driver.inspect();
-    const ring = this.#ringOf(node?.view);
-    if (node === undefined || ring === undefined) return [];
-    const list = ring.preferenceList(partitionOf(positionOf(parsed), ring.view.claims.length));
-    const up = new Set(node.peers.filter((peer) => peer.reachability === "up").map((peer) => peer.node)).add(node.id);
-    const entry = (role: PreferenceEntry["role"]) => (id: NodeId) => ({ node: id, role, reachable: up.has(id) });
-    return [
-      ...list.owners.map((id) => entry(list.joining.includes(id) ? "joining" : "owner")(id)),
-      ...list.counted.filter((id) => !list.owners.includes(id)).map(entry("holder")),
-      ...list.fallbacks.map(entry("fallback")),
-    ];
+    return preferenceListOf(this.#host, parseKey(key));
   }
 
   ring(): ReturnType<Store["ring"]> {
-    const { view } = this.#driver;
-    const ring = this.#ringOf(view);
-    return {
-      owners: view?.claims.flatMap((_, partition) => ring?.placement.walk(partition, 1) ?? []) ?? [],
-      holds: (node, partition) => {
-        const member = view === undefined ? undefined : memberOf(view, node);
-        return member !== undefined && holds(member, partition);
-      },
-    };
+    return ringOwnersOf(this.#host);
   }
 
   statistics(): StatisticsFigures {
@@ -496,27 +341,13 @@ export class TabringStore implements Store {
         throw abortError(signal, "The wait was cancelled. The node is still leaving.");
       return this.#closing !== undefined;
     };
-    await this.#until(isClosing, [signal]);
+    await until(this.#listeners, isClosing, [signal]);
     await this.#closing;
     if (this.#departure === undefined)
       throw new NotReadyError(
         `This node was closed before it finished leaving: ${this.#closure.why}. ` +
           "It resumes leaving when the store is opened again.",
       );
-  }
-
-  /** Waits until `isOver` returns true or throws. Calls it again on each status change and when a signal aborts. */
-  async #until(isOver: () => boolean, signals: readonly (AbortSignal | undefined)[]): Promise<void> {
-    while (!isOver())
-      await new Promise<void>((resolve) => {
-        const woken = new AbortController();
-        const wake = (): void => {
-          woken.abort();
-          resolve();
-        };
-        this.#listeners.add("status", wake, woken.signal);
-        for (const signal of signals) signal?.addEventListener("abort", wake, { signal: woken.signal });
-      });
   }
 
   export: Store["export"] = (options) => this.#backups.export(options);
@@ -535,8 +366,8 @@ export class TabringStore implements Store {
     const key = parseKey(`${CANARY_BUCKET}/${this.#parts.node}`);
     this.#canary = new this.#memberCode.RunningCanary(
       {
-        get: () => this.#get(key, {}),
-        put: (value, context) => this.#put(key, value, { context }),
+        get: () => this.#raw.getKey(key, {}),
+        put: (value, context) => this.#raw.putKey(key, value, { context }),
         answers: () => this.#driver.view !== undefined,
         clock: this.#parts.clock,
       },
@@ -580,43 +411,16 @@ export class TabringStore implements Store {
 
   async ready(options?: { signal?: AbortSignal }): Promise<void> {
     const { signal } = parseOptions("ready", options, STOPPABLE);
-    const linkTimeout = new AbortController();
-    const giveUpTimeout = new AbortController();
-    const isReady = (): boolean => {
-      const { state, role, members, reachable } = this.status;
-      if (this.#parts.guest?.erasure) throw this.#parts.guest.erasure;
-      if (state === "closed")
-        throw new NotReadyError(`This ${this.#parts.guest ? "store" : "node"} is closed: ${this.#closure.why}.`);
-      if (signal?.aborted === true) throw abortError(signal, "The wait was cancelled.");
-      const { guest } = this.#parts;
-      if (guest?.ended) throw guest.ended;
-      const isAwaitingLink = !linkTimeout.signal.aborted;
-      if (state === "starting" || state === "waiting") {
-        if (giveUpTimeout.signal.aborted) throw guest?.verdict ?? this.#refusals.lastVerdict ?? this.#nobodyThere();
-        // Until the link timeout, ignore rejections: a member that accepts this node may still join the room.
-        const refusal = isAwaitingLink ? undefined : ((guest ?? this.#refusals).verdict ?? this.#newerProtocol);
-        if (refusal !== undefined) throw refusal;
-        return false;
-      }
-      const others = role === "light" ? reachable : reachable - 1;
-      return !isAwaitingLink || others > 0 || (members <= 1 && role !== "light");
+    const store = {
+      host: this.#host,
+      listeners: this.#listeners,
+      mayFound: this.#founding !== undefined,
+      status: () => this.status,
+      refusals: () => this.#refusals,
+      newerProtocol: () => this.#newerProtocol,
+      whyClosed: () => this.#closure.why,
     };
-    const { clock } = this.#parts;
-    const timers = [
-      clock.after(LINK_TIMEOUT_MS, () => linkTimeout.abort()),
-      clock.after(this.#founding === undefined ? GIVE_UP_TIMEOUT_MS : BOOTSTRAP_TIMEOUT_MS, () =>
-        giveUpTimeout.abort(),
-      ),
-    ];
-    await this.#until(isReady, [signal, linkTimeout.signal, giveUpTimeout.signal]).finally(() => {
-      for (const cancel of timers) cancel();
-    });
-  }
-
-  #nobodyThere(): NobodyThereError {
-    const why = this.#refusals.whyNobody;
-    const error = new NobodyThereError(why);
-    return this.#parts.guest ? reworded(error, `${why} This device is offline, and keeps trying to connect.`) : error;
+    await untilReady(store, signal);
   }
 
   /**
@@ -858,9 +662,4 @@ export class TabringStore implements Store {
 /** Tolerates undefined, because the argument has not been validated yet. */
 function isRecovery(change: { readonly kind: string } | undefined): boolean {
   return change?.kind === "recover";
-}
-
-/** Returns the signal's abort reason if it is an Error, or else a NotReadyError with this message. */
-function abortError({ reason }: AbortSignal, text: string): Error {
-  return isError(reason) ? reason : new NotReadyError(text);
 }

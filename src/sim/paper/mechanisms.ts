@@ -57,7 +57,7 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
       "get returns all conflicting versions and an opaque context, which the next put passes back; a context of " +
       "another key is refused",
     source: [
-      "src/client/store/store.ts",
+      "src/client/store/raw-calls.ts",
       "src/host/wire/context.ts",
       "src/core/dynamo/requests/put-coordinator.ts",
       "src/core/dynamo/requests/get-coordinator.ts",
