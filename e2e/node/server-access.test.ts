@@ -162,7 +162,7 @@ test.concurrent("joins with the ids of a member, a light client, a guest and a s
   await Promise.all(nodes.map((node) => linked(node, first.store)));
   const { cluster, seeds } = first.invite;
   const joins = nodes.map(({ status }) => Client.joining({ signalAddress: seeds[0]! }, status.node, cluster));
-  for (const client of await Promise.all(joins)) expect(await client.next()).toMatchObject({ code: "duplicate-node" });
+  for (const client of await Promise.all(joins)) expect(await client.next()).toMatchObject({ code: "id-in-use" });
   expect(nodes.map(({ status }) => status.seed)).toEqual(Array(4).fill("connected"));
 });
 

@@ -73,7 +73,7 @@ export async function memberOpening(
       storeId: identity.storeId,
       fence: identity.fence,
       onClosed: (why) =>
-        closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : "kept"),
+        closeBecause(`another tab ${why} its database; reload this tab`, why === "deleted" ? "lost" : why),
       onWiped: () =>
         closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
     });

@@ -12,7 +12,7 @@ import { MemoryDisk, MemoryStorage } from "../../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../../host/driver/memory-transport.ts";
 import type { StoreStatus } from "../api.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
-import { type MakeOpening, PageStore } from "./page-store.ts";
+import { type CloseBecause, type MakeOpening, PageStore } from "./page-store.ts";
 import { json } from "../store/json.ts";
 import { presence } from "../../presence.ts";
 
@@ -30,7 +30,10 @@ class Browser {
   broken: string | undefined;
   watcher: PageWatcher | undefined;
 
-  readonly make: MakeOpening = async () => {
+  closeBecause: CloseBecause | undefined;
+
+  readonly make: MakeOpening = async (closeBecause) => {
+    this.closeBecause = closeBecause;
     this.step("identity");
     const node = [1, 2, 3].map(nodeId).find((free) => !this.held.has(free))!;
     this.held.add(node);
@@ -322,4 +325,15 @@ test("a tab that leads the tables believes a week of sleep, but not a jump of a 
   expect(page.status.reason).toContain("365 days ahead");
   expect(await idsAfter(7 * day)).toEqual([30]);
   expect(page.status).not.toHaveProperty("clockJumpMs");
+});
+
+test("a page whose database a newer tab upgrades is closed and outdated", async () => {
+  const own = new Browser();
+  const store = await own.clock.during(PageStore.open(own.make, undefined, () => () => undefined));
+  const causes: string[] = [];
+  store.on("outdated", ({ cause }) => causes.push(cause));
+  own.closeBecause!("another tab upgraded its database", "upgraded");
+  await own.clock.pass(1_000);
+  expect(causes).toEqual(["database"]);
+  expect(store.status).toMatchObject({ state: "closed", outdated: true });
 });

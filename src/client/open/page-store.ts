@@ -27,8 +27,11 @@ export interface Opening {
   readonly displaced?: Promise<void> | undefined;
 }
 
-/** Closes the store permanently because its disk is gone. Takes the reason, and what happened to the data. */
-export type CloseBecause = (why: string, data?: Closure["data"]) => void;
+/**
+ * Closes the store permanently because its disk is gone. Takes the reason, and what happened to the data. "upgraded"
+ * means that it is kept, in a database that a newer release has upgraded.
+ */
+export type CloseBecause = (why: string, data?: Closure["data"] | "upgraded") => void;
 
 /** Creates the parts that a node runs on. If it rejects, nothing stays open. */
 export type MakeOpening = (
@@ -59,7 +62,7 @@ export class PageStore extends TabringStore {
   /** Opens a store for the page. If a step fails, everything opened before it is closed again. */
   static async open(make: MakeOpening, canaryMs: Millis | undefined, watch = watchPage): Promise<PageStore> {
     let store: PageStore | undefined;
-    const { parts, found, displaced } = await make((...why) => void store?.closeBecause(...why), undefined);
+    const { parts, found, displaced } = await make((...why) => store && store.#onDiskGone(...why), undefined);
     try {
       store = new PageStore(parts, make, watch);
       await store.open(found);
@@ -85,6 +88,11 @@ export class PageStore extends TabringStore {
 
   protected override get isOver(): boolean {
     return this.#page === "closed";
+  }
+
+  #onDiskGone(...[why, data]: Parameters<CloseBecause>): void {
+    if (data === "upgraded") this.markOutdated("database");
+    void this.closeBecause(why, data === "upgraded" ? "kept" : data);
   }
 
   override async closeBecause(why: string, data?: Closure["data"]): Promise<void> {
@@ -164,10 +172,7 @@ export class PageStore extends TabringStore {
       // The user may have left the page while the store was opening.
       await super.closeBecause(LEFT);
       if (isOver()) return;
-      const { parts, found, displaced } = await this.#make(
-        (...why) => void this.closeBecause(...why),
-        super.status.node,
-      );
+      const { parts, found, displaced } = await this.#make((...why) => this.#onDiskGone(...why), super.status.node);
       if (isOver()) return void (await parts.onClosed?.());
       this.begin(parts);
       this.#keepObservers();
