@@ -24,7 +24,7 @@ import type {
   Store,
   StoreStatus,
 } from "../api.ts";
-import { EditedValue } from "../bindings/edited-value.ts";
+import type { EditedValue } from "../bindings/edited-value.ts";
 import { liveStatus } from "../bindings/live-status.ts";
 import { LoginWatch } from "../bindings/login-watch.ts";
 import { NotReadyError } from "../../base/errors.ts";
