@@ -27,8 +27,8 @@ import { assertTrace, BUNDLE_TRACES, MODULE_TRACES } from "./stack-traces.ts";
 import { runAsUser } from "./user-command.ts";
 
 /** The limits of the unpacked package leave room for ordinary growth, but not for another build of the library. */
-const BYTES_MAX = 23_500_000;
-const FILES_MAX = 1_900;
+const BYTES_MAX = 23_300_000;
+const FILES_MAX = 1_820;
 
 const GENERATED = new Set(["node_modules", "dist", ".git", ".tabring", ".svelte-check", ".temp", "test-results"]);
 const ONLY_ON_REQUEST = [
