@@ -1,6 +1,6 @@
 /**
- * The stored format of an outbox entry. Entries of every release are converted here when they are loaded, and nothing is
- * written for that. The format is that of 0.6.0, whose open tabs share the device's database with this one.
+ * The stored format of an outbox entry. Entries of every release are converted here when they are loaded, and nothing
+ * is written for that. The format is that of 0.6.0, whose open tabs share the device's database with this one.
  */
 
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";

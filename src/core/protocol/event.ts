@@ -137,8 +137,8 @@ export type NodeEvent = {
     /** The peer is running behind a simulated partition, or is no longer known to be. */
     | { readonly kind: "peer-cut"; readonly peer: NodeId; readonly isCut: boolean }
     /**
-     * A newer release runs in this cluster. Members that seem absent may only have been upgraded, so from now on the node
-     * declares nobody dormant, removes nobody by itself, and bootstraps no cluster.
+     * A newer release runs in this cluster. Members that seem absent may only have been upgraded, so from now on the
+     * node declares nobody dormant, removes nobody by itself, and bootstraps no cluster.
      */
     | { readonly kind: "outdated" }
     /** Links may have gone silent, so the quiet ones are pinged without waiting for a beat. */

@@ -29,7 +29,24 @@ import type {
 } from "../../core/dynamo/protocol/message.ts";
 import { DENIALS, ISSUES_BYTES_MAX, NO_ROOM } from "../../core/dynamo/protocol/message.ts";
 import { withAges } from "../../core/dynamo/replica/write-ages.ts";
-import { boolean, byte, choice, type Field, flag, hex, list, message, millis, optional, struct, text, uint, uint32, variant, when } from "./fields.ts";
+import {
+  boolean,
+  byte,
+  choice,
+  type Field,
+  flag,
+  hex,
+  list,
+  message,
+  millis,
+  optional,
+  struct,
+  text,
+  uint,
+  uint32,
+  variant,
+  when,
+} from "./fields.ts";
 import { readChoice, readUint, writeByte, writeChoice } from "./primitives.ts";
 import {
   OPERATION_BYTES,

@@ -58,7 +58,7 @@ describe("capacity", () => {
     expect(notices).toEqual([expect.stringContaining("--own-cluster-only")]);
   });
 
-  test("strangers in the cluster's room evict each other, but no member, guest or node proved by its link", async () => {
+  test("strangers in a cluster's room evict each other, but no member, guest or node proved by its link", async () => {
     const { room, enter, member, guest } = await world({ membersMax: 4, strangersMax: 4 });
     const proved = [await member(1), await guest(2), await enter(idOf(3))];
     room.proved!(idOf(3));

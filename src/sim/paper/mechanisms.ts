@@ -832,10 +832,9 @@ const rows: Readonly<Record<string, Evidence & Reasons>> = {
   E18: {
     from: "DynamoDB 6.4",
     title: "upgrade and downgrade in a mixed ring: readers of a new format first, then writers",
-    source: ["src/host/wire/handshake.ts"],
-    limits:
-      "A release speaks one protocol, and the handshake refuses all others. Only servers with the same protocol can " +
-      "be upgraded one at a time.",
+    out:
+      "A release speaks one protocol, and the handshake refuses all others. An outdated tab keeps its writes until " +
+      "it is reloaded. Servers with the same protocol can be restarted one at a time.",
   },
   E19: {
     from: "DynamoDB 6.5",

@@ -339,7 +339,7 @@ test("the judge imports nothing of the store, and its pages import only the publ
   const files = new Set(["./judge.ts"]);
   for (const file of files) for (const name of importsOf(file)) files.add(name);
   expect([...files].filter((name) => !name.startsWith("./"))).toEqual([]);
-  expect(importsOf("editing-page.ts")).toEqual(["../../../api.ts", "./edit-log.ts"]);
+  expect(importsOf("editing-page.ts")).toEqual(["../../../client/api.ts", "./edit-log.ts"]);
 });
 
 test("a put must replace what its page showed, but may leave what it was only told of", () => {
