@@ -1,6 +1,7 @@
 /**
  * UTF-8, hexadecimal and byte comparison. The platform converts UTF-8, but it cannot count bytes without encoding them,
- * and it replaces a lone surrogate silently. Hexadecimal is converted here, because Chrome 108 lacks `toHex`.
+ * and it replaces a lone surrogate silently. Hexadecimal is converted here, because Chrome 108 lacks `toHex`,
+ * without which @noble/hashes takes 1.7 times as long for an id.
  */
 
 /** Declared here because every runtime has these classes, and they have no side effects. */
