@@ -150,7 +150,17 @@ test("the server keeps running after its output pipe is closed", async () => {
   child.process.stdout?.destroy();
   const socket = new WebSocket(`${address.replace("http", "ws")}signal`);
   const cluster = /cluster=(\w+)/.exec(child.output)?.[1];
-  socket.once("open", () => socket.send(JSON.stringify({ type: "join", protocol: 1, cluster, node: "a".repeat(32) })));
+  socket.once("open", () =>
+    socket.send(
+      JSON.stringify({
+        type: "join",
+        protocol: 2,
+        cluster,
+        node: "a".repeat(32),
+        ticket: { key: "0".repeat(32), token: "" },
+      }),
+    ),
+  );
   const joined = await new Promise<Buffer>((resolve, reject) => socket.once("message", resolve).once("error", reject));
   const { seed } = JSON.parse(joined.toString()) as { seed: NodeId };
   // This is not a valid link payload, so the seed refuses it and the server prints a notice.
