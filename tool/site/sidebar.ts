@@ -29,13 +29,13 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Reference: [
     ...docs("reference", "store-options", "bucket-options", "events", "errors", "error-reasons"),
     ...docs("server-options", "server-api", "commands"),
-    ...docs("guarantees", "limits", "security", "compatibility", "performance", "comparison"),
+    ...docs("guarantees", "limits", "security", "performance", "comparison"),
     "CHANGELOG.md",
     "SECURITY.md",
   ],
   "Details and edge cases": [
     ...docs("guarantee-details", "conflict-details", "offline-details"),
-    ...docs("edge-cases", "table-edge-cases", "older-members"),
+    ...docs("edge-cases", "table-edge-cases"),
   ],
   Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
