@@ -43,7 +43,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   ],
   "a message between nodes": from("base/limits", "LARGE_MESSAGE_BYTES_MAX"),
   "entries in a key's clock": identifiers("CLOCK_ENTRIES_MAX"),
-  "buckets with settings": [BUCKETS_MAX, from("core/dynamo/horizon/settings", "BUCKETS_BESIDE_HORIZON_MAX")],
+  "buckets with settings": [BUCKETS_MAX],
   "a list's `limit`": from("client/store/call-options", "LIST_MAX"),
   "live values and lists of a store": [config.followedMax],
   "rejected writes that a [collection](queries.md) keeps": from(
