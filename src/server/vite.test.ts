@@ -117,7 +117,7 @@ test("with `dynamodb`, the printed variables lead to the endpoint, and their fil
   const { config, variables } = await project({ dynamodb: true, dataFolder: "data" });
   const vite = await (await createServer({ ...config, base: "/app/" })).listen();
   onTestFinished(() => vite.close());
-  await expect.poll(() => Object.keys(variables), PATIENT).toContain("AWS_ENDPOINT_URL");
+  await expect.poll(() => Object.keys(variables), PATIENT).toContain("AWS_ENDPOINT_URL_DYNAMODB");
   const [endpoint = "", , region = "", accessKeyId = "", secretAccessKey = ""] = Object.values(variables);
   const client = new DynamoDB({ endpoint, region, credentials: { accessKeyId, secretAccessKey } });
   onTestFinished(() => client.destroy());

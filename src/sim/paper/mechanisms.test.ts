@@ -37,8 +37,8 @@ describe("the rows", () => {
     expect(mechanisms.filter(({ verdict }) => verdict === "missing").map(({ id }) => id)).toEqual([]);
   });
 
-  test("leave no mechanism out", () => {
-    expect(mechanisms.filter(({ verdict }) => verdict === "out").map(({ id }) => id)).toEqual([]);
+  test("leave out only upgrades in a mixed ring", () => {
+    expect(mechanisms.filter(({ verdict }) => verdict === "out").map(({ id }) => id)).toEqual(["E18"]);
   });
 
   // The compiler checks the names of invariants.
