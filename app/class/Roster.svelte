@@ -20,11 +20,10 @@
       const last = asked && ballotOf(pupil, asked.place, asked.round)?.last;
       // An attempt at a hands-on task or an exercise counts only if it has succeeded.
       const isDone = asked?.question.isSelfReported ? isCorrect(asked.question, last) : last !== undefined;
-      return { id, name, isDone, isHere: room.present.includes(id), isOutdated: room.outdated.includes(id) };
+      return { id, name, isDone, isHere: room.present.includes(id) };
     }),
   );
   const here = $derived(rows.filter(({ isHere }) => isHere).length);
-  const outdated = $derived(rows.filter(({ isOutdated }) => isOutdated).length);
   const verb = $derived(asked?.question.isSelfReported ? "done" : "answered");
   const done = $derived(rows.filter(({ isDone }) => isDone).length);
 </script>
@@ -39,15 +38,14 @@
   <div class="row spread numbers" role="status">
     <h2>{here} here{rows.length > here ? `, ${rows.length - here} away` : ""}</h2>
     {#if asked !== undefined}<h2>{done} of {rows.length} {verb}</h2>{/if}
-    {#if outdated > 0}<p class="bad">{outdated} must reload to follow</p>{/if}
   </div>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (The strip scrolls.) -->
   <ul class="row" aria-label="Names" tabindex={isStrip ? 0 : undefined}>
-    {#each rows as { id, name, isDone, isHere, isOutdated } (id)}
+    {#each rows as { id, name, isDone, isHere } (id)}
       <li class={["breaks", { done: isDone, away: !isHere }]} data-answered={isDone}>
         {#if isDone}<span role="img" aria-label={verb}>✓</span>{/if}
         <bdi>{name}</bdi>
-        {#if !isHere}<small>away</small>{:else if isOutdated}<small>(must reload)</small>{/if}
+        {#if !isHere}<small>away</small>{/if}
       </li>
     {/each}
   </ul>

@@ -2,8 +2,7 @@
  * The records that a class keeps in the store.
  * - `class/now`: the current task, and whether the teacher has paused the class. Among concurrent states, the highest
  *   sequence number wins.
- * - `class/hold`: the round on the projector, and which results the teacher holds back. It is a key of its own because
- *   earlier releases reject unknown fields in `class/now`.
+ * - `class/hold`: the round on the projector, and which results the teacher holds back.
  * - `questions/ID`: a question of the teacher's own that has been asked (`own-question.ts`).
  * - `histories/PERSON`: the last counterexample to a student's code. It is kept apart so that its size cannot keep an
  *   answer out.
@@ -41,7 +40,7 @@ export const HISTORY_LENGTH_MAX = 60_000;
 
 const number = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-const storedNowSchema = v.strictObject({
+export const nowSchema = v.strictObject({
   /** A sequence number, higher than that of the state that this one replaces. */
   n: number,
   frozen: v.boolean(),
@@ -58,19 +57,11 @@ const storedNowSchema = v.strictObject({
   ),
 });
 
-/** Earlier releases reject a state with an unknown place, so a new place travels inside one that they know. */
+/** A stored format: up to release 0.6.0, the place and title of a room, exercise or question had these prefixes. */
 const WRAPPED = { place: "#/lab/lessons?task=", title: "Reload this page for: " };
 
-/** The state in the form in which it is stored and sent. */
-export function storedNow(now: ClassNow): ClassNow {
-  const { on } = now;
-  if (on === undefined || !/^#\/lab\/(room|exercise|question)/.test(on.place)) return now;
-  return { ...now, on: { place: WRAPPED.place + on.place.slice(1), title: WRAPPED.title + on.title } };
-}
-
-/** The inverse of `storedNow`. */
-export const nowSchema = v.pipe(
-  storedNowSchema,
+const storedNowSchema = v.pipe(
+  nowSchema,
   v.transform((now) => {
     if (now.on?.place.startsWith(WRAPPED.place) !== true) return now;
     const place = `#${now.on.place.slice(WRAPPED.place.length)}`;
@@ -86,7 +77,7 @@ export const holdSchema = v.object({
   /** The task, and how many of its first rounds the teacher has revealed. */
   place: v.string(),
   revealed: number,
-  // Release 0.3.0 ignores the fields below, and drops them when it rewrites the record.
+  // This is a stored format, also on students' devices. Records of release 0.3.0 lack the fields below.
   /** The rounds that the teacher has revealed, in any order. */
   opened: v.optional(v.array(number)),
   /** The round on the projector. `cue` changes whenever the teacher calls the class to a round. */
@@ -113,8 +104,7 @@ export const NOTHING_ON: ClassNow = { n: 0, frozen: false };
 
 export const NOTHING_HELD: Hold = { n: 0, isOn: false, place: "", revealed: 0 };
 
-const nowJson = jsonOf("class", nowSchema);
-export const nowCodec: Codec<ClassNow> = { ...nowJson, encode: (now) => nowJson.encode(storedNow(now)) };
+export const nowCodec: Codec<ClassNow> = jsonOf("class", storedNowSchema);
 const holdCodec = jsonOf("setting", holdSchema);
 const answersSchema = v.pipe(v.array(answerSchema), v.maxLength(ANSWERS_MAX), v.readonly());
 export const answersCodec = jsonOf("list of answers", answersSchema);
@@ -195,11 +185,7 @@ function later<Each extends { readonly n: number }>(a: Each, b: Each): Each {
 }
 
 export const latestNow: Reconcile<ClassNow> = pairwise(later);
-/** A page of 0.3.0 passes a setting on without its newer fields, under the same number. The complete copy wins. */
-export const latestHold: Reconcile<Hold> = pairwise((a, b) => {
-  const more = a.n === b.n ? Object.keys(a).length - Object.keys(b).length : 0;
-  return more === 0 ? later(a, b) : more > 0 ? a : b;
-});
+export const latestHold: Reconcile<Hold> = pairwise(later);
 
 function keyOf({ pupil, assignment, seed }: Answer): string {
   return `${pupil} ${assignment} ${seed}`;

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Store } from "../../src/client/api.ts";
 import { testCluster } from "../../src/testing.ts";
-import { NOTHING_HELD, latestHold } from "./class-record.ts";
+import { NOTHING_HELD } from "./class-record.ts";
 import { desk } from "./desk.svelte.ts";
 import { PupilState, type PupilWork } from "./pupil-state.svelte.ts";
 import { type Pupil, answered, mergePupil, nameIn, toldApart } from "./pupil.ts";
@@ -146,14 +146,8 @@ test("the round reaches a phone that was cut off and a second tab, and a skipped
   cluster.heal();
   const second = teach();
   await until(teacher, () => ada.hold?.opened !== undefined && second.isRevealed(1) && teacher.present.length > 0);
-  expect([ada.hold?.round, second.round, teacher.outdated]).toEqual([1, 1, []]);
+  expect([ada.hold?.round, second.round]).toEqual([1, 1]);
   expect([desk.holds(LESSON, 0), desk.holds(LESSON, 1), ada.hold?.revealed]).toEqual([true, false, 0]);
-  const { n, isOn, place, revealed } = teacher.hold;
-  expect(latestHold([{ n, isOn, place, revealed }, teacher.hold]), "a copy from 0.3.0").toEqual(teacher.hold);
-
-  const ofEarlierRelease = { kind: "here", id: "b", wantsReceipt: false };
-  cluster.stores[1]!.channel("class").send(ofEarlierRelease);
-  await until(undefined, () => teacher.outdated.includes("b"));
 });
 
 test("a student is kept from held results, and is not left at a held round that the class has skipped", () => {
@@ -171,9 +165,6 @@ test("a teacher's question outlasts the page, and phones get its answer only whe
   await teacher.give(task);
   await until(teacher, () => ada.hold?.place === task.place);
   expect(ada.hold?.question).toEqual(poll);
-  expect((await phone.bucket("class").get("now")).value).toMatchObject({
-    on: { title: "Reload this page for: Which?" },
-  });
   const tomorrow = teach();
   await until(tomorrow, () => tomorrow.questions.has(task.place) && tomorrow.now.n > 0);
   await tomorrow.reveal(0);
@@ -230,21 +221,15 @@ test("students whom an earlier release hid become one group, however often that 
   }
 });
 
-test.each(["room", "counter"])(
-  "the task %s is stored and announced in a form that earlier releases accept",
-  async (id) => {
-    const { phone, open, teach, until } = await classroom();
-    const [teacher, ada, on] = [teach(), open(phone), taskNamed(id)!];
-    let announced: unknown;
-    phone.channel<{ now?: unknown }>("class").on(({ now }) => (announced = now ?? announced));
-    await teacher.give(on);
-    await until(teacher, () => ada.now?.on !== undefined && announced !== undefined);
-    expect(ada.now?.on).toEqual(on);
-    const released = {
-      n: teacher.now.n,
-      frozen: false,
-      on: { place: expect.stringMatching(/^#\/lab\/lessons\?/) as string, title: `Reload this page for: ${on.title}` },
-    };
-    expect([announced, (await phone.bucket("class").get("now")).value]).toEqual([released, released]);
-  },
-);
+test.each(["room", "counter"])("the task %s is stored as it is given, and read as 0.6.0 stored it", async (id) => {
+  const { phone, open, teach, until } = await classroom();
+  const on = taskNamed(id)!;
+  const wrapped = { place: `#/lab/lessons?task=${on.place.slice(1)}`, title: `Reload this page for: ${on.title}` };
+  await phone.bucket("class").put("now", { n: 1, frozen: false, on: wrapped });
+  const [teacher, ada] = [teach(), open(phone)];
+  await until(undefined, () => teacher.now.n > 0 && ada.now !== undefined);
+  expect([teacher.now.on, ada.now?.on]).toEqual([on, on]);
+  await teacher.give(on);
+  await until(teacher, () => ada.now?.n === teacher.now.n);
+  expect((await phone.bucket("class").get("now")).value).toEqual({ n: teacher.now.n, frozen: false, on });
+});

@@ -1,7 +1,7 @@
 /**
  * The groups that a teacher has taught in one class. Only the teacher's page reads and writes these records. A student
  * belongs to the group that lists their id, and otherwise to the group that is being taught. The list is written when
- * the teacher switches groups, so students' pages of any release end up in the right group without knowing about it.
+ * the teacher switches groups, so students' pages end up in the right group without knowing about it.
  */
 
 import * as v from "valibot";

@@ -110,8 +110,7 @@ export class PupilState {
 
   /** Lets the teacher show a counterexample to the class's task. Work on other exercises stays on the device. */
   offerHistory(task: string, text: string): void {
-    // A teacher's page of 0.3.0 sends no cue, and gives students no right to store a history.
-    if (this.hold?.place !== task || this.hold.cue === undefined || text.length > HISTORY_LENGTH_MAX) return;
+    if (this.hold?.place !== task || text.length > HISTORY_LENGTH_MAX) return;
     this.#history = { n: Date.now(), id: this.pupil.id, task, text };
   }
 
@@ -156,7 +155,7 @@ export class PupilState {
         this.#see(message.now);
         const isConfirmed = this.#isAllIn(this.#work.confirmed);
         const wantsReceipt = !isConfirmed || this.#nameInList === undefined;
-        say({ kind: "here", id, wantsReceipt, follows: true }, from);
+        say({ kind: "here", id, wantsReceipt }, from);
         if (!message.now.frozen) void this.#sendHistory(store, buckets, signal);
         // Write again, because the only node that stored the record may have left.
         if (!isConfirmed) void send();
@@ -174,7 +173,7 @@ export class PupilState {
       unfollowHold();
       this.#senders = this.#senders.filter((each) => each !== send);
     });
-    void send().then(() => say({ kind: "here", id, wantsReceipt: true, follows: true }));
+    void send().then(() => say({ kind: "here", id, wantsReceipt: true }));
   }
 
   /** Returns the student as a node has stored it. A write in this device's outbox has not reached the class yet. */

@@ -14,7 +14,7 @@ export const SKIPPED = "-";
 
 /** What a student answered in one round. A lesson has one or more rounds, and every other task has one. */
 export interface Vote {
-  /** Undefined if a page of an earlier release has overwritten it. */
+  /** Undefined if an earlier release has stored only the last of several answers. */
   readonly answer?: readonly string[] | undefined;
   readonly stamp: number;
 }
@@ -100,7 +100,7 @@ function mergeAnswer(earlier: PupilAnswer, later: PupilAnswer): PupilAnswer {
 /** Merges one or more versions of one student. */
 export function mergePupil(versions: readonly Pupil[]): Pupil {
   const named = versions.map(({ id, name, stamp }) => ({ id, name, stamp })).sort(inOrder);
-  // Pages of earlier releases drop the number when they rewrite a record.
+  // A version that an earlier release has stored may lack the number, even if it is the latest.
   const numbered = versions.flatMap(({ number, stamp }) => (number === undefined ? [] : { number, stamp }));
   const number = numbered.sort(inOrder).at(-1)?.number;
   const byTask = new Map<string, PupilAnswer>();
@@ -120,7 +120,7 @@ export function answered(pupil: Pupil, task: string, given: readonly string[]): 
   const answer = filled(known, votes);
   if (before?.answer.join() === answer.join()) return pupil;
   const stamp = nextStamp(pupil);
-  // A skipped round has the latest possible stamp, so that a real vote comes first, in earlier releases too.
+  // A skipped round has the latest possible stamp, so that a real vote comes first.
   const first = lastVotes({ task, answer }).map((vote) => ({
     answer: vote,
     stamp: vote[0] === SKIPPED ? Number.MAX_SAFE_INTEGER : stamp,

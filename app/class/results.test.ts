@@ -56,7 +56,7 @@ test.each(["lesson/placements", "lesson/dots", "assignment/make-versions?seed=1"
   (task) => expect(markingOf(`#/lab/${task}`).questions).not.toEqual([]),
 );
 
-test("the first answer and the student number survive a rewrite by an earlier release, in any order", () => {
+test("the first answer and the student number survive a stored version that lacks them, in any order", () => {
   const ada = { ...student("Ada", [ASSIGNMENT, "ok"]), number: "007" };
   const stamp = ada.answers[0]!.stamp + 1;
   const rewritten = { ...student("Ada"), answers: [{ task: ASSIGNMENT, answer: ["failed"], tries: 2, stamp }] };

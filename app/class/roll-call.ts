@@ -5,7 +5,7 @@
  * other, which is too expensive in a lecture hall.
  *
  * Guests have one channel for each direction. Students with an older link, which contains the secret, use a third
- * channel in both directions, as pages of earlier releases do.
+ * channel in both directions.
  */
 
 import * as v from "valibot";
@@ -20,19 +20,12 @@ export const SILENT_CALLS_MAX = 4;
 
 const WITH_SECRET = "class";
 
-const groupSchema = v.optional(v.object({ id: v.string(), name: v.string() }));
+const groupSchema = v.object({ id: v.string(), name: v.string() });
 
-/** Pages of earlier releases neither send nor read `hold` and `group`. */
 const messageSchema = v.variant("kind", [
-  // `group` is the group that is being taught.
-  v.object({ kind: v.literal("call"), now: nowSchema, hold: v.optional(holdSchema), group: groupSchema }),
-  v.object({
-    kind: v.literal("here"),
-    id: v.pipe(v.string(), v.maxLength(40)),
-    wantsReceipt: v.boolean(),
-    /** Whether the page follows rounds and shows the teacher's own questions, which those of 0.3.0 do not. */
-    follows: v.optional(v.boolean()),
-  }),
+  // `group` is the group that is being taught. It is missing until the teacher's page has read the groups.
+  v.object({ kind: v.literal("call"), now: nowSchema, hold: holdSchema, group: v.optional(groupSchema) }),
+  v.object({ kind: v.literal("here"), id: v.pipe(v.string(), v.maxLength(40)), wantsReceipt: v.boolean() }),
   // `group` is the group that the student belongs to.
   v.object({
     kind: v.literal("receipt"),

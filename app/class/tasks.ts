@@ -16,7 +16,7 @@ export interface Task {
 }
 
 const TITLES = { tour: "The tour", room: "The room is the ring" };
-/** The class's record limits a title to 100 UTF-16 units, including a note for earlier releases. */
+/** In UTF-16 units. The class's record allows 100. */
 const QUESTION_TITLE_LENGTH_MAX = 60;
 
 /** The title of a place that is a task; otherwise undefined. */

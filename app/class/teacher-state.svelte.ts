@@ -15,7 +15,6 @@ import {
   latestNow,
   mergePupils,
   pupilsInList,
-  storedNow,
 } from "./class-record.ts";
 import { type Group, firstGroup, mergeGroup } from "./groups.ts";
 import { type OwnQuestion, type OwnQuestions, questionId } from "./own-question.ts";
@@ -40,7 +39,6 @@ interface PupilPage {
   /** The student's id as the page reported it, and as it is listed. */
   readonly ownId: string;
   readonly id: string;
-  readonly follows: boolean;
   receipts: number;
   readonly lastCall: number;
   /** The last receipt sent to this page, as JSON. */
@@ -78,8 +76,6 @@ export class TeacherState {
   everyone: readonly ListedPupil[] = $state.raw([]);
   /** The ids of the students whose pages answer. */
   present: readonly string[] = $state.raw([]);
-  /** Those of them whose pages are of an earlier release, and do not follow the teacher's rounds and questions. */
-  outdated: readonly string[] = $state.raw([]);
   /** The teacher's own questions that have been asked in this class, in every version. */
   questions: OwnQuestions = $state.raw(new Map());
   list: "loading" | "live" | "offline" = $state("loading");
@@ -127,7 +123,7 @@ export class TeacherState {
     return this.studentsOf(this.groups[0]);
   }
 
-  /** The round on the projector. A record of 0.3.0 has none, and continues after the revealed rounds. */
+  /** The round on the projector. A record that 0.3.0 has stored has none, and continues after the revealed rounds. */
   get round(): number {
     const { round, revealed } = holdFor(this.now.on?.place ?? "", this.hold);
     return round ?? revealed;
@@ -276,19 +272,12 @@ export class TeacherState {
   }
 
   #countPages(): void {
-    const pages = [...this.#pages.values()];
-    this.present = [...new Set(pages.map(({ id }) => id))];
-    this.outdated = this.present.filter((id) => !pages.some((page) => page.id === id && page.follows));
+    this.present = [...new Set([...this.#pages.values()].map(({ id }) => id))];
   }
 
   #sendCall(): void {
     const [{ id, name }] = this.groups;
-    this.#say({
-      kind: "call",
-      now: storedNow(this.now),
-      hold: this.hold,
-      ...(this.#hasGroups && { group: { id, name } }),
-    });
+    this.#say({ kind: "call", now: this.now, hold: this.hold, ...(this.#hasGroups && { group: { id, name } }) });
   }
 
   #onMessage(message: RollMessage, node: string, person: string | undefined): void {
@@ -297,9 +286,9 @@ export class TeacherState {
     const id = person === undefined ? message.id : `${person}/${message.id}`;
     const receipt = message.wantsReceipt ? undefined : before?.receipt;
     const receipts = before?.lastCall === this.#calls ? before.receipts : 0;
-    const page = { id, ownId: message.id, follows: message.follows === true, lastCall: this.#calls, receipt, receipts };
+    const page = { id, ownId: message.id, lastCall: this.#calls, receipt, receipts };
     this.#pages.set(node, page);
-    if (id !== before?.id || page.follows !== before.follows) this.#countPages();
+    if (id !== before?.id) this.#countPages();
     this.#confirm(node, page);
   }
 

@@ -42,7 +42,7 @@ const subscribe = createSubscriber((update) => void (redraw = update));
 
 /** Call this before a page shows the tabs of a cluster. */
 export function markTabsOf(cluster: string): void {
-  // Older builds keep another format under the name of the cluster.
+  // The prefix is part of the stored format: the cluster's name alone may hold a record of another shape.
   storageKey = `arrivals/${cluster}`;
   arrivals = [];
   marks.clear();

@@ -27,7 +27,7 @@ test("pages that record themselves at the same moment agree on one order", async
   for (const order of orders) expect(order()).toEqual(orders[0]!());
 });
 
-test("members of an older build are recorded in order, even when the clock goes back", async () => {
+test("members without a page are recorded in order, even when the clock goes back", async () => {
   const { cluster, open, ids } = await pages(1);
   const first = open(0);
   await cluster.pass(1_000);

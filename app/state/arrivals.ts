@@ -66,7 +66,7 @@ export async function followArrivals(
   });
 }
 
-/** A new tab records itself. The oldest reachable tab records servers and older builds, which do not. */
+/** A new tab records itself. The oldest reachable tab records the members that do not, such as servers. */
 function isWriter(stored: Arrivals, nodes: readonly NodeInfo[]): boolean {
   const present = stored
     .flatMap(({ id }) => nodes.filter(({ node }) => arrivalId(node) === id))

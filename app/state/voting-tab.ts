@@ -3,7 +3,7 @@
  *
  * Next to a server, tabs get votes only if there are three of them in at least two zones (`voter-selection.ts`). All
  * tabs of a browser normally share one zone, because they can be lost together. A voting tab declares a zone of its
- * own, as if it ran on another device. The zone is a field of the tab's link, which earlier releases ignore.
+ * own, as if it ran on another device. The zone is a field of the tab's link.
  */
 
 import type { NodeInfo, TableVotes } from "../../src/client/api.ts";

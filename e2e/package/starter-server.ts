@@ -32,7 +32,7 @@ export async function post(cookie: string, path: string, body: object, status = 
     headers: { "Content-Type": "application/json", Connection: "close", cookie },
     body: JSON.stringify(body),
   });
-  const result = (await response.json()) as Record<"id" | "grant" | "error", string>;
+  const result = (await response.json()) as Record<"id" | "cluster" | "grant" | "error", string>;
   expect(response.status, `${path}: ${result.error}`).toBe(status);
   return { ...result, cookies: response.headers.getSetCookie().map((each) => each.split(";")[0]) };
 }
@@ -44,8 +44,7 @@ export const accountOf = (cookie: string) => /account=([^;]+)/.exec(cookie)![1]!
 export const userOf = (cookie: string) => accountOf(cookie).split(".")[0]!;
 
 export async function asUser<Result>(cookie: string, use: (store: Store) => Promise<Result>): Promise<Result> {
-  const { grant } = await post(cookie, "grant", {});
-  const cluster = accountOf(cookie).split(".")[1]!;
+  const { cluster, grant } = await post(cookie, "grant", {});
   const store = await openStore({ cluster, grant, seeds: [`ws://127.0.0.1:${port}/signal`] });
   try {
     await store.ready();

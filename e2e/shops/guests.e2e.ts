@@ -94,7 +94,8 @@ async function assertConfined(eve: Page, teacher: Page, classmate: string): Prom
     async ([channels, state]) => {
       const { store } = window.tabring!;
       const self = store.status.node;
-      for (const name of channels) store.channel(name).send({ kind: "call", now: state });
+      const hold = { n: 0, isOn: false, place: "", revealed: 0 };
+      for (const name of channels) store.channel(name).send({ kind: "call", now: state, hold });
       store.channel("access-relay").send({ id: "1", call: "setRole", args: ["pupil", { write: ["/"] }] });
       store.channel("shop-build").send(`forged ${Date.now()}`);
       const { parameters, members: all } = store.inspector.view!.view!;

@@ -44,8 +44,7 @@ async function hasStamp(store: Store, name: string, stamp: string): Promise<bool
 }
 
 export async function startSession(store: Store, { user, stamp }: Account, response: Response): Promise<void> {
-  // Cached pages of the starter of Tabring 0.4.0 take the cluster's id from this cookie.
-  const [session, account] = [newToken(), `${user}.${store.invite.cluster}.${newToken()}`];
+  const [session, account] = [newToken(), `${user}.${newToken()}`];
   const key = sessionKey(session, account);
   try {
     await sessionsOf(store).put(key, stamp, { expiresMs: SESSION_MS });

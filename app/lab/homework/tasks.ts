@@ -10,7 +10,7 @@ interface Task {
 
 /**
  * Links, seeds, drafts and hand-ins all depend on a task's id, so a released id keeps its meaning. An exercise whose
- * task has changed gets a new id in homework, which an older page refuses instead of showing the wrong task.
+ * task has changed gets a new id in homework, so that a saved link still opens the task that was set.
  */
 const EXERCISE_OF_TASK = new Map<string, ExerciseId>([
   ["small-dynamo", "first-dynamo"],

@@ -50,7 +50,7 @@ test("an owner learns the clock of a sibling that a cut-off fallback wrote, also
   }
 });
 
-test("a clock that came in a hint of an older node is still known after that node's next report", () => {
+test("a clock that came in a hint is still known after its node's next report", () => {
   const reports = new CartReports("a", () => undefined);
   const clock = [{ actor: "d" as Actor, counter: 1 }];
   const hint = { clock, versions: [{ operation: "one", dots: clock, at: 0, clock }] };

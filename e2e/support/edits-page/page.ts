@@ -6,12 +6,14 @@ import { BUCKET, EditingPage, type PageOptions, readFinal } from "../../../src/s
 
 const query = new URLSearchParams(location.search);
 const bucket = query.get("bucket") ?? BUCKET;
+const fetchGrant = async () =>
+  (await (await fetch("/api/grant", { method: "POST" })).json()) as { cluster: string; grant: string };
 // With "login", the page opens its store as the starter's page does.
 const store = query.has("login")
   ? await openStore({
-      cluster: document.cookie.split(".")[1]!,
+      cluster: (await fetchGrant()).cluster,
       seeds: [`ws://${location.host}/signal`],
-      grant: async () => (await (await fetch("/api/grant", { method: "POST" })).json()) as { grant: string },
+      grant: fetchGrant,
     })
   : await openStore({ ...parseInvite(location.href)!, ...(query.has("reader") && { light: true, cache: false }) });
 /** The times at which writes have reached their quorum. */
