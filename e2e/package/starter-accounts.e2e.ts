@@ -15,7 +15,7 @@ const expensesOf = (store: Store) => store.bucket("expenses", record<Record<stri
 
 /** Writes Ada's account, session and group in the formats of 0.4.0. Returns her cookies. */
 async function writeOlderData(): Promise<string> {
-  const { startServer } = (await import(installed("signaling/store-server.js"))) as typeof Server;
+  const { startServer } = (await import(installed("src/server/store-server.js"))) as typeof Server;
   const server = await startServer({ port: 0, dataFolder: test.info().outputPath("data"), keep: true });
   const { store } = server;
   try {
@@ -35,7 +35,7 @@ async function writeOlderData(): Promise<string> {
 
 /** Kills the server when it has copied an expense, and is about to delete the original. */
 const crashCode = () => `
-  import { TabringStore } from "${installed("src/store.js")}";
+  import { TabringStore } from "${installed("src/client/store/store.js")}";
   const { bucket } = TabringStore.prototype;
   TabringStore.prototype.bucket = function (name, options) {
     const opened = bucket.call(this, name, options);
