@@ -134,6 +134,7 @@ export class MemberNode {
       incarnation: this.#incarnation,
       wall: () => this.#env.wall ?? this.#wallAtZero + this.#now,
       isStarted: () => this.#phase !== "starting",
+      isOutdated: () => this.#isOutdated,
     };
     this.tables ??= new TablesClass(this.#env, node, saved);
   }

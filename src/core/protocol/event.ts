@@ -138,7 +138,7 @@ export type NodeEvent = {
     | { readonly kind: "peer-cut"; readonly peer: NodeId; readonly isCut: boolean }
     /**
      * A newer release runs in this cluster. Members that seem absent may only have been upgraded, so from now on the
-     * node declares nobody dormant, removes nobody by itself, and bootstraps no cluster.
+     * node declares nobody dormant, removes nobody by itself, bootstraps nothing, and recovers no tables.
      */
     | { readonly kind: "outdated" }
     /** Links may have gone silent, so the quiet ones are pinged without waiting for a beat. */

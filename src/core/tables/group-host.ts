@@ -88,6 +88,8 @@ export interface GroupHost {
   readonly logReplicaAboveBytes: number;
   /** Whether this node is a server whose last failed write found the disk full. */
   isDiskFull?(): boolean;
+  /** Whether this node must neither bootstrap nor recover a group; see the event `outdated`. It still votes. */
+  isOutdated?(): boolean;
   /** The incarnation number of this start, according to the node's own disk. */
   readonly incarnation: number;
   /** The node's latest incarnation according to gossip; 0 if unknown. */

@@ -38,6 +38,8 @@ export interface TablesNode {
   wall(): Millis;
   /** Whether the node has flushed its start, and with it everything that earlier starts had stored. */
   isStarted(): boolean;
+  /** Absent on a light client, which begins no era. */
+  readonly isOutdated?: () => boolean;
 }
 
 interface MemberCode extends MemberParts {
@@ -290,6 +292,7 @@ export class Tables implements DiskOwner {
       logReplicaBytesMax: env.config.logReplicaBytesMax,
       logReplicaAboveBytes: env.config.logReplicaAboveBytes,
       isDiskFull: () => this.#isDiskFull,
+      isOutdated: () => node.isOutdated?.() === true,
       incarnation: node.incarnation,
       incarnationOf: (id) => (isOver(id) ? 0 : (entryOf(id)?.incarnation ?? 0)),
       members: () => this.#membersNow(),

@@ -86,6 +86,7 @@ export class PersonalData {
         this.#disk = undefined;
         this.#listener?.forgotten();
       },
+      outdated: () => this.#listener?.outdated?.(),
       lost: (isLost) => {
         this.#listener?.lost?.(isLost);
         // The keyring has failed together with the disk, and the status would go on saying so.

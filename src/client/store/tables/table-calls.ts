@@ -230,6 +230,11 @@ export class TableCalls {
     const options = optionsOf<RequestOptions & { accept?: string }>("commit", given, { ...REQUEST, accept: LOSS });
     parseArgument("The option `accept` of a recovery", options.accept, LOSS, `${NOTHING} Read the plan's \`summary\`.`);
     const accepted = factsOf(plan);
+    if (this.#host.meetsOtherProtocol())
+      throw new NotReadyError(
+        "Other nodes run another release of Tabring, and may still be serving the tables. " +
+          `${NOTHING} Reload or upgrade the older ones first.`,
+      );
     const end = this.sender.endOf(options);
     // Missing nodes may have returned while a person was reading the plan.
     const { plan: current } = await this.sender.ask<"plan">({ kind: "plan-recovery" }, options, end);

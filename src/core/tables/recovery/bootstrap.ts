@@ -92,7 +92,7 @@ export class Bootstrap {
     const { host } = replica;
     // A node whose stored state is corrupt must not bootstrap, because it may have had tables.
     if (replica.isDoubtful || this.wakeAt < Infinity || this.founder !== host.self || !isEnough(this.count)) return;
-    if (this.#witnesses().length > 0) return;
+    if (this.#witnesses().length > 0 || host.isOutdated?.() === true) return;
     this.#promise(host.self);
     this.wakeAt = host.now + REPLY_WAIT_MS;
     for (const { node } of host.members().filter((member) => host.reachable(member.node))) {
@@ -145,6 +145,8 @@ export class Bootstrap {
     const hasAll = silent === 0;
     let founds = isOpen && (isOver || hasAll) && isQuorum(this.#electors(), (node) => this.#supports(node));
     if (this.#rivals().length > 0) founds = false;
+    // The node may have become outdated during this attempt.
+    if (host.isOutdated?.() === true) founds = false;
     if (founds && 2 * silent >= this.#replies.size) founds = ++this.#silentAttempts >= SILENT_ATTEMPTS_MAX;
     if (founds || isOver || !isOpen) this.wakeAt = Infinity;
     if (founds || !isOpen) this.#replies.clear();

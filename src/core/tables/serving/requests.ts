@@ -405,6 +405,8 @@ export class Requests {
       if (!plan.isNeeded || replica.reachesLeader) return invalid("The tables need no recovery");
       if (replica.era !== plan.era || (plan.lastIndex > 0 && (!log.hasRows || log.last.index < plan.lastIndex)))
         return invalid("The tables have changed since the plan was made");
+      if (host.isOutdated?.() === true)
+        return invalid("The node with the newest copy is outdated, and must be reloaded or upgraded first");
       replica.beginEra();
       this.#parts.election.becomeCandidate();
       pending.mayTakeEffect = true;
