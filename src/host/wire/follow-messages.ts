@@ -21,8 +21,8 @@ import { clock, digest, dvvSet, key, nodeIds, recordDigests, records, request, l
 
 const prefix = text("the start of keys", 0, KEY_BYTES_MAX);
 const isOneKey = boolean("whether one key is wanted");
-/** The key at which a page ends. In protocol 3 it is a storage address, with a marker if it belongs to a hint. */
-const followedTo = text("the place where a page ends", 0, 8 + KEY_BYTES_MAX + 32 + 8);
+/** The key at which a page ends. It is empty before the first page, and between pages of changes. */
+const followedTo = text("the place where a page ends", 0, KEY_BYTES_MAX);
 const windowId = uint("the id of a window");
 const until = optional("whether a window has an end", key);
 

@@ -44,7 +44,7 @@ export const streamMutants = mutantsIn<Mutant>({
   "core/tables/serving/stream-upkeep.ts": {
     "failover-breaks-streams": {
       trap: "Every consumer has to scan its table after each election.",
-      bug: "A new leader takes the writes of the marked term for those of an older build.",
+      bug: "A new leader takes the writes of the marked term for changes without records.",
       ...by("across-a-failover"),
       find: "let index = unmarked[0] ?? 0;",
       replace: "let index = markedAt;",

@@ -17,7 +17,6 @@ export const GUESTS = [...PERSONS.login, ...PERSONS.link];
 export interface BrowserPlan {
   readonly name: string;
   readonly type: keyof typeof PERSONS;
-  /** Whether its first pages run the previous release. */
   /** Whether it can link only to the first server, even after the faults. */
   readonly hasOneLink: boolean;
   readonly hasLocks: boolean;
