@@ -143,16 +143,21 @@ test("each link opens the cache and sends the writes that it left in 0.3.0", asy
   expect([await grade(), await run(server.bucket("class").list())]).toMatchObject([["B"], [{ key: "0" }]]);
 });
 
-test("a write that 0.3.0 took beyond a link's rights is not sent", async () => {
-  const { server, teacher, pupil, open, run, pass, grade, setOnline, storeAsOld } = await school();
+test.each([undefined, "one"])("a write that 0.3.0 took beyond a link's rights is not sent (user %s)", async (user) => {
+  const { server, device, teacher, pupil, open, run, pass, grade, setOnline, storeAsOld } = await school(user);
   await run(server.setRole("pupil", { write: ["grades/"] }));
   const tab = await open(pupil);
   setOnline(false);
   await run(grades(tab).put("ada", "A"));
   await run(tab.close());
   await run(server.setRole("pupil", {}));
-  storeAsOld();
   setOnline(true);
+  // The browser learns of the link's actual rights while the write is out of its sight.
+  const stored = [...device.values];
+  device.values.clear();
+  await run((await open(pupil)).close());
+  for (const [name, value] of stored) device.values.set(name, value);
+  storeAsOld();
   await open(teacher);
   await pass(40_000);
   expect(await grade()).toEqual(["D"]);

@@ -88,6 +88,27 @@ test.each([
   expect([[...refused], at(ADA).unspread.current]).toEqual([[], 0]);
 });
 
+test("comments return with their renamed issues from the receipts of 0.5.0", async () => {
+  const world = await issueTracker(["comments"]);
+  const { at, backUp, restart, reload, pass } = world;
+  const backup = backUp();
+  for (const key of TEN) {
+    await revise(at(ADA), key);
+    await comments(at(ADA)).put(key, key);
+    await revise(at(ADA), key, { title: "Renamed" });
+  }
+  await reload(ADA);
+  // That release kept no steps, so each issue's only receipt is younger than that of its comment.
+  const steps = stepsIn(world);
+  expect(steps).not.toEqual([]);
+  for (const disk of disksOf(world)) for (const name of steps) disk.delete(name);
+  await reload(ADA);
+  const refused = watchRefusals(at(ADA));
+  await restart(backup);
+  await pass(MINUTE_MS);
+  expect([await keysIn(at(0), "comments"), [...refused]]).toEqual([TEN, []]);
+});
+
 test("a rule about `previous` gets the steps of several visits and devices, whichever returns first", async () => {
   const { at, backUp, restart, offline, reload, pass } = await issueTracker();
   const backup = backUp();

@@ -1,6 +1,6 @@
 /** Every name that people type means the same in each of its Unicode spellings. */
 
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Store, TableSettings } from "../api.ts";
 import { files } from "../../files.ts";
@@ -43,6 +43,31 @@ test("what was stored under both spellings of a bucket stays readable under each
     expect(await own.list()).toMatchObject([{ version }]);
     await own.collect({ retainMs: 0 });
   }
+});
+
+/** Runs the call as 0.3.0 did, which kept every name as it was typed. */
+function asTyped<Result>(call: () => Promise<Result>): Promise<Result> {
+  const normalize = vi.spyOn(String.prototype, "normalize").mockImplementation(function (this: string) {
+    return this;
+  });
+  return call().finally(() => normalize.mockRestore());
+}
+
+test.each([{}, { partitions: "auto" }] as const)("an item stored uncomposed stays addressable (%o)", async (more) => {
+  const { a } = await members(1);
+  await a.setTable("stock", { partition: "isbn", ...more });
+  const stock = a.table<{ isbn: string; left?: number }>("stock");
+  await asTyped(() => stock.put({ isbn: NFD, left: 1 }));
+  await stock.update({ isbn: NFC }, { add: { left: 1 } });
+  expect((await stock.scan()).items).toEqual([{ isbn: NFD, left: 2 }]);
+});
+
+test("a grant that was issued with an uncomposed scope covers both spellings", async () => {
+  const { cluster, issue } = await guestRoom({ write: ["teams/{scope}/"] });
+  const grant = await asTyped(() => issue({ scope: [NFD] }));
+  const teams = (await cluster.add({ grant })).bucket("teams");
+  await teams.put(`${NFD}/address`, "here");
+  expect((await teams.get(`${NFC}/address`)).value).toBe("here");
 });
 
 describe.each(ORDERS)("%j and %j", (one, other) => {

@@ -184,6 +184,18 @@ test.each([{}, { bucket: "drafts" }, { roles: false }])(
   },
 );
 
+test("a second restore gives back the data that a restore by 0.5.0 has cut off", async () => {
+  const [lost, next] = [await withAdasDiary(), await clusterNamed("next")];
+  await lost.run(lost.server.addScopes("ada", ["flat"]));
+  // That release restored roles and keys, but did not note where their persons came from.
+  await next.run(next.server.bucket("drafts").put(`${lost.person}/diary`, "edited in next"));
+  expect(await next.personOf("ada")).not.toBe(lost.person);
+  await next.restore(await lost.export(), { deleted: "keep", existing: "keep", persons: "archive" });
+  const ada = await next.signIn("ada");
+  expect(await next.drafts(ada, `${ada.status.person}/`)).toEqual(["edited in next"]);
+  expect(ada.status.guest!.scopes).toEqual(["flat"]);
+});
+
 test("a restore refuses a cluster whose users have data, and an erasure finds both after either choice", async () => {
   const lost = await withAdasDiary();
   const archive = await lost.export();
