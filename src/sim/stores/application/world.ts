@@ -119,6 +119,7 @@ export class World {
       forgetAfterMs,
       random: this.newRandom(),
       zone: `keeper:${node}`,
+      isServer: true,
       keeperCode,
     });
     const kill = (): void => {

@@ -77,6 +77,7 @@ export class Site {
       clock,
       random: this.#random,
       zone: `keeper:${node}`,
+      isServer: true,
       keeperCode,
       forgetAfterMs,
       scrubMs: SCRUB_MS,
