@@ -13,7 +13,7 @@ import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { NodeEvent } from "../../core/protocol/event.ts";
 import { HOPS_MAX } from "../../core/dynamo/requests/forwarded-request.ts";
-import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, Millis, NodeId, RequestId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientResult } from "../../core/dynamo/protocol/message.ts";
 import { InvariantViolation } from "./invariant.ts";
 
@@ -27,6 +27,14 @@ const TROUBLE: ReadonlySet<Note["what"]> = new Set([
   "clock-jump",
 ]);
 
+interface Hedge {
+  readonly node: NodeId;
+  readonly at: Millis;
+  readonly request: RequestId | undefined;
+  /** Until its reply arrives, a get of the same key can only have used another reply of that node. */
+  isAnswered: boolean;
+}
+
 /** What happened at a node since its last start. */
 class Watched {
   /** An upper bound: a get may be forwarded first and then, if no node accepts it, be coordinated locally. */
@@ -35,7 +43,7 @@ class Watched {
   /** The time of the last failure or ring change, on the node's own clock. */
   troubleAt: Millis;
   /** The fallbacks that were queried early, by key. */
-  readonly asked = new Map<Key, { readonly node: NodeId; readonly at: Millis }[]>();
+  readonly asked = new Map<Key, Hedge[]>();
   /** When each peer was last queried for each key. */
   readonly sent = new Map<Key, Map<NodeId, Millis>>();
   /** Keys of unfinished gets: by request id for clients, by peer and request id for peers. */
@@ -79,6 +87,9 @@ export class HedgingChecker {
       watched.keys.set(`${event.request}`, event.key);
     } else if (event.kind === "message-received") {
       const { message, from } = event;
+      if (message.kind === "replica-get-reply")
+        for (const hedges of watched.asked.values())
+          for (const hedge of hedges) hedge.isAnswered ||= hedge.node === from && hedge.request === message.request;
       const tellsWhoCounts = message.kind === "replica-get-reply" && message.counted.length > 0;
       if (tellsWhoCounts) watched.troubleAt = event.at;
       if (message.kind === "replica-get-reply" && message.outcome === "failed") watched.troubleAt = event.at;
@@ -106,7 +117,11 @@ export class HedgingChecker {
     );
     if (handedOn) return;
     const asked = watched.asked.get(note.key) ?? [];
-    watched.asked.set(note.key, [...asked, { node: note.to, at }]);
+    const request = effects
+      .flatMap((effect) => (effect.kind === "send" && effect.to === note.to ? effect.message : []))
+      .flatMap((message) => (message.kind === "replica-get" && message.key === note.key ? message.request : []))
+      .at(-1);
+    watched.asked.set(note.key, [...asked, { node: note.to, at, request, isAnswered: request === undefined }]);
   }
 
   #onResult(
@@ -126,7 +141,7 @@ export class HedgingChecker {
     const begun = at - elapsedMs;
     const wasAsked = (peer: NodeId): boolean =>
       peer === node || (watched.sent.get(key)?.get(peer) ?? -Infinity) >= begun;
-    const early = asked.find((hedge) => hedge.at >= begun && answered.includes(hedge.node));
+    const early = asked.find((hedge) => hedge.isAnswered && hedge.at >= begun && answered.includes(hedge.node));
     if (early !== undefined && elapsedMs < slowReplyMs && watched.troubleAt < begun && silent.every(wasAsked))
       throw new InvariantViolation(
         "strict-quorum",
