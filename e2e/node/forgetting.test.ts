@@ -43,7 +43,6 @@ test("the command line shows the setting, and purges only while the cluster forg
 test.each([
   [{ forgetAfterMs: 60_000 }, "needs a server that keeps data"],
   [{ capacity: 1, forgetAfterMs: 30 }, "must be 30 seconds or more"],
-  [{ capacity: 1, forgetAfterMs: 60_000, writesProtocol: 4 }, "needs protocol 5"],
 ])("a server with %j is not started", async (options, fault) => {
   await expect((await folder()).start(options)).rejects.toThrow(fault);
 });

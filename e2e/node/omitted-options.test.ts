@@ -5,6 +5,7 @@ import { world } from "../support/server-world.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { project } from "../../src/server/testing/vite-project.ts";
 import type { TabringServer } from "../../src/server/store-server.ts";
+import { bucketsIn, hashOfNames } from "../../src/core/dynamo/replica/coverage-row.ts";
 import { decodeRecord, encodeRecord } from "../../src/host/wire/record.ts";
 import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 
@@ -85,9 +86,10 @@ test("a folder that does not record its `history` option, as in 0.6.0, keeps its
   const { at, start, moment, notices } = await withHistory();
   const { storage } = await openDataFolder({ dataFolder: at("data") });
   const coverage = { store: "history", key: "0" } as const;
-  const { set } = decodeRecord((await storage.read([coverage]))[0]!);
-  const siblings = set.siblings.map((sibling) => ({ ...sibling, value: null, checksum: 0 }));
-  const unnamed = encodeRecord({ set: { ...set, siblings }, minted: undefined });
+  const row = decodeRecord((await storage.read([coverage]))[0]!);
+  const stored = { operation: hashOfNames(["prices"]), at: bucketsIn(row)![0]!.from, value: null, checksum: 0 };
+  const siblings = row.set.siblings.map((sibling) => ({ ...sibling, ...stored }));
+  const unnamed = encodeRecord({ set: { ...row.set, siblings }, minted: undefined });
   await storage.commit(
     [
       { store: "meta", key: "server-options", value: null },

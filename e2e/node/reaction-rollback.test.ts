@@ -24,7 +24,7 @@ async function writeUnmarked(folder: string, server: TabringServer): Promise<voi
   const extras = { setCut: () => undefined, setServerCut: () => undefined, seedState: "none" as const };
   const storage = new FileStorage({ folder: join(folder, "a") });
   const parts = { ...common, memberCode, keeperCode, node, storage, zone: `keeper:${node}`, capacity: 1 };
-  const store = new TabringStore({ ...parts, transport: Object.assign(links, extras) });
+  const store = new TabringStore({ ...parts, isServer: true, transport: Object.assign(links, extras) });
   try {
     await store.open(undefined);
     await store.ready();

@@ -96,7 +96,7 @@ test("a trace that has dropped its oldest lines says so, and keeps the faults th
 test.each<[string, () => string, RegExp]>([
   ["an empty file", () => "", /is not a Tabring trace/],
   ["other JSON", () => '{"traceEvents":[]}', /is not a Tabring trace/],
-  ["a newer format", () => text.replace('"format":2', '"format":3'), /has format 3, but this lab reads format 2/],
+  ["a newer format", () => text.replace('"format":3', '"format":4'), /has format 4, but this lab reads format 3/],
   [
     "a file that ends after a line",
     () => text.slice(0, text.lastIndexOf("\n{") + 1),

@@ -130,7 +130,7 @@ test.describe("from a peer", () => {
 
   test("an unknown kind of message is reported and dropped, and the link stays", async () => {
     const link = await linkToVictim();
-    link.sendMessage(new Uint8Array([1, 255, 0]));
+    link.sendMessage(new Uint8Array([255, 0]));
     await victimRefuses("UnknownMessageError", "unknown-message");
     expect(link.ended).toBeUndefined();
   });
@@ -190,7 +190,6 @@ test("the server reports malformed signaling to its sender, and disconnects it t
     ["no json", "malformed"],
     ['{"type":"join","protocol":2,"cluster":"../x","node":"1"}', "malformed"],
     ['{"__proto__":{"x":1},"type":"shout"}', "malformed"],
-    [JSON.stringify({ type: "join", protocol: SIGNALING_PROTOCOL + 1, cluster: "x", node: "1" }), "protocol-version"],
     [JSON.stringify({ type: "signal", payload: "x".repeat(TEXT_BYTES_MAX) }), "oversized"],
     [new Uint8Array([SIGNALING_PROTOCOL, 1, 2]), "malformed"],
   ];
@@ -199,6 +198,9 @@ test("the server reports malformed signaling to its sender, and disconnects it t
     one.say(said);
     expect((await one.hear("error")).code).toBe(code);
   }
+  const newer = await stranger();
+  newer.say(JSON.stringify({ type: "join", protocol: SIGNALING_PROTOCOL + 1, cluster: "x", node: "1" }));
+  expect((await newer.hear("other-protocol")).protocol).toBe(SIGNALING_PROTOCOL);
   const stubborn = await stranger();
   for (let i = 0; i < 3; i++) stubborn.say("no json");
   await waitUntil(() => stubborn.closed, { what: "the server closes the socket" });

@@ -28,6 +28,8 @@ export default async function buildTestPages(): Promise<void> {
       base: "./",
       configFile: false,
       logLevel: "error",
+      // Without a built package, the paths of tsconfig.json would give a page the entry point for Node.
+      resolve: { alias: { tabring: fileURLToPath(new URL("../../../src/index.ts", import.meta.url)) } },
       build: { outDir: join(TEST_PAGES, name), target: "es2022", modulePreload: { polyfill: false } },
     });
 }
