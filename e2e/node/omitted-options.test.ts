@@ -87,7 +87,12 @@ test("a folder that does not record its `history` option, as in 0.6.0, keeps its
   const { storage } = await openDataFolder({ dataFolder: at("data") });
   const coverage = { store: "history", key: "0" } as const;
   const row = decodeRecord((await storage.read([coverage]))[0]!);
-  const stored = { operation: hashOfNames(["prices"]), at: bucketsIn(row)![0]!.from, value: null, checksum: 0 };
+  const stored = {
+    operation: hashOfNames(["prices", "notes"]),
+    at: bucketsIn(row)![0]!.from,
+    value: null,
+    checksum: 0,
+  };
   const siblings = row.set.siblings.map((sibling) => ({ ...sibling, ...stored }));
   const unnamed = encodeRecord({ set: { ...row.set, siblings }, minted: undefined });
   await storage.commit(

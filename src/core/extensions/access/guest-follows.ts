@@ -73,7 +73,7 @@ export class GuestFollows {
   }
 
   onRequest({ node, rights }: Guest, asked: FollowRequest, budget: Budget): void {
-    if (asked.window === undefined || !mayFollow(rights, asked)) {
+    if (!mayFollow(rights, asked)) {
       this.#denied(node, asked);
       this.#env.send(node, emptyPage(asked, "refused"), "foreground");
       return;
@@ -166,13 +166,13 @@ export class GuestFollows {
   onTick(): void {
     for (const [{ asked, endsAt }, node] of this.#expiring) {
       if (endsAt > this.#env.now) break;
-      if (hasEnded(this.#env, node, this.#relay.endOf(node, asked))) this.onEnd(node, asked.window!.id);
+      if (hasEnded(this.#env, node, this.#relay.endOf(node, asked))) this.onEnd(node, asked.window.id);
     }
     for (const [lease, dueAt] of this.#withheld) {
       if (dueAt > this.#env.now) break;
       this.#withheld.delete(lease);
       const node = this.#expiring.get(lease);
-      if (node !== undefined) this.#tellStale(node, [lease.asked.window!.id]);
+      if (node !== undefined) this.#tellStale(node, [lease.asked.window.id]);
     }
     for (const [person, until] of this.#barred) if (until <= this.#env.now) this.#barred.delete(person);
     while ((this.#abandoned[0]?.endsAt ?? Infinity) <= this.#env.now) {
