@@ -232,8 +232,8 @@ export const guestMutants = mutantsIn<Mutant>({
       bug: "A follow request is not checked.",
       caughtBy: ["test"],
       test: { file: "core/member-access.test.ts", title: "following p/ada delivers nothing of p/adam" },
-      find: "asked.window === undefined || !mayFollow(rights, asked)",
-      replace: "asked.window === undefined",
+      find: "if (!mayFollow(rights, asked)) {",
+      replace: "if (false) {",
       also: [unchecked("follow-")],
     },
     "one-key-allows-a-list": {
