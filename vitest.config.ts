@@ -107,7 +107,7 @@ export default defineConfig({
           // because the only module-level state is caches, and the cryptography that a setup file resets.
           isolate: false,
           execArgv: [...ENGINE_FLAGS],
-          setupFiles: ["./tool/checks/host-crypto.setup.ts"],
+          setupFiles: ["./tool/checks/host-crypto.setup.ts", "./tool/checks/pending-loads.setup.ts"],
           include: ["{src,signaling,cli,playwright,app,e2e,bench,tool}/**/*.test.ts"],
           exclude: ["**/*.browser.test.ts", ...exclude],
         },
