@@ -140,7 +140,7 @@ export const guestMutants = mutantsIn<Mutant>({
       trap: "A guest's value appears to be another person's.",
       bug: "The actor's person is not checked.",
       caughtBy: ["guest-rights"],
-      guestSeed: 45,
+      guestSeed: 1,
       find: " || personIn(actor) !== person",
     },
     "guest-omits-its-actor": {

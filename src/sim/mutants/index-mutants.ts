@@ -74,7 +74,7 @@ export const indexMutants = mutantsIn<Mutant>({
     "upper-bound-excluded": {
       trap: WRONG_PAGE,
       bug: "The upper bound of an index query sorts before the items that equal it.",
-      ...bySeed(13, "pages"),
+      ...bySeed(3, "pages"),
       find: "`${indexPart(to)}\\0${END}`",
       replace: "indexPart(to)",
     },
