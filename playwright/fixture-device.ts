@@ -120,6 +120,8 @@ export class FixtureDevice implements Device {
     this.#assertAwake();
     let store: JSHandle<Store> | undefined;
     await this.#host.waits.until(`${this.name} has a store`, this.#host.timeoutMs, async () => {
+      if (tab.isClosed())
+        throw new NotReadyError(`A tab closed on ${this.name} before it had opened a store. Use an open tab.`);
       for (const frame of tab.frames())
         try {
           if (!(await frame.evaluate(() => (globalThis as AgentGlobal).__tabring?.stores().length))) continue;

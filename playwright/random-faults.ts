@@ -21,7 +21,7 @@ const INTERRUPTED_MS_MAX = 2_000;
 const ACTIONS_SHOWN_MAX = 10;
 /** Playwright has no error classes for a page that has gone. A "Call log" belongs to a wait for the page's content. */
 const PAGE_GONE =
-  /^\w+\.\w+: .*(closed|crashed|destroyed|detached|disposed|navigat|find context)|Call log:|has no open tab/i;
+  /^\w+\.\w+: .*(closed|crashed|destroyed|detached|disposed|navigat|find context)|Call log:|no open tab|tab closed/i;
 /** An assertion about a page that has already closed fails at once, and has no "Call log". */
 const PAGE_ASSERTION = /^expect\((locator|page)\)\./m;
 

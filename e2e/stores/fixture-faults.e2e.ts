@@ -74,6 +74,26 @@ test("an action that a reload, a crash or a custom fault ends is reported as int
   }
 });
 
+test("an action that waits for the store of a tab that crashes is interrupted at once", async ({ tabring }) => {
+  await tabring.device("ada");
+  const { actions } = await tabring.randomFaults({
+    ...BRIEF,
+    faults: [],
+    customFaults: { none: async (_, { interrupt }) => interrupt() },
+    actions: {
+      async wait(device, { id, signal }) {
+        if (id !== "ada-2") return;
+        if (!signal.aborted) await once(signal, "abort");
+        await device.page.goto("about:blank");
+        const waiting = device.store();
+        await Promise.allSettled([waiting, device.crash().then(() => device.reopen())]);
+        await waiting;
+      },
+    },
+  });
+  expect(actions[1]).toMatchObject({ outcome: "interrupted", error: { name: "NotReadyError" } });
+});
+
 test("an assertion about a page that a fault has closed counts as interrupted", async ({ tabring }) => {
   await tabring.device("ada");
   const { actions } = await tabring.randomFaults({
