@@ -231,7 +231,7 @@ async function start(
   try {
     const { storage, node, nodeKey, privateKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
-    const { capacity, history, label, save: saveOptions } = await storedOptions(storage, node, own, notice);
+    const { capacity, history, label, keepsSince, save: saveOptions } = await storedOptions(storage, node, own, notice);
     const reactions = await openReactions(storage, privateKey, own, notice);
     stuckReactions = reactions.stuck;
     const { startsFrom, onStarted } = await originOf(dataFolder, storage, capacity > 0);
@@ -299,6 +299,7 @@ async function start(
       reapAfterMs: own.reapAfterMs,
       forgetAfterMs: own.forgetAfterMs,
       startsFrom,
+      keepsSince,
       removeAfterMs: own.removeAfterMs,
       dormantAfterMs: own.dormantAfterMs,
       label,

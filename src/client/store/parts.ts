@@ -46,6 +46,7 @@ export interface StoreTransport extends Transport {
 const CONFIGURABLE = [
   "capacity",
   "isServer",
+  "keepsSince",
   "expects",
   "durability",
   "reapAfterMs",

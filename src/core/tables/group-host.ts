@@ -74,6 +74,8 @@ export interface GroupHost {
   readonly operationsMax: number;
   /** The `tableVotes` option of this node, if its operator has set one. */
   readonly tableVotes?: TableVotes | undefined;
+  /** See `Config.keepsSince`. */
+  readonly keepsSince?: Millis | undefined;
   /** The `tableBytesMax` option of this node. Tabs and partitions have none. */
   readonly bytesMax?: number | undefined;
   /** A light client only forwards requests. */

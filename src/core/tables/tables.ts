@@ -285,6 +285,7 @@ export class Tables implements DiskOwner {
       leaseMs: env.config.tableLeaseMs,
       operationsMax: env.config.tableOperationsMax,
       tableVotes: env.config.tableVotes,
+      keepsSince: env.config.keepsSince,
       bytesMax: env.config.tableBytesMax,
       isLight: node.isLight,
       isSpare: env.config.isSpare,

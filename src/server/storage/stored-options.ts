@@ -9,6 +9,7 @@ import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Storage } from "../../host/driver/ports.ts";
 import { UNKNOWN_KEEP_DAYS, storedHistory } from "../../host/driver/stored-history.ts";
+import { recordedClock } from "../node/server-clock.ts";
 import type { ServerOptions } from "../server-options.ts";
 import { nodeStateOf } from "./lost-writes.ts";
 import { messageOf } from "./private-files.ts";
@@ -24,13 +25,16 @@ const rowSchema = v.pipe(
     capacity: v.number(),
     history: v.array(v.tuple([v.string(), v.string()])),
     label: v.optional(v.string()),
+    keepsSince: v.optional(v.number()),
   }),
 );
 
-type Given = Pick<ServerOptions, "keep" | "capacity" | "history" | "label">;
+type Given = Pick<ServerOptions, "keep" | "capacity" | "history" | "label"> & { readonly dataFolder: string };
 
 export interface StoredOptions extends Pick<Config, "capacity" | "history"> {
   readonly label: string | undefined;
+  /** See `Config.keepsSince`. */
+  readonly keepsSince: number | undefined;
   /** Records the options, and deletes the histories that were ended. Call it just before the node starts. */
   readonly save: () => Promise<void>;
 }
@@ -59,17 +63,21 @@ export async function storedOptions(
         "option `history`), or delete it with the time 0s.",
     );
   const label = given.label ?? row?.label;
+  // A snapshot has no clock file. It may lack tables that were created later, which new ones must not displace.
+  const isRestored = (await recordedClock(given.dataFolder)) === undefined;
+  const keepsSince = capacity > 0 ? ((isRestored ? undefined : row?.keepsSince) ?? Date.now()) : undefined;
 
   const write = async (): Promise<void> => {
     await deleteEnded();
     const spans = Object.entries(history).map(([bucket, { keepMs }]) => [bucket, String(keepMs)]);
-    const text = JSON.stringify({ capacity, history: spans, label });
+    const text = JSON.stringify({ capacity, history: spans, label, keepsSince });
     if (text !== before) await disk.commit([{ store: "meta", key: OPTIONS_KEY, value: Buffer.from(text) }], "strict");
   };
   return {
     capacity,
     history,
     label,
+    keepsSince,
     // A server must also start on a full disk.
     save: () =>
       write().catch((error: unknown) =>

@@ -254,6 +254,8 @@ export interface Config {
   readonly tableOperationsMax: number;
   /** The voting rule for tables. This node applies it to the whole cluster, once after each start. */
   readonly tableVotes?: "servers" | "shared";
+  /** On a server that keeps data, the wall-clock time at which it began to. It dates the tables that it creates. */
+  readonly keepsSince?: Millis;
   /** How large the unpartitioned tables may grow on this node. Only servers and test clusters set it. */
   readonly tableBytesMax?: number;
   /** How long this node keeps expired items of DynamoDB's tables while it leads. Only tests set it. */

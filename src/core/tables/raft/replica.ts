@@ -357,7 +357,7 @@ export class Replica {
     const { log, host } = this;
     const isFirst = this.era === "";
     const isSound = log.hasRows && !this.isDoubtful;
-    const era = eraAfter(this.era, isSound ? log.commitIndex : 0, host.self, host.wall);
+    const era = eraAfter(this.era, isSound ? log.commitIndex : 0, host.self, host.wall, host.keepsSince);
     const index = isFirst ? 0 : Math.max(log.last.index, this.#reportedConfig.index) + ERA_GAP;
     log.commit(log.last.index);
     const seats = { now: [{ node: host.self, votes: 1 }], index };
