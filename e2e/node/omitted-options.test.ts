@@ -3,9 +3,11 @@
 import { expect, onTestFinished, test } from "vitest";
 import { world } from "../support/server-world.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
+import { saveSnapshot } from "../../src/server/storage/snapshot.ts";
 import { project } from "../../src/server/testing/vite-project.ts";
 import type { TabringServer } from "../../src/server/store-server.ts";
-import { bucketsIn, hashOfNames } from "../../src/core/dynamo/replica/coverage-row.ts";
+import { bucketsIn } from "../../src/core/dynamo/replica/coverage-row.ts";
+import { hashOfNames } from "../../src/host/driver/earlier-coverage.ts";
 import { decodeRecord, encodeRecord } from "../../src/host/wire/record.ts";
 import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 
@@ -89,7 +91,7 @@ test("a folder that does not record its `history` option, as in 0.6.0, keeps its
   const row = decodeRecord((await storage.read([coverage]))[0]!);
   const stored = {
     operation: hashOfNames(["prices", "notes"]),
-    at: bucketsIn(row)![0]!.from,
+    at: bucketsIn(row)[0]!.from,
     value: null,
     checksum: 0,
   };
@@ -126,4 +128,18 @@ test("adding a bucket to `history`, or ending one, leaves the other buckets' cov
   await store.rewind("prices", moment);
   expect((await store.bucket("prices").get("a")).value).toBe(1);
   await expect(store.rewind("carts", moment)).rejects.toThrow("the earliest moment");
+});
+
+test("a server's first tables count as being as old as its keeping, unless it has been restored", async () => {
+  const { at, create, start } = await project();
+  await create("data");
+  await saveSnapshot(at("data"), at("backup"));
+  const restartedAt = Date.now();
+  const datedAt = async (name: string) => {
+    const { store } = await start(name);
+    await store.setTable("stock", { partition: "isbn" });
+    return 10 ** 14 - 1 - Number(store.status.tables!.era.split(".")[1]!.slice(0, 14));
+  };
+  expect(await datedAt("data")).toBeLessThan(restartedAt);
+  expect(await datedAt("backup")).toBeGreaterThanOrEqual(restartedAt);
 });

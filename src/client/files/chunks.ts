@@ -56,27 +56,18 @@ export const keyOf = ({ name, id }: Pick<Upload, "name" | "id">, index: number |
 
 export class Chunks {
   readonly #bucket: FileBucket;
-  readonly #values: Record<"keep" | "fail", Bucket<Uint8Array>>;
+  readonly #values: Bucket<Uint8Array>;
 
   constructor(bucket: FileBucket) {
     this.#bucket = bucket;
-    this.#values = bucket.open<Uint8Array>({ encode: (bytes) => bytes, decode: (bytes) => bytes }, ([first]) => first!);
+    const unchanged = (bytes: Uint8Array) => bytes;
+    this.#values = bucket.open<Uint8Array>({ encode: unchanged, decode: unchanged }, ([first]) => first!).fail;
   }
 
   /** Reads from as many nodes as the quorum asks for and are reachable. One copy is enough, because it has a hash. */
   read(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
     const options = { r: this.#bucket.quorum("r").possible, ...(signal && { signal }) };
-    return found(this.#values.fail.get(keyOf(upload, index), options));
-  }
-
-  /** An outbox that 0.3.0 has stored may contain the chunks of an offline file. */
-  isInOutbox(upload: Upload, index: number): boolean {
-    const { host, name } = this.#bucket;
-    return host.files().device.outbox.rowsOf(`${name}/${keyOf(upload, index)}` as Key).length > 0;
-  }
-
-  readWithOutbox(upload: Upload, index: number, signal: AbortSignal | undefined): Promise<Found> {
-    return found(this.#values.keep.get(keyOf(upload, index), { ...(signal && { signal }) }));
+    return found(this.#values.get(keyOf(upload, index), options));
   }
 
   /** Stores a chunk on the reachable nodes, never in the outbox. Returns whether it reached its quorum. */
@@ -84,7 +75,7 @@ export class Chunks {
     const [bucket, key] = [this.#bucket, keyOf(upload, index)];
     const [{ contact }, address] = [bucket.host.files().device, `${bucket.name}/${key}` as Key];
     const w = Math.max(bucket.quorum("w").possible, contact.repliesBeyondDevice(address));
-    const { report } = await this.#values.fail.put(key, chunk, { w, context });
+    const { report } = await this.#values.put(key, chunk, { w, context });
     return contact.isReached(address, undefined, report.answered);
   }
 

@@ -35,7 +35,6 @@ export async function download(
   };
   const read = async (index: number): Promise<Found> => {
     signal?.throwIfAborted();
-    if (chunks.isInOutbox(upload, index)) return chunks.readWithOutbox(upload, index, signal);
     return bucket.isCutOff && !bucket.host.over.aborted ? NOTHING : chunks.read(upload, index, signal);
   };
   const readAnywhere = async (index: number): Promise<Found> => {

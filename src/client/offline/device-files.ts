@@ -18,7 +18,7 @@ const FILES_MAX = 1_000;
 const FILES_BYTES_MAX = 256 * 2 ** 20;
 /** Names with this prefix sort after the range of `read("")`, so no release loads them when a store opens. */
 export const UNLISTED = "\uffff\uffff";
-const FILE = `${UNLISTED}file/`;
+export const FILE = `${UNLISTED}file/`;
 const CHUNK = `${UNLISTED}chunk/`;
 const PROGRESS = `${UNLISTED}progress/`;
 /** After the disk was full, nothing is cached for this long. */
@@ -56,10 +56,12 @@ export interface Progress {
   readonly claim?: { readonly by: NodeId; readonly at: Millis } | undefined;
 }
 
-/** `since` is the generation in which the file was last used or reviewed. 0.3.0 has not saved it. */
-type Saved = DeviceFile & { readonly usedAt: Millis; readonly since?: Generation };
+/** `since` is the generation in which the file was last used or reviewed. */
+type Saved = DeviceFile & { readonly usedAt: Millis; readonly since: Generation };
 
 const nameOf = (kind: string, { prefix }: DeviceFile, index: number | "" = ""): string => `${kind}${prefix}${index}\0`;
+/** The same name as `nameOf` gives, from the key under which nodes store the chunk. */
+export const chunkNameOf = (key: Key): string => `${CHUNK}${key}\0`;
 const blobNameOf = ({ prefix }: DeviceFile): string => CHUNK + prefix + BLOB;
 
 export const isManifestKey = (key: Key): boolean => key.startsWith("/files/", key.indexOf("/"));
@@ -190,7 +192,7 @@ export class DeviceFiles {
   }
 
   async confirmedBefore(floor: Generation): Promise<DeviceFile[]> {
-    return (await this.#files("")).filter(({ since = 0 }) => since < floor);
+    return (await this.#files("")).filter(({ since }) => since < floor);
   }
 
   /** Notes that the cluster still has the file. That does not count as a use. */

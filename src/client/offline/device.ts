@@ -26,6 +26,7 @@ import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
+import { withEarlierEntries } from "./migrations/earlier-entries.ts";
 import {
   type Row,
   UNSENT,
@@ -184,10 +185,11 @@ export class Device {
   }
 
   /** Never rejects, because a store still works without its device's data as long as nodes are reachable. */
-  async open(disk: DeviceDisk | undefined): Promise<void> {
+  async open(stored: DeviceDisk | undefined): Promise<void> {
     this.#openedAt = this.contact.links.changedAt = this.#clock.now();
     this.loss = undefined;
-    if (disk === undefined) return;
+    if (stored === undefined) return;
+    const disk = withEarlierEntries(stored);
     let isUnread = false;
     this.#disk = disk;
     this.#isOpening = true;

@@ -364,6 +364,7 @@ test("a stored write is confirmed although its clock has entries that were forgo
     key: "notes/a" as Key,
     operation: siblings[0]!.operation,
     at: cluster.memory.clock.wall(),
+    order: cluster.memory.clock.wall(),
     w: undefined,
     clock: joinClocks(clock, marked({ clock: [spare], siblings: [{ dots: clock, value: [] } as never] }, 1, 0).clock),
     isStored: true,

@@ -47,8 +47,7 @@ interface Cached {
 interface Saved {
   readonly record: Uint8Array;
   readonly usedAt: Millis;
-  /** Absent in records that 0.3.0 has saved. */
-  readonly since?: Generation;
+  readonly since: Generation;
 }
 
 interface CacheHost {
@@ -161,7 +160,7 @@ export class RecordCache {
     const changed: Key[] = [];
     const floor = this.#host.floor();
     for (const [name, value] of (saved as [string, Saved][]).sort((a, b) => a[1].usedAt - b[1].usedAt)) {
-      const { record, usedAt, since: savedSince = 0 } = value;
+      const { record, usedAt, since: savedSince } = value;
       const key = keyOf(name);
       this.unread.delete(key);
       const before = this.#records.get(key);

@@ -528,7 +528,7 @@ export class Driver {
     const code = (this.memberCode ??= await loadMember());
     this.#assertNotClosed();
     this.codec = code.memberCodec;
-    const disk = (this.#disk = new code.NodeDisk(storage, clock, {
+    const disk = (this.#disk = new code.NodeDisk(storage, clock, config.history, {
       ended: (result) => this.#step(result),
       stored: (writes) => this.#notifyStored(writes),
       refusalChanged: () => onDisk?.(),

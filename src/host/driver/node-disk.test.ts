@@ -14,6 +14,7 @@ test("long listings that end together are reported in separate tasks, and a shor
   const disk = new NodeDisk(
     storage,
     { now: () => 0, wall: () => 0, after: () => () => {}, nextTask },
+    {},
     { ended: (event) => reported.push("ticket" in event && event.ticket), stored() {}, refusalChanged() {} },
   );
   for (const [ticket, countMax] of [256, 256, 50].entries())

@@ -6,13 +6,16 @@
 
 import { TabringError } from "../../base/errors.ts";
 import { Slab } from "../../base/slab.ts";
+import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { COVERED_ADDRESS } from "../../core/dynamo/replica/coverage-row.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
 import { decodeRecord, lendRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
+import { currentCoverage } from "./earlier-coverage.ts";
 import type { Happening } from "./freezable-input.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { KeyListing } from "./key-listing.ts";
@@ -46,6 +49,7 @@ export class NodeDisk {
   readonly #storage: GroupCommit;
   readonly #files: Pick<Storage, "wipe">;
   readonly #keys: KeyListing;
+  readonly #history: Config["history"];
   readonly #handlers: NodeDiskHandlers;
   readonly #slab: Slab | undefined;
   readonly #nextTask: () => Promise<void> | undefined;
@@ -60,7 +64,8 @@ export class NodeDisk {
   /** Set when the code for tables is loaded. */
   decodeTableRow!: (bytes: Uint8Array) => string | undefined;
 
-  constructor(storage: Storage, clock: Clock, handlers: NodeDiskHandlers) {
+  constructor(storage: Storage, clock: Clock, history: Config["history"], handlers: NodeDiskHandlers) {
+    this.#history = history;
     this.#storage = new GroupCommit(storage, clock);
     this.#keys = new KeyListing(storage, () => this.#storage.committed());
     this.#nextTask = () => clock.nextTask?.();
@@ -93,8 +98,12 @@ export class NodeDisk {
   load({ ticket, reads }: EffectOf<"load">): void {
     const keys = reads.map(({ store, address }) => ({ store, key: address }));
     this.#storage.addRead(keys, (values) => {
-      const records =
-        values instanceof Error ? reads.map(() => "failed" as const) : values.map((value) => value && decoded(value));
+      const records = reads.map(({ address }, i) => {
+        if (values instanceof Error) return "failed";
+        const record = values[i] && decoded(values[i]);
+        const isCoverage = address === COVERED_ADDRESS && typeof record === "object";
+        return isCoverage ? currentCoverage(record, this.#history) : record;
+      });
       this.#handlers.ended({ kind: "loaded", ticket, records });
     });
   }

@@ -11,6 +11,7 @@ import { COVERED_ADDRESS, bucketsIn, coverageRow, runOf } from "../../core/dynam
 import { parseHistoryAddress } from "../../core/dynamo/ring/address.ts";
 import { decodeMeta } from "../wire/node-meta.ts";
 import { decodeRecord, encodeRecord } from "../wire/record.ts";
+import { namesItsBuckets } from "./earlier-coverage.ts";
 import { DAY_MS } from "./guarded-clock.ts";
 import { META_KEY } from "./node-disk.ts";
 import type { Storage, StorageRead, StorageWrite } from "./ports.ts";
@@ -37,7 +38,7 @@ export async function storedHistory(
   recorded?: Spans,
 ): Promise<StoredHistory> {
   const row = await readIntact(disk, { store: "history", key: COVERED_ADDRESS }, decodeRecord);
-  const covered = row && bucketsIn(row);
+  const covered = row && namesItsBuckets(row) ? bucketsIn(row) : undefined;
   const known = recorded ?? covered?.map(({ bucket, keepMs }) => [bucket, keepMs] as const);
   const named: Spans = Object.entries(given ?? {}).map(([bucket, { keepMs }]) => [bucket, keepMs]);
   const isOmitted = ([bucket]: Spans[0]) => !named.some(([other]) => composed(other) === composed(bucket));
@@ -54,7 +55,7 @@ export async function storedHistory(
         covered &&
         encodeRecord(
           coverageRow(
-            runOf(row)!,
+            runOf(row!)!,
             covered.filter(({ bucket }) => !isEnded(bucket)),
           ),
         );
@@ -72,7 +73,7 @@ export async function storedHistory(
 
 const bucketAt = (address: string): string => parseHistoryAddress(address).key.split("/", 1)[0]!;
 
-/** The histories that the last run has kept, if its coverage row does not name them, as in release 0.6.0. */
+/** The histories that the last run has kept, if its coverage row does not name them. */
 async function guessedSpans(disk: Storage, row: StoredRecord, wall: number): Promise<Spans> {
   const state = await readIntact(disk, { store: "meta", key: META_KEY }, decodeMeta);
   if (state === undefined || runOf(row) !== state.incarnation) return [];

@@ -7,7 +7,6 @@
  *   reaction/run           a hash of the node's state as this code last stored it. Every run of a node changes that
  *                          state, so a mismatch shows that another release has run, which may have written no marks
  *   reaction/gone/NAME/ID  a mark whose key a purge has taken off the disk, with that key encrypted
- *   reaction/purged/NAME   from release 0.6.0: how many such marks it had in memory only
  *
  * A reaction that a start omits stays "on" and gets its marks, because a delete leaves no other trace once it is
  * forgotten. Limit: one mark of each kind for each key and reaction.
@@ -23,13 +22,13 @@ import { RECEIPTS } from "../../client/values/reaction-receipts.ts";
 import { NOTHING_STARTED } from "../option-kinds.ts";
 import { pagesOf } from "../storage/database.ts";
 import type { FileStorage } from "../storage/file-storage.ts";
+import { reportPurgedCounts } from "../storage/migrations/purged-counts.ts";
 import type { Definition } from "./reaction.ts";
 import { hashOf } from "./receipts.ts";
 import type { SealedKeys } from "./sealed-keys.ts";
 
 const REGISTERED = "reaction/of/";
 const RUN = "reaction/run";
-const PURGED = "reaction/purged/";
 const PAGE_KEYS = 4_096;
 
 const marksOf = (name: string): string => `reaction/due/${name}/`;
@@ -97,11 +96,7 @@ export class PendingKeys {
   ): Promise<void> {
     const [node, run] = await this.#disk.read([META_KEY, RUN].map((key) => ({ store: "meta", key })));
     const mayLackMarks = isSalvaged || node === undefined || run === undefined || textOf(run) !== hashOf(node);
-    for await (const page of this.#pages(PURGED))
-      for (const [key, count] of page) {
-        this.#notice(lossOf(key.slice(PURGED.length), Number(textOf(count)), "when the server stopped"));
-        await this.#write([row(key, null)]);
-      }
+    await reportPurgedCounts(this.#disk, (name, count) => this.#notice(lossOf(name, count, "when the server stopped")));
     const states = new Map<string, string>();
     for await (const page of this.#pages(REGISTERED))
       for (const [key, value] of page) states.set(key.slice(REGISTERED.length), textOf(value));

@@ -14,8 +14,9 @@ import type { Storage, StorageWrite } from "../../host/driver/ports.ts";
 import { type Found, SALVAGE_ADVICE } from "./database-opening.ts";
 import { type Readable, hasTables, pagesOf } from "./database.ts";
 import { FileStorage, throwUncaught } from "./file-storage.ts";
-import { holdGuests, isUnmarkedSnapshot } from "./guest-hold.ts";
+import { holdGuests } from "./guest-hold.ts";
 import { decrypterOf, inClear, isEncrypted, lostKeyError } from "./migrations/encrypted-identity.ts";
+import { markEarlierSnapshot } from "./migrations/unmarked-snapshot.ts";
 import { type WriteCheck, checkWrite, nodeStateOf, writesAfterLoss } from "./lost-writes.ts";
 import { COPY_FILE, DEVELOPMENT_KEY, IDENTITY_FILE, causeOf, writeIfChanged } from "./private-files.ts";
 import {
@@ -71,8 +72,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   const { dataFolder: folder, invite, dataBytesMax, onNotice = () => {} } = options;
   // Opening would create a folder whose name was mistyped.
   if (options.leave === true && !existsSync(folder)) throw notMember(folder);
-  // A migration creates a database too, so this must be known before the folder is opened.
-  const isSnapshot = isUnmarkedSnapshot(folder);
+  await markEarlierSnapshot(folder);
   // Until the folder is open, a failure rejects this call instead.
   let onFailure = (_: StorageError): void => {};
   const storage = new FileStorage({
@@ -88,7 +88,6 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   let identity: SeedIdentity;
   try {
     if (isCopy) checkCopy(options);
-    if (isSnapshot) await holdGuests(folder);
     await changeSecret(storage, options);
     identity = (await storedIdentity(storage, folder)).identity!;
   } catch (error) {

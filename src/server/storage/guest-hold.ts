@@ -10,9 +10,9 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { rename, rm, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { DATABASE_FILE, PRIVATE_MODE, createPrivate, syncFolder } from "./private-files.ts";
+import { PRIVATE_MODE, createPrivate, syncFolder } from "./private-files.ts";
 
-const FILE = "tabring.guests";
+export const GUESTS_FILE = "tabring.guests";
 /** For a system on which a file's time of creation does not stay the same. */
 const ANY_TIME = "admitted";
 const NOTICE_MS = 600_000;
@@ -24,7 +24,7 @@ const stampOf = (path: string): string => String(statSync(path, { bigint: true }
 
 /** Undefined if the folder has no such file. */
 function admits(folder: string): boolean | undefined {
-  const path = join(folder, FILE);
+  const path = join(folder, GUESTS_FILE);
   try {
     return [stampOf(path), ANY_TIME].includes(readFileSync(path, "utf8").trim());
   } catch {
@@ -32,16 +32,17 @@ function admits(folder: string): boolean | undefined {
   }
 }
 
-export const isStampedAdmission = (path: string): boolean => basename(path) === FILE && admits(dirname(path)) === true;
+export const isStampedAdmission = (path: string): boolean =>
+  basename(path) === GUESTS_FILE && admits(dirname(path)) === true;
 
 /** An empty file needs no block, so this also works on a full disk. A running server follows at once. */
 export async function holdGuests(folder: string): Promise<void> {
-  await writeFile(join(folder, FILE), "", { mode: PRIVATE_MODE, flush: true });
+  await writeFile(join(folder, GUESTS_FILE), "", { mode: PRIVATE_MODE, flush: true });
   await syncFolder(folder);
 }
 
 export async function admitGuests(folder: string): Promise<void> {
-  const [path, draft] = [join(folder, FILE), join(folder, `${FILE}.new`)];
+  const [path, draft] = [join(folder, GUESTS_FILE), join(folder, `${GUESTS_FILE}.new`)];
   try {
     const file = await createPrivate(draft);
     try {
@@ -56,12 +57,6 @@ export async function admitGuests(folder: string): Promise<void> {
   }
   if (admits(folder) !== true) await writeFile(path, `${ANY_TIME}\n`, { flush: true });
   await syncFolder(folder);
-}
-
-/** Whether the folder is a snapshot of release 0.6.0 or earlier on which no server has run. */
-export function isUnmarkedSnapshot(folder: string): boolean {
-  const has = (name: string) => existsSync(join(folder, name));
-  return has(DATABASE_FILE) && ![FILE, "tabring.clock", "tabring.address", ".gitignore"].some(has);
 }
 
 export class GuestHold {

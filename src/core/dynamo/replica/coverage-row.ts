@@ -1,15 +1,10 @@
 /**
  * The row that says which buckets keep history on this node, and from when each has no gaps. It has the form of a
  * record with one version, whose dot counts the run that wrote it.
- *
- * In a row of release 0.6.0 or earlier, that version has no value. Its time applies to all buckets, and its operation
- * id is a hash of their names. The hash cannot be reversed, so such a row is read with the names of the next start.
  */
 
-import { toHex, utf8Decode, utf8Encode } from "../../../base/bytes.ts";
+import { utf8Decode, utf8Encode } from "../../../base/bytes.ts";
 import { crc32 } from "../../../base/crc32.ts";
-import { md5Of } from "../../../base/md5.ts";
-import { spellingsOf } from "../../../base/spellings.ts";
 import type { StoredRecord } from "../protocol/effect.ts";
 import type { Actor, Millis, OperationId } from "../protocol/identifiers.ts";
 
@@ -32,15 +27,10 @@ export function coverageRow(incarnation: number, buckets: readonly BucketCoverag
   return { set: { clock: [dot], siblings: [sibling] }, minted: undefined };
 }
 
-/** Undefined for a row that does not name its buckets. */
-export function bucketsIn(row: StoredRecord): BucketCoverage[] | undefined {
-  const value = row.set.siblings[0]?.value;
-  if (!value) return undefined;
+export function bucketsIn(row: StoredRecord): BucketCoverage[] {
+  const value = row.set.siblings[0]!.value!;
   const buckets = JSON.parse(utf8Decode(value)!) as (Omit<BucketCoverage, "keepMs"> & { keepMs: string })[];
   return buckets.map((each) => ({ ...each, keepMs: Number(each.keepMs) }));
 }
 
 export const runOf = (row: StoredRecord): number | undefined => row.set.clock[0]?.counter;
-
-export const hashOfNames = (buckets: readonly string[]): OperationId =>
-  toHex(md5Of(utf8Encode(JSON.stringify(buckets.flatMap(spellingsOf).sort())))) as OperationId;

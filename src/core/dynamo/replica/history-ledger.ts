@@ -15,7 +15,7 @@
 import { composed } from "../../../base/spellings.ts";
 import { historyAddress } from "../ring/address.ts";
 import type { Config } from "../protocol/config.ts";
-import { COVERED_ADDRESS, bucketsIn, coverageRow, hashOfNames, runOf } from "./coverage-row.ts";
+import { COVERED_ADDRESS, bucketsIn, coverageRow, runOf } from "./coverage-row.ts";
 import type { DvvSet } from "./dvvset.ts";
 import type { StoredRecord, Write } from "../protocol/effect.ts";
 import type { Key, Millis, Position } from "../protocol/identifiers.ts";
@@ -91,21 +91,12 @@ export class HistoryLedger {
     this.#wallOffset = wall - now;
     this.#incarnation = incarnation;
     // A run in between has kept no history.
-    const last = row !== undefined && runOf(row) === incarnation - 1 ? this.#coverageIn(row) : [];
+    const last = row !== undefined && runOf(row) === incarnation - 1 ? bucketsIn(row) : [];
     for (const name of this.#coveredFrom.keys()) {
       const from = last.find(({ bucket }) => composed(bucket) === name)?.from;
       this.#coveredFrom.set(name, newborn ? 0 : (from ?? this.wall(now)));
     }
     this.#isRowDue = true;
-  }
-
-  /** A row that does not name its buckets counts only if it was written for the same ones. */
-  #coverageIn(row: StoredRecord): readonly { readonly bucket: string; readonly from: Millis }[] {
-    const [names, left] = [Object.keys(this.#config.history), row.set.siblings[0]];
-    return (
-      bucketsIn(row) ??
-      (left?.operation === hashOfNames(names) ? names.map((bucket) => ({ bucket, from: left.at })) : [])
-    );
   }
 
   /**

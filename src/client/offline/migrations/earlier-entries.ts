@@ -1,0 +1,47 @@
+/**
+ * Converts the entries that earlier releases have saved on a device, as they are read. Nothing is written for that, so
+ * there is no step to interrupt, and open tabs of 0.6.0 can go on sharing the database.
+ *
+ * - 0.3.0 saved no generation with cached records and files, and no `order` with outbox entries.
+ * - 0.3.0 kept the chunks of an unsent file in the outbox. They are sent like other entries, and read like the chunks
+ *   of `device-files.ts`.
+ * - Releases up to 0.6.0 save a guess with an `at` of 0, and its time in `guessedAt`.
+ */
+
+import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import { isFileChunk } from "../../../core/dynamo/replica/key-cache.ts";
+import type { DeviceDisk, DeviceEntry } from "../../../host/driver/device-disk.ts";
+import { FILE, chunkNameOf } from "../device-files.ts";
+import { ROW } from "../outbox-row.ts";
+import { CACHED } from "../record-cache.ts";
+import type { SavedRow } from "../saved-row.ts";
+
+type EarlierRow = Omit<SavedRow, "order"> & { readonly order?: number; readonly guessedAt?: Millis };
+
+export function withEarlierEntries(disk: DeviceDisk): DeviceDisk {
+  /** The name of each outbox entry that has a chunk, by the name under which the chunk is read. */
+  const chunkRows = new Map<string, string>();
+
+  const converted = (entry: DeviceEntry): DeviceEntry => {
+    const [name, value] = entry;
+    if (typeof value !== "object" || value === null) return entry;
+    if (name.startsWith(CACHED) || name.startsWith(FILE)) return [name, { since: 0, ...value }];
+    if (!name.startsWith(ROW)) return entry;
+    const { guessedAt, ...row } = value as EarlierRow;
+    if (isFileChunk(row.key) && row.write?.value) chunkRows.set(chunkNameOf(row.key), name);
+    const at = row.isStored ? row.at : (guessedAt ?? row.at);
+    return [name, { ...row, at, order: row.order ?? row.madeAt ?? at } satisfies SavedRow];
+  };
+
+  return {
+    open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(entries.map(converted)) }),
+    async read(prefix, lazyPrefix) {
+      const rowName = chunkRows.get(prefix);
+      const row = rowName && ((await disk.read(rowName))[0]?.[1] as EarlierRow | undefined);
+      return row ? [[prefix, row.write!.value]] : (await disk.read(prefix, lazyPrefix)).map(converted);
+    },
+    write: (entries, isStrict) => disk.write(entries, isStrict),
+    announce: (entries) => disk.announce(entries),
+    close: () => disk.close(),
+  };
+}
