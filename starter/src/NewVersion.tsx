@@ -18,18 +18,18 @@ export function NewVersion() {
   });
   if (!needRefresh[0]) return null;
   return (
-    <aside className="card row">
+    <aside className="card row new-version">
       <span>A new version is ready.</span>
       <button onClick={() => void updateServiceWorker()}>Reload</button>
     </aside>
   );
 }
 
-/** Shown when the store has met a newer release. It cannot send the user's changes until the page is reloaded. */
+/** Shown when the store has met a newer release. The status below it says what happens to the user's changes. */
 export function Outdated() {
   return (
-    <aside className="card row" role="alert">
-      <span>This page is out of date. Your changes are kept, and are sent after a reload.</span>
+    <aside className="card row outdated" role="alert">
+      <span>This page is out of date.</span>
       <button onClick={() => void reloadNewBuild()}>Reload</button>
     </aside>
   );
