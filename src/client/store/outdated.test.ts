@@ -144,6 +144,7 @@ test("an outdated guest keeps its write, which arrives after its reload", async 
   await cluster.clock.pass(20_000);
   await cluster.clock.during(guest.bucket("notes").put("today", "tea"));
   expect(guest.status).toMatchObject({ outdated: true, guest: { waiting: 1 } });
+  expect(guest.status.reason.match(/Reload/g), "asks for a reload once").toHaveLength(1);
   await cluster.clock.during(guest.close());
   cluster.protocols.set(3, NEXT);
   await cluster.guest(3, invite, 2);

@@ -42,6 +42,8 @@ export class Refusals {
   get otherVersionNotice(): string | undefined {
     const peer = this.#otherVersionPeer;
     if (peer === undefined || this.#isLinked(peer)) return undefined;
+    // The status of an outdated page already asks for a reload.
+    if (this.otherVersion?.newer !== undefined && this.#host.parts().isServer !== true) return undefined;
     const { seedNode, present } = this.#host.parts().transport;
     return peer === seedNode || (present?.includes(peer) ?? true) ? this.otherVersion?.message : undefined;
   }
