@@ -52,6 +52,7 @@ import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
 import { openServerClock } from "./node/server-clock.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
 import { startSignaling } from "./http/http-server.ts";
+import { noticeRefusals } from "./node/refusal-notices.ts";
 import { noticeTables } from "./node/table-notices.ts";
 
 export { type Check, type CheckOptions, type GuestWrite, type Writer, check } from "../client/bindings/checks/check.ts";
@@ -344,7 +345,7 @@ async function start(
       rooms.forget(seed, wasLast);
       void remember();
     });
-    store.on("refused", ({ error, peer }) => notice(`Refused ${peer?.slice(0, 6) ?? "somebody"}: ${error.message}`));
+    noticeRefusals(store, notice);
     if (capacity > 0) noticeKeeping(store, notice, own.tableVotes);
     noticeForgetting(store, notice);
     noticeTables(store, notice);
