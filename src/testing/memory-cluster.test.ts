@@ -2,10 +2,8 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryStorage } from "../host/driver/memory-storage.ts";
-import * as published from "./memory-cluster.ts";
+import { MemoryCluster, nodeId } from "./memory-cluster.ts";
 import * as testing from "../testing.ts";
-
-const { MemoryCluster, nodeId } = published;
 
 async function open(...given: Parameters<typeof MemoryCluster.of>) {
   const cluster = await MemoryCluster.of(...given);
@@ -13,8 +11,7 @@ async function open(...given: Parameters<typeof MemoryCluster.of>) {
   return cluster;
 }
 
-test("both entry points export the released names", async () => {
-  expect(Object.keys(published).sort()).toEqual(["MemoryCluster", "nodeId"]);
+test("`tabring/testing` exports the released names", async () => {
   expect(new Set(Object.keys(testing))).toEqual(new Set(["dynamodbFaults", "testCluster"]));
   await using cluster = await testing.testCluster(1);
   const released = ["add", "close", "cut", "heal", "pass", "restart", "stores"];

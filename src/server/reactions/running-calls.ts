@@ -69,8 +69,8 @@ export class RunningCalls {
     const keys = all.filter((key) => isInBucket(key, reaction.bucket) && !consumer.isCaller(key, signal));
     if (keys.length === 0) return;
     const endsAt = performance.now() + reaction.timeoutMs;
-    const waitWhile = async (goesOn: () => boolean | Promise<boolean>): Promise<void> => {
-      while (performance.now() < endsAt && (await goesOn())) {
+    const waitWhile = async (goesOn: () => boolean): Promise<void> => {
+      while (performance.now() < endsAt && goesOn()) {
         await pause(POLL_MS);
         signal?.throwIfAborted();
       }

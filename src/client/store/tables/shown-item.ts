@@ -57,8 +57,7 @@ export function writeOnShown(table: TableHandle, write: ItemWrite, { text }: Fou
       typeof childOf(before, name) === "string" &&
       childOf(before, name) === childOf(write.item, name) &&
       childOf(item, name) === childOf(shown, name);
-    const substitute = { ...write, mark, condition: undefined, change: changeBetween(before, item, isKey) };
-    return substitute;
+    return { ...write, mark, condition: undefined, change: changeBetween(before, item, isKey) };
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
     // The leader knows the table's key, so it decides if it sees the same item.
