@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { ChildServer } from "../src/server/testing/child-server.ts";
 import { Prng } from "../src/base/prng.ts";
-import { TablesFullError, openStore, parseInvite } from "../src/client/node/index.ts";
+import { TablesFullError, openStore, parseInvite } from "../src/node.ts";
 import { Scope } from "./scope.ts";
 
 const MIB = 1_048_576;

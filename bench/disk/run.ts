@@ -21,7 +21,8 @@ import { ChildServer } from "../../src/server/testing/child-server.ts";
 import type { Store } from "../../src/client/api.ts";
 import { Prng } from "../../src/base/prng.ts";
 import type * as FilesModule from "../../src/files.ts";
-import type * as ClientModule from "../../src/client/node/index.ts";
+import { pathIn } from "../../tool/record/checkout-paths.mjs";
+import type * as ClientModule from "../../src/node.ts";
 import { Scope } from "../scope.ts";
 import { fileName, fill, keyName } from "./fill.ts";
 
@@ -55,8 +56,9 @@ const scope = new Scope();
 
 async function start(checkout: string, data: string) {
   // Each server gets the client of its own package, because an unreleased protocol differs between commits.
-  const load = (path: string): Promise<unknown> => import(pathToFileURL(join(checkout, "dist/src", path)).href);
-  const { openStore, parseInvite } = (await load("node/index.js")) as typeof ClientModule;
+  const load = (path: string): Promise<unknown> =>
+    import(pathToFileURL(join(checkout, pathIn(checkout, `dist/src/${path}`))).href);
+  const { openStore, parseInvite } = (await load("node.js")) as typeof ClientModule;
   const { files } = (await load("files.js")) as typeof FilesModule;
   const flags = ["--port", "0", "--data", data, "--keep", "--data-limit", "1000GiB"];
   const startedAt = performance.now();

@@ -6,12 +6,12 @@ import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { files } from "../../src/files.ts";
 import { blobOf, printOf } from "../../src/client/files/testing/file-world.ts";
-import { openStore } from "../../src/client/node/index.ts";
+import { openStore } from "../../src/node.ts";
 import { world } from "../support/server-world.ts";
 
 const SCRIPT = `
   import { files } from "./src/files.ts";
-  import { openStore } from "./src/client/node/index.ts";
+  import { openStore } from "./src/node.ts";
   const store = await openStore(JSON.parse(process.env.INVITE));
   const photos = files(store, "photos");
   await photos.put("copy", await photos.get("original"));

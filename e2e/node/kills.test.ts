@@ -13,7 +13,7 @@ import { openDataFolder } from "../../src/server/storage/data-folder.ts";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
 import { LOG, recordedFiles, withCommits } from "../../src/server/testing/released-folder.ts";
 import { Prng } from "../../src/base/prng.ts";
-import { type Context, type Store, openStore, parseInvite } from "../../src/client/node/index.ts";
+import { type Context, type Store, openStore, parseInvite } from "../../src/node.ts";
 import { FULL } from "../support/full.ts";
 
 const KILLS = FULL ? 25 : 3;

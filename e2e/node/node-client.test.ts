@@ -13,7 +13,7 @@ import * as Y from "yjs";
 import { newCertificate } from "../../src/server/http/certificate.ts";
 import { add, counter } from "../../src/crdt.ts";
 import * as inPage from "../../src/index.ts";
-import * as inNode from "../../src/client/node/index.ts";
+import * as inNode from "../../src/node.ts";
 import { presence } from "../../src/presence.ts";
 import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import { TabringProvider } from "../../src/yjs.ts";

@@ -6,7 +6,7 @@ import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { expect, onTestFinished, test } from "vitest";
 import { type KeyChange, reaction } from "../../src/server/reactions/reaction.ts";
 import { dynamodbConfig } from "../../src/dynamodb.ts";
-import { openStore } from "../../src/client/node/index.ts";
+import { openStore } from "../../src/node.ts";
 import {
   expectRecordedBuckets,
   expectRecordedTableKinds,

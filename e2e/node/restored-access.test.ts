@@ -4,7 +4,7 @@ import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { CommandRun } from "../../cli/testing/command-run.ts";
-import { openStore } from "../../src/client/node/index.ts";
+import { openStore } from "../../src/node.ts";
 import { inviteLink } from "../../src/client/open/invite.ts";
 import { archiveOf } from "../../src/client/store/backup/testing/archives.ts";
 import type { ServerOptions, TabringServer } from "../../src/server/store-server.ts";

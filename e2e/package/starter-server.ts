@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "@playwright/test";
 import { ChildServer } from "../../src/server/testing/child-server.ts";
-import { openStore, type Store } from "../../src/client/node/index.ts";
+import { openStore, type Store } from "../../src/node.ts";
 import { outside } from "./folders.ts";
 
 let server: ChildServer | undefined;

@@ -2,7 +2,7 @@
 
 import { expect, test } from "../../playwright/index.ts";
 import { files } from "../../src/files.ts";
-import { openStore, parseInvite } from "../../src/client/node/index.ts";
+import { openStore, parseInvite } from "../../src/node.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
 /** The first call of a store in Node waits while Playwright compiles the code for tables. */

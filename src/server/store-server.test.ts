@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket } from "ws";
-import { openStore } from "../client/node/index.ts";
+import { openStore } from "../client/node/open-store.ts";
 import { parseInvite } from "../client/open/invite.ts";
 import { renewIdentity } from "./storage/data-folder.ts";
 import { FileStorage } from "./storage/file-storage.ts";

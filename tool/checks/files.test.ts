@@ -2,7 +2,7 @@
 
 import { posix } from "node:path";
 import { expect, test } from "vitest";
-import { ENTRY_POINTS } from "../package/entry-points.ts";
+import { ENTRIES } from "../package/entries.ts";
 import { type Files, SCRIPT, files, readTree } from "./source-tree.ts";
 
 /** Words that say nothing about a file's content. */
@@ -11,7 +11,7 @@ const VAGUE_NAMES = new Set(["util", "utils", "helper", "helpers", "common", "ty
 const COLUMNS_MAX = 120;
 
 /** The files allowed directly in `src/`: those that users import by name, the folder's README, and ambient types. */
-const TOP_OF_SRC = new Set([...Object.values(ENTRY_POINTS), "src/README.md", "src/vendor.d.ts"]);
+const TOP_OF_SRC = new Set([...ENTRIES, "src/README.md", "src/vendor.d.ts"]);
 
 function badNames(files: Files): string[] {
   return [...files.keys()].flatMap((path) => {

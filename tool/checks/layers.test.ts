@@ -102,7 +102,16 @@ const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
   { from: "app/lab/model/", to: ["src/host/driver/", "src/host/browser/"] },
   {
     from: "app/",
-    to: ["signaling/", "src/server/", "src/sim/stores/", "cli/", "playwright/", "e2e/", "src/client/node/"],
+    to: [
+      "signaling/",
+      "src/server/",
+      "src/sim/stores/",
+      "cli/",
+      "playwright/",
+      "e2e/",
+      "src/client/node/",
+      "src/node.ts",
+    ],
   },
   { from: "src/client/open/", to: ["src/client/node/"] },
   { from: "signaling/", to: ["app/", "playwright/", "e2e/"] },
@@ -317,7 +326,7 @@ function codeInEntryFiles(files: Files): string[] {
 
 function importsOfEntryFiles(files: Files): string[] {
   return eachImport(files, (from, to) =>
-    from.startsWith("src/client/") && ENTRIES.includes(to) && !ENTRIES.includes(from) && !TEST_CODE.test(from)
+    from.startsWith("src/client/") && ENTRIES.includes(to) && !TEST_CODE.test(from)
       ? "import the file that defines the name, not an entry file"
       : undefined,
   );
@@ -467,7 +476,7 @@ test("the client imports no entry file", () => {
   expect(violations("src/client/store/a.ts", `import type { Store } from "../../index.ts";`)).toHaveLength(1);
   expect(violations("src/client/a.ts", `void import("../crdt.ts");`)).toHaveLength(1);
   expect(violations("src/client/a.test.ts", `import "../crdt.ts";`)).toEqual([]);
-  expect(violations("src/client/node/index.ts", `export * from "../../index.ts";`)).toEqual([]);
+  expect(violations("src/client/node/open-store.ts", `export * from "../../index.ts";`)).toHaveLength(1);
   expect(importsOfEntryFiles(tree)).toEqual([]);
 });
 

@@ -133,7 +133,7 @@ if (!existsSync(join(root, STAMP)) || read(STAMP) !== digest) {
   for (const [path, text] of filesOf(command.modules)) write(`dist/${path}`, text);
   chmodSync(join(root, manifest.bin.tabring), 0o755);
   // Editors then show the same documentation of `openStore`, whichever condition TypeScript resolves.
-  write("dist/src/client/node/index.d.ts", 'export * from "../../index.js";\n');
+  write("dist/src/node.d.ts", 'export * from "./index.js";\n');
   keepDeclarations(reachable(ENTRIES, readDeclaration));
   write("dist/tabring.min.d.ts", 'export * from "./src/index.js";\n');
   writeCommonJs(REQUIRED);

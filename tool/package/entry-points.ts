@@ -24,5 +24,5 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
 /** The entry points as Node resolves them. The main one has the same exports, but another `openStore`. */
 export const NODE_ENTRY_POINTS: Readonly<Record<string, string>> = {
   ...ENTRY_POINTS,
-  tabring: "src/client/node/index.ts",
+  tabring: "src/node.ts",
 };

@@ -4,7 +4,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 /** Maps today's path of a file to its path up to 0.6.0. */
-const ONCE_AT_TOP = new Map([
+const MOVED = new Map([
+  ["src/node.ts", "src/client/node/index.ts"],
+  ["dist/src/node.js", "dist/src/client/node/index.js"],
   ["src/client/store/store.ts", "src/store.ts"],
   ["src/testing/memory-cluster.ts", "src/memory-cluster.ts"],
 ]);
@@ -21,7 +23,7 @@ const FORMER = [
 
 /** Returns where the checkout has the file that is at `path` today. Paths are relative, and may start with `dist/`. */
 export function pathIn(checkout, path) {
-  if (ONCE_AT_TOP.has(path) && !existsSync(join(checkout, path))) return ONCE_AT_TOP.get(path);
-  if (existsSync(join(checkout, "src", "host"))) return path;
-  return FORMER.reduce((former, [today, then]) => former.replace(today, then), path);
+  const moved = existsSync(join(checkout, path)) ? path : (MOVED.get(path) ?? path);
+  if (existsSync(join(checkout, "src", "host"))) return moved;
+  return FORMER.reduce((former, [today, then]) => former.replace(today, then), moved);
 }

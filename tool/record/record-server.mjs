@@ -39,7 +39,7 @@ if (tree === undefined || folder === undefined || existsSync(folder)) {
 const older = (path) => import(pathToFileURL(resolve(tree, pathIn(tree, path))).href);
 const { startServer } = await older("src/server/store-server.ts");
 const { dynamodbConfig } = await older("src/dynamodb.ts");
-const { openStore } = await older("src/client/node/index.ts");
+const { openStore } = await older("src/node.ts");
 const { reactions, writeChanges } = recordedReactions((await older("src/server/reactions/reaction.ts")).reaction);
 const dataFolder = join(mkdtempSync(join(tmpdir(), "record-")), ".tabring");
 

@@ -1,12 +1,7 @@
-/**
- * The main entry point as Node resolves it, through the `node` condition in package.json. It has the exports of
- * `../../index.ts`, and only `openStore` differs. Bundlers for browsers never see this folder.
- */
+/** `openStore` in Node. Bundlers for browsers never see this folder. */
 
 import { openStore as openInPage } from "../open/open-store.ts";
 import { openClient } from "./open-client.ts";
-
-export * from "../../index.ts";
 
 /** Tests under jsdom or happy-dom run in Node but imitate a page, so they get the page's store. */
 export const openStore: typeof openInPage = (options: Parameters<typeof openClient>[0]) =>
