@@ -61,8 +61,15 @@ export class Peers<State> {
     for (const key of keys.slice(0, -IDS_PER_GUEST_MAX)) this.#known.delete(key);
   }
 
-  remove(node: string, id: string): void {
+  /**
+   * `successor` is another presence of the same page. If it has not been heard yet, it inherits the entry and is
+   * probed, so that the page stays listed.
+   */
+  remove(node: string, id: string, successor?: { readonly id: string; readonly now: Millis }): void {
+    const peer = this.#known.get(`${node} ${id}`);
     this.#known.delete(`${node} ${id}`);
+    if (peer === undefined || successor === undefined || this.#known.has(`${node} ${successor.id}`)) return;
+    this.#known.set(`${node} ${successor.id}`, { ...peer, id: successor.id, goneAt: successor.now + REPLY_MS });
   }
 
   clear(): void {

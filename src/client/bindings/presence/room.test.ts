@@ -57,6 +57,33 @@ test("if all pages are hidden, the open ones stay listed and a closed one leaves
   expect(ada!.lists).toEqual(["B"]);
 });
 
+test.each(["stays", "leaves too"])(
+  "a page is listed until its last presence leaves: an unheard one %s",
+  async (how) => {
+    const { cluster, stores } = await guests(2);
+    const [ada, old] = [enter(stores[0]!, "A"), enter(stores[1]!, "old")];
+    await cluster.pass(1_000);
+    stores[1]!.faults.lose(1_000);
+    const next = enter(stores[1]!, "new");
+    await cluster.pass(10);
+    stores[1]!.faults.lose(0);
+    expect(ada.lists.splice(0).at(-1)).toBe("old");
+    old.here.leave();
+    if (how === "leaves too") next.here.leave();
+    await cluster.pass(300);
+    expect(ada.lists).toEqual([how === "stays" ? "new" : ""]);
+  },
+);
+
+test("the entry of a presence that has left waits for its successor only as long as for any reply", () => {
+  const peers = new Peers();
+  peers.hear("old", { node: "node", state: {} }, 0);
+  peers.remove("node", "old", { id: "new", now: 0 });
+  expect([peers.all.length, peers.probed]).toEqual([1, ["new"]]);
+  peers.review(3_500, false);
+  expect(peers.all).toEqual([]);
+});
+
 test("a page that was frozen gives a probed peer time to reply, but only once", () => {
   const peers = new Peers();
   peers.hear("id", { node: "node", state: {} }, 0);

@@ -72,7 +72,12 @@ interface PresenceMessage {
   readonly state: object | null;
   /** The ids of the peers that should reply with their state. */
   readonly asks: "all" | readonly string[];
+  /** If the sender is leaving: the id of another presence with which its page stays in the room. */
+  readonly successor?: string;
 }
+
+/** The presences of each page that have not left, by id and oldest first. */
+const entered = new WeakMap<ExtensionHost, Map<string, { readonly name: string; readonly sendSoon: () => void }>>();
 
 export class Room<State extends object> implements Presence<State> {
   readonly others = new LiveSource<readonly Present<State>[]>([], "live");
@@ -112,6 +117,8 @@ export class Room<State extends object> implements Presence<State> {
     this.#channel.on((message, node, author) => this.#onMessage(message, node, author), {
       onError: () => this.#onRights(),
     });
+    if (!entered.has(host)) entered.set(host, new Map());
+    entered.get(host)!.set(this.#id, { name: this.#name, sendSoon: this.#sendSoon });
     const { signal } = this.#left;
     const unwatch = host.guest()?.onChange(() => this.#onRights());
     signal.addEventListener("abort", () => unwatch?.());
@@ -148,7 +155,8 @@ export class Room<State extends object> implements Presence<State> {
     if (this.#left.signal.aborted) return;
     this.#left.abort();
     this.#cancelTick();
-    if (!this.#host.over.aborted) trySend(() => this.#channel.send({ id: this.#id, state: null, asks: [] }));
+    entered.get(this.#host)!.delete(this.#id);
+    if (!this.#host.over.aborted) this.#sendGoodbye();
     this.#channel.close();
     this.others.set([], "offline");
     this.others.end();
@@ -171,10 +179,11 @@ export class Room<State extends object> implements Presence<State> {
 
   #onMessage(message: unknown, node: string, author: Person | undefined): void {
     if (!isPlain(message) || this.#refusal !== undefined) return;
-    const { id, state, asks } = message;
+    const { id, state, asks, successor } = message;
     if (typeof id !== "string" || (author !== undefined && !(ID.test(id) && isShallow(state)))) return;
     const now = this.#host.now();
-    if (!isPlain(state)) this.#peers.remove(node, id);
+    const next = typeof successor === "string" && ID.test(successor) ? { id: successor, now } : undefined;
+    if (!isPlain(state)) this.#peers.remove(node, id, next);
     else this.#peers.hear(id, { node, state: state as State, ...(author !== undefined && { author }) }, now);
     if (now - this.#tickedAt > TICK_MS) this.#tick();
     if (asks === "all" || (Array.isArray(asks) && asks.includes(this.#id))) this.#onProbe(node, author);
@@ -215,6 +224,13 @@ export class Room<State extends object> implements Presence<State> {
     // After a limit, the next tick tries again. If the ids made the message too large, "all" is shorter.
     this.#probesAll = error !== undefined && (this.#probesAll || error instanceof AccessError);
     this.#sendsAt = error === undefined ? this.#host.now() + REPEAT_MS : -Infinity;
+  }
+
+  /** A remounted component enters again before it leaves, and some pages may have heard only its earlier presence. */
+  #sendGoodbye(): void {
+    const [successor, next] = [...entered.get(this.#host)!].findLast(([, { name }]) => name === this.#name) ?? [];
+    trySend(() => this.#channel.send({ id: this.#id, state: null, asks: [], ...(successor && { successor }) }));
+    next?.sendSoon();
   }
 
   #show(): void {
