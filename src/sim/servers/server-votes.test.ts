@@ -1,8 +1,9 @@
 /** Who votes while servers fail, stop, leave and are replaced. */
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import * as voterSelection from "../../core/tables/raft/voter-selection.ts";
 import { LOG_ONLY, ServerCluster } from "./server-cluster.ts";
 
 /** The first server leads. */
@@ -94,6 +95,31 @@ test("a log replica keeps the writes while a full server replaces its corrupt co
   expect(cluster.disksWith("<meanwhile>")).toEqual([a, c]);
   simulator.network.release(a, b);
   cluster.until("all three vote", () => cluster.hasVoters(3));
+});
+
+test("a group that 0.4.0 has shrunk to one voter writes to two disks after an upgrade", () => {
+  // That release had no rule for three servers, so it took the votes of both others when one of them was down.
+  const rule = vi.spyOn(voterSelection, "serversAmong").mockReturnValue([]);
+  onTestFinished(() => rule.mockRestore());
+  const { cluster, simulator, a, b, c, statusAt } = threeServers();
+  expect(statusAt(a).needed).toBe(2);
+  simulator.crash(c);
+  cluster.pass(8_000);
+  expect(statusAt(a).needed).toBe(1);
+  cluster.put(a, "stock", { id: "<before>" });
+  for (const node of [a, b]) simulator.crash(node);
+  rule.mockRestore();
+  for (const node of [a, b]) simulator.restart(node);
+  cluster.untilLinked(simulator.running);
+  expect(write(cluster, a)).toBe(2);
+  expect(statusAt(a)).toMatchObject({ needed: 2, missing: [{ node: c }] });
+  cluster.pass(1_000);
+  swap(cluster, a, c);
+  expect(write(cluster, c)).toBe(2);
+  const keys = [{ table: "stock", key: { id: "<before>" } }];
+  expect(cluster.ask(c, { kind: "get", keys, isEventual: false })).toMatchObject({
+    items: [{ text: '{"id":"<before>"}' }],
+  });
 });
 
 test.each(["before", "after"])("an empty server replaces a dead one %s its removal", (when) => {
