@@ -6,9 +6,17 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { Prng } from "../../base/prng.ts";
 import { defaultConfig, defaultParameters, parametersFrom } from "../../core/dynamo/protocol/config.ts";
-import { InvalidBucketError, NotReadyError, QuorumError, StorageError, type TabringError } from "../../base/errors.ts";
+import {
+  InvalidBucketError,
+  NewerFormatError,
+  NotReadyError,
+  QuorumError,
+  StorageError,
+  type TabringError,
+} from "../../base/errors.ts";
 import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { MemberNode } from "../../core/node.ts";
+import { encodeMeta } from "../wire/node-meta.ts";
 import { Driver } from "./driver.ts";
 import { FailingStorage } from "./testing/failing-storage.ts";
 import { LeapingClock } from "./leaping-clock.ts";
@@ -363,4 +371,14 @@ describe("driver", () => {
     await closing;
     await expect(driver.get(key("a"), undefined, undefined)).rejects.toBeInstanceOf(NotReadyError);
   });
+});
+
+test("a node whose state has a newer format does not start, and leaves the disk unchanged", async () => {
+  const disk = new MemoryDisk();
+  const value = encodeMeta({ incarnation: 7, view: undefined, unopened: [] });
+  value[0] = 99;
+  disk.apply([{ store: "meta", key: "node", value }]);
+  const before = { value: value.slice(), bytes: disk.bytes };
+  await expect(world.open(1, disk)).rejects.toBeInstanceOf(NewerFormatError);
+  expect({ value: disk.stores.meta.get("node"), bytes: disk.bytes }).toEqual(before);
 });

@@ -1,4 +1,4 @@
-/** The tests of the recorded data in `e2e/recordings` cover every format. This one has every converted field. */
+/** Every earlier format of a node's state, and every converted field. `e2e/recordings` has whole disks. */
 
 import { expect, test } from "vitest";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
@@ -50,4 +50,29 @@ test("a converted state is stored without loss, in a format that 0.6.0 refuses",
   expect(converted).toMatchObject({ incarnation: 2, unopened: [0], ages: [{ generation: 20, ageMs: 5 }] });
   expect([STORED[0], encodeMeta(converted)[0]]).toEqual([5, 6]);
   expect(decodeMeta(encodeMeta(converted))).toEqual(converted);
+});
+
+/** The same member in each format. Release 0.6.0 wrote formats 2 to 4, and format 1 is its format 2 without buckets. */
+const EARLIER = [
+  "ATpE19QCAQMCAgEBEREREREREREREREREREREQEEAQF6AQEEAAABEREREREREREREREREREREQABAQA=",
+  "AkV8LgcCAQMCAgEBEREREREREREREREREREREQEEAQF6AQEEAAABEREREREREREREREREREREQABAQ" +
+    "FjAREREREREREREREREREREREBAgAAAAAAAQA=",
+  "A+0Ay+8CAQMCAgEBEREREREREREREREREREREQEEAQF6AQEEAAABEREREREREREREREREREREQABAQ" +
+    "FjAREREREREREREREREREREREBAgAAAAABAAEAAAE=",
+  "BKi4FCUCAQMCAgEBEREREREREREREREREREREQEEAQF6AQEEAAABawABEREREREREREREREREREREQ" +
+    "ABAQFjAREREREREREREREREREREREBAgAAAAABAAEAAAA=",
+];
+
+test.each([
+  [1, [], undefined, undefined],
+  [2, [false], undefined, undefined],
+  [3, [true], true, undefined],
+  [4, [true], undefined, { label: "k" }],
+])("a state of format %i is read whole", (format, buffers, buffering, profile) => {
+  const stored = Buffer.from(EARLIER[format - 1]!, "base64");
+  const meta = decodeMeta(stored);
+  const buckets = buffers.map((buffered) => ({ name: "c", properties: { r: 2, buffered, policy: "siblings" } }));
+  const view = { members: [{ node: id("1"), zone: "z" }], claims: [{ owner: id("1") }], buckets };
+  expect(meta).toMatchObject({ incarnation: 2, unopened: [0], buffering, view });
+  expect([stored[0], meta.view?.members[0]?.profile]).toEqual([format, profile]);
 });

@@ -53,6 +53,12 @@ describe("merging bucket entries", () => {
     );
   });
 
+  test("an entry with a buffer has another digest than one without, and wins a merge with it", () => {
+    const [plain, buffered] = [[entry("a")], [entry("a", 1, 1, { buffered: true })]];
+    expect(bucketsDigest(buffered)).not.toBe(bucketsDigest(plain));
+    expect([mergeBuckets(plain, buffered), mergeBuckets(buffered, plain)]).toEqual([buffered, buffered]);
+  });
+
   test("the higher version wins, then the node that set it, then the content", () => {
     const winner = (...entries: BucketEntry[]) => mergeBuckets([], entries)[0];
     expect(winner(entry("a", 2, 1), entry("a", 1, 9))).toEqual(entry("a", 2, 1));
