@@ -122,6 +122,8 @@ test.for(["before", "after"])("a device's database that is upgraded %s it opens 
   disk.open({ changed: vi.fn(), forgotten: vi.fn(), outdated });
   if (when === "after") await disk.write([["a", 1]], true);
   (await openDB(deviceName(cluster), 2)).close();
+  // A page whose database is open learns it from the upgrade, even if it never writes again.
+  expect(outdated.mock.calls.length > 0).toBe(when === "after");
   await expect(disk.write([["b", 2]], true)).rejects.toThrow(LostDatabaseError);
   expect(outdated).toHaveBeenCalled();
 });

@@ -241,6 +241,14 @@ test("a guest and a member of different protocols refuse each other", () => {
   expect(outcomes(guestEnd(), newer)).toEqual(["protocol-version", "protocol-version"]);
 });
 
+test.each([
+  ["member", {}, { protocol: 99 }, ["peer", undefined]],
+  ["guest", { protocol: 99 }, {}, [undefined, undefined]],
+])("a newer member makes a guest outdated, but never the reverse: the %s is newer", (_, guest, member, newer) => {
+  const { events } = exchange(guestEnd(guest), memberEnd(member));
+  expect(events).toMatchObject(newer.map((who) => [{ error: { code: "protocol-version", newer: who } }]));
+});
+
 test("a guest's messages are limited in size, and a member's replies may be larger", () => {
   const [guest, member] = [guestEnd({ binding: atGuest }), memberEnd({ binding: atMember })];
   exchange(guest, member);

@@ -45,6 +45,9 @@ test("each number of the horizon only rises", () => {
   expect(mergeState({ horizon: ours }, { horizon: theirs })).toEqual({
     horizon: { begun: 9, generation: 7, floor: 3 },
   });
+  expect(mergeState({ horizon: theirs }, { horizon: ours })).toEqual({
+    horizon: { begun: 9, generation: 7, floor: 3 },
+  });
 });
 
 test("a server's report is kept until the next purge is asked for", () => {
