@@ -134,7 +134,7 @@ test("clients leave a server that retires, and forget its address", async () => 
   expect(world.counts.reduce((a, b) => a + b)).toBe(8);
 });
 
-test("a client uses all servers while a call needs them, and if they run an older build", async () => {
+test("a client uses all servers while a call needs them", async () => {
   const world = new World("abc", 1);
   await world.pass(35);
   world.clients[0]!.needsAll = true;

@@ -87,7 +87,7 @@ export const followPage = message<FollowPage>("follow-page", {
   serves: partitionRuns,
   log: logId,
   upTo: position,
-  until: until,
+  until,
   unreached: nodeIds("holders that were not reached"),
   isFull: boolean("whether all leases are taken"),
   same: optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))),

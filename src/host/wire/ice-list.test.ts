@@ -56,7 +56,7 @@ test.each<readonly [unknown, string]>([
   expect(fault).not.toContain("hunter2");
 });
 
-test("the update of an older server still decodes if browsers refuse one of its addresses", () => {
+test("the update of a server still decodes if browsers refuse one of its addresses", () => {
   const news = { iceServers: [{ urls: "stun:one.test?transport=udp" }], servers: [] };
   expect(decodeServerNews(encodeServerNews(news))).toEqual(news);
 });

@@ -571,7 +571,7 @@ describe("heartbeat", () => {
     expect([a.link.wakeAt(), b.link.wakeAt()]).toEqual([5_000 + PING_AFTER_MS, 5_000 + PING_AFTER_MS]);
   });
 
-  test("the ping that an older build sends each second is answered immediately", () => {
+  test("a ping is answered immediately, even if the peer sends one each second", () => {
     const { a, b } = upPair();
     for (let now = 1_000; now <= 30_000; now += 1_000) {
       a.link.receive(controlFrame({ ping: true, pong: false, foreground: undefined, background: undefined }), now);

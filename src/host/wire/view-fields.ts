@@ -214,7 +214,7 @@ export function readTokens(decoder: Decoder, parameters: ClusterParameters): num
 }
 
 /** Layout: `member*`, sorted by node id. */
-export function memberList(member: PlainField<Member>): Field<readonly Member[]> {
+function memberList(member: PlainField<Member>): Field<readonly Member[]> {
   return inNodeOrder(list("members", MEMBERS_MAX, MEMBER_BYTES_MIN, member), ({ node }) => node);
 }
 

@@ -3,7 +3,7 @@
  * id of its put, so it can give two replicas different writes as one version. `sync` and `recordDigest` take a dot to
  * identify its value, and would either keep both copies apart forever or drop both.
  *
- * A fork is settled by a record with new dots. Every build, cache and Merkle tree recognizes that record as newer than
+ * A fork is settled by a record with new dots. Every node, cache and Merkle tree recognizes that record as newer than
  * both copies, so only the node that finds the fork needs this code. The new dots are derived from the contents, so
  * nodes that find the same fork create the same record.
  */

@@ -17,7 +17,7 @@ import { recordBytes } from "./record-size.ts";
 /** Room for what `recordBytes` does not count, such as the keys of a page. */
 const SPARE_BYTES = 1_048_576;
 
-/** Whether a message cannot carry the record. */
+/** Whether a message may be unable to carry the record. */
 export const mayBeOversized = (set: DvvSet): boolean => recordBytes(set) > LARGE_MESSAGE_BYTES_MAX - SPARE_BYTES;
 
 /** Whether a record that was read from a peer may be a part. A whole record can be as large as a part. */

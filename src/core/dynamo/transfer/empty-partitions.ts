@@ -2,8 +2,8 @@
  * Uses one request per source to find which of many owed partitions are empty there, so that a new owner requests pages
  * only for partitions that have records. In a new or small store, only a handful of the 256 partitions do.
  *
- * The request is the first message of a tree exchange, with the digest of an empty tree for each partition. Every build
- * understands it, and the reply reports a partition as different while a write to it is not yet durable.
+ * The request is the first message of a tree exchange, with the digest of an empty tree for each partition. The reply
+ * reports a partition as different while a write to it is not yet durable.
  *
  * Limits: one request per source at a time, for at most PARTITIONS_PER_REQUEST partitions.
  */

@@ -81,7 +81,7 @@ describe.each([...DIFFERENT_VALUES, ...RETRIES])("%s as one version", (_, first,
     expectConverged(bench, a);
   });
 
-  test("are settled alike everywhere, by a record that the merge of every build adopts", () => {
+  test("are settled alike everywhere, by a record that the merge of every node adopts", () => {
     const settled = mergeCopies(first, second);
     expect(mergeCopies(second, first)).toEqual(settled);
     for (const copy of [first, second]) {
