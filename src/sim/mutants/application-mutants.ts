@@ -36,7 +36,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "keeper-yields-to-a-restored-one": {
       trap: "Restoring the second server brings deleted keys back on the first.",
       bug: "A keeper distrusts its own records when it meets a restored keeper whose generation is behind.",
-      ...by(27, "no-resurrection"),
+      ...by(13, "no-resurrection"),
       find: "const isWitness = !this.#isKeeper && ",
       replace: "const isWitness = ",
     },
@@ -45,7 +45,7 @@ export const applicationMutants = mutantsIn<Mutant>({
     "unsent-write-counts-as-sent": {
       trap: "A write that was made offline is refused after a long absence.",
       bug: "An entry is stamped when it is made, even without a link.",
-      ...by(63, "no-lost-write"),
+      ...by(6, "no-lost-write"),
       find: "isLinked ? this.#device.stamps.generation : UNSENT",
       replace: "this.#device.stamps.generation",
     },
