@@ -4,6 +4,7 @@ import { type RatioRow, rounded } from "./figures.ts";
 import type { BusiestRow } from "./parts/busiest.ts";
 import type { ClosedRow, KeysRow, UncachedRow } from "./parts/closed.ts";
 import type { ConvergedRow } from "./parts/converged.ts";
+import type { EverydayRow } from "./parts/everyday.ts";
 import type { FormingRow } from "./parts/forming.ts";
 import type { JoinRow } from "./parts/join.ts";
 import type { ListsRow } from "./parts/lists.ts";
@@ -22,6 +23,7 @@ import type { Subject } from "./systems.ts";
 
 export type Row =
   | RatioRow
+  | EverydayRow
   | ClosedRow
   | KeysRow
   | UncachedRow

@@ -6,6 +6,7 @@ import type { Workload } from "./closed-loop.ts";
 import type { Subject } from "./systems.ts";
 
 export const PARTS = [
+  "everyday",
   "closed",
   "open",
   "live",
@@ -28,6 +29,10 @@ export const PARTS = [
 ] as const;
 export type PartName = (typeof PARTS)[number];
 
+/** Where the three tabs of the part `everyday` are. */
+const LAYOUTS = ["browser", "devices"] as const;
+export type Layout = (typeof LAYOUTS)[number];
+
 export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/README.md explains the method.
 
   --parts LIST      ${PARTS.join(",")}
@@ -43,6 +48,8 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
                     and dynamodb a tenth
   --rounds N        3. closed and dynamodb run three times as many, and scale twice as many less one
   --round-ms N      1000. Other durations and the size of a burst are in proportion
+  --items LIST      everyday: 200,2000,20000
+  --layouts LIST    everyday: three tabs in one browser, or on three devices: browser,devices
   --records LIST    reopen: 100000,1000000
   --tabs LIST       rings: 3,6,12. scale and forming take the highest, and open the lowest and the highest
   --nodes LIST      simulated: 3,10,30,100,300
@@ -51,8 +58,8 @@ export const HELP = `npm run bench -- [flags]; lists are comma-separated. bench/
   --members LIST    crowds: 70,150
   --quick           small sizes and short rounds
   --profile         closed, live, rings, scale: also where the first tab spends its time; tables: the leader;
-                    keys: the browser process; join: the last tab and the first
-  --sources         join: bundles the page from src/, which saves building the package but gives more files
+                    keys: the browser process; join: the last tab and the first; everyday: a reload and a further tab
+  --sources         join, everyday: bundles the page from src/, which saves building the package but gives more files
   --sqlite          makes Chromium store IndexedDB in SQLite instead of LevelDB
   --json            prints one JSON object as the last line instead of the tables
   --write           also updates bench/results.*, docs/performance.md and its charts
@@ -67,6 +74,8 @@ export interface Plan {
   /** In descending order. The other arrays of numbers are ascending. */
   readonly drivers: readonly number[];
   readonly inFlight: readonly number[];
+  readonly items: readonly number[];
+  readonly layouts: readonly Layout[];
   readonly records: readonly number[];
   readonly tabs: readonly number[];
   readonly nodes: readonly number[];
@@ -102,6 +111,8 @@ function flagsOf(args: string[]) {
         keys: text,
         rounds: text,
         "round-ms": text,
+        items: text,
+        layouts: text,
         records: text,
         tabs: text,
         nodes: text,
@@ -151,6 +162,8 @@ export function planOf(args: string[]): Plan {
     workloads: names("workload", ["a", "b"]),
     drivers: numbers("drivers", 1, 3, quick ? [3] : [1, 3]).reverse(),
     inFlight: numbers("in-flight", 1, 4_096, [1, 32, 128]),
+    items: numbers("items", 50, 1_000_000, quick ? [200] : [200, 2_000, 20_000]),
+    layouts: names("layouts", LAYOUTS),
     records: numbers("records", 100, 10_000_000, quick ? [1_000, 10_000] : [100_000, 1_000_000]),
     tabs: numbers("tabs", 3, 32, quick ? [3, 6] : [3, 6, 12]),
     nodes: numbers("nodes", 3, 500, quick ? [3, 30] : [3, 10, 30, 100, 300]),

@@ -16,6 +16,7 @@ import { VALUE_BYTES } from "./items.ts";
 import { type Measurement, type Row, fromFile, rowsOf, toFile, toJson } from "./measurements.ts";
 import { closed, keys, uncached } from "./parts/closed.ts";
 import { converged } from "./parts/converged.ts";
+import { everyday } from "./parts/everyday.ts";
 import { forming } from "./parts/forming.ts";
 import { join } from "./parts/join.ts";
 import { lists } from "./parts/lists.ts";
@@ -39,6 +40,7 @@ const STALLED_MS = 240_000;
 const HEARTBEAT_MS = 15_000;
 
 const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
+  everyday,
   closed,
   open,
   live,
@@ -72,6 +74,9 @@ const RUN: Readonly<Record<PartName, (job: Job) => AsyncIterable<Row>>> = {
 };
 
 function subjectsOf(part: PartName, { systems }: Plan): readonly Subject[] {
+  // One measurement covers both systems, so that they take turns.
+  if (part === "everyday")
+    return systems.filter((subject) => subject === "tabring" || subject === "y-webrtc").slice(0, 1);
   if (part === "open" || part === "live" || part === "converged") return systems;
   return systems.filter((subject) => (subject === "tabring") !== (part === "peers"));
 }
@@ -160,7 +165,7 @@ async function measure(plan: Plan): Promise<Measurement[]> {
     });
   try {
     const builtFolder = await scope.folder("page");
-    await buildPage(builtFolder);
+    if (jobs.some(({ part }) => part !== "everyday")) await buildPage(builtFolder);
     for (const [i, { part, subject }] of jobs.entries()) {
       if (isStopped) break;
       const startedAt = performance.now();

@@ -7,9 +7,11 @@ import { type Measurement, rowsOf } from "./measurements.ts";
 import type { SystemName } from "./page.ts";
 import type { Compared } from "./parts/closed.ts";
 import type { DynamoDbRow, EndpointFigures } from "./parts/dynamodb.ts";
+import type { EverydayFigures } from "./parts/everyday.ts";
 import type { OpenRow } from "./parts/open.ts";
 import type { SimulatedRow } from "./parts/simulated.ts";
 import type { RequestName, TablesRow } from "./parts/tables.ts";
+import type { Layout } from "./plan.ts";
 import type { IdleFigures, Setting } from "./rounds.ts";
 import { BOUND_MS, serviceLevelOf } from "./rate-search.ts";
 
@@ -87,6 +89,32 @@ export function serviceLevelsOf(all: readonly Measurement[]): string {
   });
 }
 
+const EVERYDAY: Readonly<Record<keyof EverydayFigures, string>> = {
+  reloadMs: "a reload shows the list, ms",
+  furtherTabMs: "a further tab shows the list, ms",
+  firstPageMs: "a reload shows the first 50, ms",
+  heapMb: "heap with the list shown, MB",
+  storedMb: "stored for each replica, MB",
+  putMs: "a put shows in another tab, ms",
+  fillMs: "all new items show in another tab, ms",
+  reloadCpuMs: "CPU of all tabs for a reload, ms",
+};
+
+/** One row for each figure, and one column for each number of items. The ratio is in parentheses. */
+export function everydayOf(all: readonly Measurement[], layout: Layout): string {
+  const rows = rowsOf(all, "everyday").filter((row) => row.layout === layout);
+  const cellOf = (items: number) => (name: keyof EverydayFigures) => {
+    const [own, peer] = ["tabring", "y-webrtc"].map(
+      (system) => rows.find((row) => row.items === items && row.system === system)?.[name],
+    );
+    return several(own, peer) + (own && peer ? ` (${(own / peer).toFixed(1)})` : "");
+  };
+  return table(rows.length === 0 ? [] : (Object.keys(EVERYDAY) as (keyof EverydayFigures)[]), {
+    figure: (name) => EVERYDAY[name],
+    ...Object.fromEntries(rows.map(({ items }) => [`${shown(items)} items`, cellOf(items)])),
+  });
+}
+
 /** All tables, by title. */
 export function tablesOf(all: readonly Measurement[]): Record<string, string> {
   const [closed, peers, reopened, rings] = [
@@ -102,6 +130,8 @@ export function tablesOf(all: readonly Measurement[]): Record<string, string> {
     ...reopened.map((row) => ({ ...row, tabs: 1, keys: row.records })),
   ];
   return {
+    "Everyday calls in one browser, Tabring / y-webrtc": everydayOf(all, "browser"),
+    "Everyday calls on three devices, Tabring / y-webrtc": everydayOf(all, "devices"),
     "Closed loop, Tabring / baseline": table<Compared>(closed, {
       ...LOAD,
       ...SPEED,

@@ -66,10 +66,14 @@ export class Tabs {
 
   /** Opens one more tab, at this address relative to a new origin. */
   async add(path = ""): Promise<Page> {
-    if (this.#browser === undefined) await this.#launch();
     const site = await serve(this.builtFolder);
     this.scope.defer(() => site.close());
-    this.pages.push(await this.#open(site.address + path));
+    return this.addAt(site.address + path);
+  }
+
+  async addAt(address: string): Promise<Page> {
+    if (this.#browser === undefined) await this.#launch();
+    this.pages.push(await this.#open(address));
     return this.pages.at(-1)!;
   }
 
@@ -132,9 +136,9 @@ export class Tabs {
     await this.quiet();
   }
 
-  /** The JavaScript heap and the buffers of the first tab, after garbage collection. */
-  async memoryBytes(): Promise<number> {
-    const inspector = await this.#browser!.context.newCDPSession(this.pages[0]!);
+  /** The JavaScript heap and the buffers of a tab, after garbage collection. */
+  async memoryBytes(page = this.pages[0]!): Promise<number> {
+    const inspector = await this.#browser!.context.newCDPSession(page);
     // The second collection frees the buffers that the first one found.
     for (let i = 0; i < 2; i++) await inspector.send("HeapProfiler.collectGarbage");
     const { usedSize, backingStorageSize } = await inspector.send("Runtime.getHeapUsage");

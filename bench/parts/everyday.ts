@@ -1,0 +1,132 @@
+/** The README's calls with every default, beside y-webrtc with y-indexeddb: three tabs that show one live list. */
+
+import { setTimeout as pause } from "node:timers/promises";
+import type { Page } from "@playwright/test";
+import { Room } from "../everyday/room.ts";
+import { median, medians, sum } from "../figures.ts";
+import { range } from "../items.ts";
+import { type Joiner, buildJoinPage } from "../join/pages.ts";
+import type { Layout } from "../plan.ts";
+import { profile, profileTable } from "../profile.ts";
+import type { Job } from "../rounds.ts";
+import { Scope } from "../scope.ts";
+import { TABS } from "../systems.ts";
+import { type Tabs, totalOf } from "../tabs.ts";
+
+const SYSTEMS: readonly Joiner[] = ["tabring", "y-webrtc"];
+const FIRST_PAGE = 50;
+const PUTS = 15;
+const PUT_PAUSE_MS = 50;
+/** Tabring checkpoints the journal of its last visit a second after it has opened. */
+const CHECKPOINT_MS = 1_500;
+
+export interface EverydayFigures {
+  readonly reloadMs: number;
+  readonly furtherTabMs: number;
+  readonly firstPageMs: number;
+  readonly heapMb: number;
+  readonly storedMb: number;
+  readonly putMs: number;
+  readonly fillMs: number;
+  /** Of all browsers, until the reloaded tab is up to date and all tabs are idle. */
+  readonly reloadCpuMs: number;
+}
+
+export interface EverydayRow extends EverydayFigures {
+  readonly kind: "everyday";
+  readonly system: Joiner;
+  readonly layout: Layout;
+  readonly items: number;
+}
+
+async function cpuMsOf([browser, ...others]: readonly Tabs[], work: () => Promise<unknown>): Promise<number> {
+  if (browser === undefined) return work().then(() => 0);
+  const { result, cpu } = await browser.timed(() => cpuMsOf(others, work));
+  return sum([result, 1_000 * totalOf(cpu)]);
+}
+
+/** Returns the milliseconds until the tab showed its list, once all tabs are idle again. */
+async function visit(room: Room, page: Page, limit?: number): Promise<number> {
+  await room.visit(page, limit);
+  const ms = await room.msUntilShown(page);
+  await room.settle();
+  return ms;
+}
+
+async function putMsOf(writer: Page, reader: Page): Promise<number> {
+  const begun: number[] = [];
+  for (const put of range(0, PUTS)) {
+    begun.push(await writer.evaluate((title) => listPage.retitle(title), `put ${put}`));
+    await pause(PUT_PAUSE_MS);
+    await reader.waitForFunction((title) => listPage.titledAt.has(title), `put ${put}`, { polling: PUT_PAUSE_MS });
+  }
+  const shown = new Map(await reader.evaluate(() => [...listPage.titledAt]));
+  return median(begun.map((at, put) => shown.get(`put ${put}`)! - at));
+}
+
+/** A profiler does not survive a navigation, so the tab starts as an empty page, and then imports the script. */
+async function printProfile(room: Room, page: Page, title: string): Promise<void> {
+  await page.goto(room.addressOf("empty.html"));
+  const { builtFolder } = room.browsers[0]!;
+  const shown = await profile(page, builtFolder, () =>
+    page.evaluate(`import("/page.js").then(() => listPage.shownAt)`),
+  );
+  console.log(profileTable(`${title}, until it shows the list`, shown));
+  console.log(profileTable(`${title}, from then on`, await profile(page, builtFolder, () => room.settle())));
+}
+
+async function figuresOf(room: Room, system: Joiner, { plan, progress }: Job): Promise<EverydayFigures> {
+  const [writer, page, browser] = [room.pages[0]!, room.pages.at(-1)!, room.browsers.at(-1)!];
+  const begunAt = await writer.evaluate(() => listPage.fill());
+  const fillMs = (await page.evaluate(() => listPage.shownAt)) - begunAt;
+  progress(`${system}: all items shown after ${fillMs.toFixed(0)} ms`);
+  await room.settle();
+  const putMs = await putMsOf(writer, page);
+  // Each tab reloads once, so that both libraries have compacted their logs, as on any later day.
+  for (const each of room.pages) await visit(room, each);
+  await pause(CHECKPOINT_MS);
+  await room.settle();
+  const { usage = Number.NaN } = await page.evaluate(() => navigator.storage.estimate());
+  // The tabs of a browser share y-indexeddb's database, but each has its own replica in Tabring.
+  const replicas = system === "tabring" ? TABS / room.browsers.length : 1;
+
+  const rounds: Pick<EverydayFigures, "reloadMs" | "reloadCpuMs" | "firstPageMs">[] = [];
+  for (const round of range(1, plan.rounds + 1)) {
+    const firstPageMs = await visit(room, page, FIRST_PAGE);
+    let reloadMs = Number.NaN;
+    const reloadCpuMs = await cpuMsOf(room.browsers, async () => (reloadMs = await visit(room, page)));
+    rounds.push({ reloadMs, reloadCpuMs, firstPageMs });
+    progress(
+      `${system}, round ${round}: ${reloadMs.toFixed(0)} ms for the list, ${firstPageMs.toFixed(0)} for its start`,
+    );
+  }
+  const isProfiled = plan.profile && system === "tabring";
+  if (isProfiled) await printProfile(room, page, "A reload");
+  const further = await room.addTab();
+  if (isProfiled) await printProfile(room, further, "A further tab");
+  const furtherTabMs = isProfiled ? Number.NaN : await visit(room, further);
+  const heapMb = (await browser.memoryBytes(page)) / 1e6;
+  return { ...medians(rounds), furtherTabMs, heapMb, storedMb: usage / replicas / 1e6, putMs, fillMs };
+}
+
+export async function* everyday(job: Job): AsyncGenerator<EverydayRow> {
+  const { tabs, plan, progress } = job;
+  const folders = new Map<Joiner, string>();
+  for (const system of SYSTEMS.filter((each) => plan.systems.includes(each))) {
+    progress(`building the page of ${system}`);
+    if (system !== "tabring") (await import("../compare/libraries.ts")).installLibraries();
+    const source = system !== "tabring" ? "package" : plan.profile ? "profile" : plan.sources ? "sources" : "package";
+    folders.set(system, await buildJoinPage(tabs.scope, system, source, "everyday"));
+  }
+  for (const layout of plan.layouts)
+    for (const items of plan.items)
+      for (const [system, folder] of folders) {
+        progress(`${system}, ${layout}, ${items} items`);
+        const scope = new Scope();
+        tabs.scope.defer(() => scope.close());
+        const room = await Room.open(scope, system, folder, layout, items);
+        tabs.browserVersion = room.browsers[0]!.browserVersion;
+        yield { kind: "everyday", system, layout, items, ...(await figuresOf(room, system, job)) };
+        await scope.close();
+      }
+}
