@@ -116,10 +116,12 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
       for (const { name } of await indexedDB.databases()) {
         if (name?.startsWith(`tabring/${store.status.cluster}/`) !== true || !/\/\d+$/.test(name)) continue;
         const database = await done(indexedDB.open(name));
-        const stores = database.transaction(["identity", "records", "journal"]);
+        const stores = database.transaction(["identity", "records", "pages", "journal"]);
         const hex = (await done(stores.objectStore("identity").get("key"))) as string;
         const texts = IDBKeyRange.lowerBound("");
         const addresses = new Set((await done(stores.objectStore("records").getAllKeys(texts))) as string[]);
+        for (const page of (await done(stores.objectStore("pages").getAll(texts))) as Uint8Array[])
+          for (const { key } of window.journal!.entriesOf([0], [page])) addresses.add(key);
         const numbers = (await done(stores.objectStore("journal").getAllKeys())) as number[];
         const pieces = (await done(stores.objectStore("journal").getAll())) as Uint8Array[];
         for (const { store, key, length } of window.journal!.entriesOf(numbers, pieces))

@@ -73,7 +73,7 @@ async function killAll(tabs: readonly Tab[]): Promise<void> {
   await Promise.all(tabs.map((tab) => cluster.killTab(tab)));
 }
 
-/** Counts the checkpointed records, and the journal entries that await a checkpoint, across all databases. */
+/** Counts the checkpointed records and pages, and the journal entries that await a checkpoint, across all databases. */
 function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>> {
   return tab.page.evaluate(async () => {
     const done = <T>(request: IDBRequest<T>) =>
@@ -84,8 +84,10 @@ function journalCounts(tab: Tab): Promise<Record<"records" | "journal", number>>
       const database = await done(indexedDB.open(name));
       // Skip the sentinels and the entry that reserves space.
       const range = IDBKeyRange.lowerBound(65_536);
-      for (const store of ["records", "journal"] as const)
-        counts[store] += await done(database.transaction(store).objectStore(store).count(range));
+      for (const store of ["records", "pages", "journal"] as const)
+        counts[store === "pages" ? "records" : store] += await done(
+          database.transaction(store).objectStore(store).count(range),
+        );
       database.close();
     }
     return counts;

@@ -428,7 +428,7 @@ export class MemberNode {
       if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
       this.#maybeReady();
     },
-    "keys-listed": ({ ticket, keys }) => this.#takeOwner(ticket)?.onListed?.(ticket, keys),
+    "keys-listed": ({ ticket, keys, sets }) => this.#takeOwner(ticket)?.onListed?.(ticket, keys, sets),
     "table-loaded": ({ ticket, texts }) => this.#takeOwner(ticket)?.onTableLoaded?.(ticket, texts),
     "leaves-loaded": ({ ticket, leaves }) => {
       this.#takeOwner(ticket)?.onLeavesLoaded?.(ticket, leaves);

@@ -11,6 +11,7 @@ import type { LinkProgress } from "../dynamo/protocol/link-progress.ts";
 import type { MembershipChange } from "../dynamo/membership/membership-change.ts";
 import type { Digest, Leaf } from "../dynamo/repair/merkle-forest.ts";
 import type { ChannelPost, ClientWrite, Message, NoRoom } from "../dynamo/protocol/message.ts";
+import type { DvvSet } from "../dynamo/replica/dvvset.ts";
 import type { TableRequest } from "../tables/table-request.ts";
 
 export type NodeEvent = {
@@ -123,7 +124,13 @@ export type NodeEvent = {
         readonly entries: readonly ScannedRecord[];
         readonly done: boolean;
       }
-    | { readonly kind: "keys-listed"; readonly ticket: Ticket; readonly keys: readonly Key[] }
+    | {
+        readonly kind: "keys-listed";
+        readonly ticket: Ticket;
+        readonly keys: readonly Key[];
+        /** The records that the disk could give without a further read. */
+        readonly sets?: ReadonlyMap<Key, DvvSet>;
+      }
     /** One text for each key of the effect; undefined if it is missing or corrupt. */
     | { readonly kind: "table-loaded"; readonly ticket: Ticket; readonly texts: readonly (string | undefined)[] }
     /** Omitted leaves have the sum 0. So do leaves whose sum is lost or corrupt, until the scrub corrects them. */

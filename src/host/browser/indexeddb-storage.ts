@@ -19,6 +19,7 @@ import {
   type BodySpan,
   type Durability,
   type NumberedRow,
+  type PageWrite,
   type RowStorage,
   type ScanPage,
   type ScanRange,
@@ -67,6 +68,7 @@ interface NodeSchema extends DBSchema, Record<StoreName, { key: string; value: U
   identity: { key: "storeId" | "key" | "keyIndex" | "flush" | "node"; value: string | StoredCryptoKey | null };
   journal: { key: number; value: Uint8Array };
   bodies: { key: number; value: Uint8Array };
+  pages: { key: string; value: Uint8Array };
 }
 export type NodeDatabase = IDBPDatabase<NodeSchema>;
 
@@ -320,7 +322,7 @@ export interface IndexedDbStorageOptions {
 }
 
 interface Scope {
-  readonly stores: readonly (StoreName | "identity" | (typeof ROW_STORES)[number])[];
+  readonly stores: readonly (StoreName | "identity" | "pages" | (typeof ROW_STORES)[number])[];
   readonly mode: "readonly" | "readwrite";
   readonly durability?: Durability;
 }
@@ -437,8 +439,17 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   /** Every commit spans all stores of the port, so that the browser runs commits in the order of the calls. */
-  commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
-    return this.#write(STORE_NAMES, writes, durability);
+  commit(writes: readonly StorageWrite[], durability: Durability, pages?: readonly PageWrite[]): Promise<void> {
+    return this.#write(pages ? [...STORE_NAMES, "pages"] : STORE_NAMES, writes, durability, undefined, pages);
+  }
+
+  readPages(): Promise<[string, Uint8Array][]> {
+    return this.#perform("reading", { stores: ["pages"], mode: "readonly" }, async (transaction) => {
+      const [source, range] = [transaction.objectStore("pages"), IDBKeyRange.lowerBound("")];
+      const requests = [source.getAllKeys(range), source.getAll(range)];
+      const [keys, pages] = await resultsOf<[string[], Uint8Array[]]>(transaction, requests);
+      return keys.map((key, i): [string, Uint8Array] => [key, pages[i]!]);
+    });
   }
 
   /** Spans only the stores that it writes, so that it neither waits for nor blocks reads and checkpoints. */
@@ -491,7 +502,7 @@ export class IndexedDbStorage implements RowStorage {
     this.#hasSentinels = true;
     // Sentinels are only an optimization, so a failure on a full disk is ignored. They are not written during the
     // schema upgrade, where such a failure would keep the database from opening.
-    const stores = [...STORE_NAMES, ...ROW_STORES];
+    const stores = [...STORE_NAMES, ...ROW_STORES, "pages" as const];
     await this.#perform("writing", { stores, mode: "readwrite" }, (transaction) => {
       for (const store of stores) transaction.objectStore(store).put(new Uint8Array(), SENTINEL);
       transaction.commit();
@@ -501,11 +512,14 @@ export class IndexedDbStorage implements RowStorage {
 
   #write(
     spanned: Scope["stores"],
-    writes: readonly StorageWrite[],
+    all: readonly StorageWrite[],
     durability: Durability,
     row?: NumberedRow,
+    pages: readonly PageWrite[] = [],
   ): Promise<void> {
-    for (const { store, key } of writes) if (store === "records") this.#records.add(key);
+    for (const { store, key, value } of all) if (store === "records" && value !== null) this.#records.add(key);
+    // Each record that enters a page deletes its row, which a new record has never had.
+    const writes = all.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
     const learn = this.#indexed.learner();
     const entries = this.#indexed.changedBy(writes);
     this.#isFlushed = durability === "strict";
@@ -519,6 +533,9 @@ export class IndexedDbStorage implements RowStorage {
           if (value === null) transaction.objectStore(store).delete(key);
           else transaction.objectStore(store).put(withOwnBuffer(value), key);
         }
+        for (const [first, bytes] of pages)
+          if (bytes === null) transaction.objectStore("pages").delete(first);
+          else transaction.objectStore("pages").put(withOwnBuffer(bytes), first);
         for (const { key, value } of entries) writeEntry(transaction.objectStore("meta"), key, value !== null);
         const [number = 0, ...parts] = row ?? [];
         for (const [i, bytes] of parts.entries())

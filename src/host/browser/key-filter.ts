@@ -19,7 +19,8 @@ type List = (after: string, count: number) => Promise<readonly string[]>;
 
 export class KeyFilter {
   readonly #list: List;
-  readonly #bits = new Uint8Array(BITS / 8);
+  /** Allocated with the first key, because a store of small records has no rows. */
+  #bits: Uint8Array | undefined;
   /** The filter covers all keys up to this one. Undefined once it covers the whole store. */
   #listedTo: string | undefined = "";
   #misses = 0;
@@ -29,12 +30,15 @@ export class KeyFilter {
   }
 
   add(key: string): void {
+    this.#bits ??= new Uint8Array(BITS / 8);
     for (const bit of bitsOf(key)) this.#bits[bit >> 3]! |= 1 << (bit & 7);
   }
 
   /** True only if the store does not have the key. */
   lacks(key: string): boolean {
-    return key <= (this.#listedTo ?? key) && bitsOf(key).some((bit) => !(this.#bits[bit >> 3]! & (1 << (bit & 7))));
+    const bits = this.#bits;
+    if (key > (this.#listedTo ?? key)) return false;
+    return bits === undefined || bitsOf(key).some((bit) => !(bits[bit >> 3]! & (1 << (bit & 7))));
   }
 
   /** Called when a read finds nothing. */

@@ -6,6 +6,7 @@
  * | 1 to 3 | the identity, and the stores of the `Storage` port |
  * | 4 and 5 | the journal, whose entry 1 may be the progress of the key index instead of writes |
  * | 6 | that progress has its own name, and the node's state may have format 6 |
+ * | 7 | pages, into which small records move as they are read (`packed-records.ts`) |
  *
  * A release refuses a database with a later schema, so an outdated page cannot damage it. Only the tab that holds the
  * slot's lock upgrades a database, so a page that is still running keeps its own.
@@ -13,7 +14,7 @@
 
 import { STORE_NAMES } from "../driver/memory-storage.ts";
 
-export const SCHEMA_VERSION = 6;
+export const SCHEMA_VERSION = 7;
 /** The object stores for the headers and the payloads (bodies) of journal entries. */
 export const ROW_STORES = ["journal", "bodies"] as const;
 
@@ -27,7 +28,7 @@ const PROGRESS_PREFIX = "tabring key index 1:";
  */
 export function upgradeSchema(transaction: IDBTransaction, oldVersion: number): void {
   const { db } = transaction;
-  for (const store of [...STORE_NAMES, ...ROW_STORES])
+  for (const store of [...STORE_NAMES, ...ROW_STORES, "pages"])
     if (!db.objectStoreNames.contains(store)) db.createObjectStore(store);
   if (oldVersion === 0) return void db.createObjectStore("identity").add(crypto.randomUUID(), "storeId");
 

@@ -23,6 +23,7 @@ export class FaultyStorage implements Storage {
   read: Storage["read"] = (reads) => this.#storage.read(reads);
   scan: Storage["scan"] = (store, range) => this.#storage.scan(store, range);
   listKeys: NonNullable<Storage["listKeys"]> = async (range) => this.#storage.listKeys?.(range);
+  peekRecord: NonNullable<Storage["peekRecord"]> = (key) => this.#storage.peekRecord?.(key);
   refusals: NonNullable<Storage["refusals"]> = (commits) => this.#storage.refusals?.(commits);
   wipe: NonNullable<Storage["wipe"]> = () => this.#storage.wipe?.();
   close: Storage["close"] = () => this.#storage.close();

@@ -8,11 +8,13 @@
  */
 
 import { SortedList } from "../../base/sorted-list.ts";
-import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
+import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
 import { type Entry, REMOVED } from "./journal-row.ts";
 import { keysInRange } from "./keys-in-range.ts";
-import type { RowStorage, ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
+import type { PackedRecords } from "./packed-records.ts";
+import type { ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
 
 /** The overhead of one indexed write, in bytes, in addition to its value. */
 export const ENTRY_WEIGHT = 64;
@@ -21,11 +23,11 @@ const groupOf = (key: string): string => key.slice(0, 2);
 
 export class JournalIndex {
   weight = 0;
-  readonly #storage: RowStorage;
+  readonly #storage: PackedRecords;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
   readonly #recordKeys = new SortedList<string>();
 
-  constructor(behind: RowStorage) {
+  constructor(behind: PackedRecords) {
     this.#storage = behind;
   }
 
@@ -58,8 +60,16 @@ export class JournalIndex {
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
     // Query the journal first, so that a key moved by a concurrent checkpoint is found at least once.
     const here = keysInRange(this.#recordKeys, range);
-    const behind = await this.#storage.listKeys?.(range);
-    return behind && keysIn(range, [...here, ...behind]);
+    const behind = await this.#storage.listKeys(range);
+    return behind && (here.length === 0 ? behind : keysIn(range, [...here, ...behind]));
+  }
+
+  /** See `Storage.peekRecord`. */
+  peek(key: string, bytesMax: number): Uint8Array | undefined {
+    if (this.#recordKeys.get(key) === undefined) return this.#storage.peek(key);
+    const entry = this.get({ store: "records", key: recordAddress(key as Key, positionOf(key as Key)) });
+    if (entry === undefined || entry.length === REMOVED || entry.length > bytesMax) return undefined;
+    return entry.part.bytes?.subarray(entry.at, entry.at + entry.length);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {

@@ -6,7 +6,7 @@
  *
  * A checkpoint takes the oldest entries, stores those of their writes that no later entry has replaced, flushes, and
  * then removes the entries. It can be interrupted at any point and safely repeated. A frequently written key is rarely
- * checkpointed.
+ * checkpointed. Small records go into pages (`packed-records.ts`).
  *
  * Once the disk is full, all entries are checkpointed, and commits go directly to the stores until the next restart.
  * Limits: `JOURNAL_LIMITS`. Group commit limits the number of queued calls.
@@ -19,7 +19,8 @@
 import { StorageError } from "../../base/errors.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 import { ENTRY_WEIGHT, JournalIndex } from "./journal-index.ts";
-import { type Entry, type Part, type Row, decodeRow, encodeRow } from "./journal-row.ts";
+import { type Entry, type Part, REMOVED, type Row, decodeRow, encodeRow } from "./journal-row.ts";
+import { PACKING_LIMITS, PackedRecords } from "./packed-records.ts";
 import {
   type Clock,
   type Durability,
@@ -45,7 +46,10 @@ export const JOURNAL_LIMITS = {
   /** An entry whose values reach the first size gets a separate payload. The second size limits the payload cache. */
   bodyFromBytes: 16_384,
   bodiesKeptBytes: 16 * 1_048_576,
+  ...PACKING_LIMITS,
 };
+/** Writes that go into pages count as this share of a write, so that each page is rewritten for several of them. */
+const PACKED_SHARE = 1 / 16;
 /** The overhead of a journal entry, in bytes. It accounts for memory and for replay time at the next startup. */
 const ROW_WEIGHT = 2_048;
 /**
@@ -74,7 +78,8 @@ export class Journal implements Storage {
   readonly #storage: RowStorage;
   readonly #clock: Clock;
   readonly #limits: typeof JOURNAL_LIMITS;
-  #index: JournalIndex;
+  #packed!: PackedRecords;
+  #index!: JournalIndex;
   /** Oldest first. */
   #rows: KeptRow[] = [];
   #weight = 0;
@@ -91,6 +96,10 @@ export class Journal implements Storage {
   /** The disk has rejected a write for lack of space. */
   #isFull = false;
   #hasReserve = false;
+  /** Records are moving from rows to pages, so no write may bypass the journal. */
+  #isPacking = false;
+  /** When the small records that were read from rows are packed. */
+  #packAt = 0;
   #commits = 0;
   /** Resolves when the last commit that is waiting for space has completed. */
   #waiting: Promise<unknown> | undefined;
@@ -109,7 +118,18 @@ export class Journal implements Storage {
     this.#storage = storage;
     this.#clock = clock;
     this.#limits = limits;
-    this.#index = new JournalIndex(storage);
+    this.#forget();
+  }
+
+  #forget(): void {
+    this.#rows = [];
+    this.#bodies = [];
+    this.#packed = new PackedRecords(this.#storage, this.#limits, () => {
+      // The page that has read them may be busy showing them.
+      this.#packAt = this.#clock.now() + CHECKPOINT_AGAIN_MS;
+      this.#schedule();
+    });
+    this.#index = new JournalIndex(this.#packed);
   }
 
   async open(slicesPerSecond?: () => number): Promise<void> {
@@ -118,9 +138,9 @@ export class Journal implements Storage {
     if (this.#isActive) return;
     this.#isActive = true;
     try {
+      const [rows] = await Promise.all([this.#storage.readRows(RESERVE + 1, Infinity), this.#packed.load()]);
       // Checkpoint these entries soon, so that they do not accumulate over many short page visits.
-      for (const [number, head] of await this.#storage.readRows(RESERVE + 1, Infinity))
-        this.#add(decodeRow(number, head), CHECKPOINT_AGAIN_MS);
+      for (const [number, head] of rows) this.#add(decodeRow(number, head), CHECKPOINT_AGAIN_MS);
     } catch (error) {
       // Without the journal entries, the stores would return stale values.
       await this.close();
@@ -143,6 +163,10 @@ export class Journal implements Storage {
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
     if (this.#known < this.#ended) await this.#catchUp();
     return (this.#isActive ? this.#index : this.#storage).listKeys?.(range);
+  }
+
+  peekRecord(key: string): Uint8Array | undefined {
+    return this.#known < this.#ended ? undefined : this.#index.peek(key, this.#limits.packedRecordBytesMax);
   }
 
   commit(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
@@ -171,9 +195,7 @@ export class Journal implements Storage {
     this.#isActive = false;
     this.#cancelTimer?.();
     await this.#storage.close();
-    this.#rows = [];
-    this.#bodies = [];
-    this.#index = new JournalIndex(this.#storage);
+    this.#forget();
   }
 
   /**
@@ -200,9 +222,11 @@ export class Journal implements Storage {
 
   async #append(writes: readonly StorageWrite[], durability: Durability): Promise<void> {
     const packed = writes.filter(({ store }) => store !== "meta");
-    // Deleting a key that is not in the journal needs no journal entry, so it succeeds even on a full disk.
+    // Deleting a key that has only a row needs no journal entry, so it succeeds even on a full disk.
     const isDirect = (write: StorageWrite): boolean =>
       this.#known === this.#begun &&
+      !this.#isPacking &&
+      !this.#packed.has(write) &&
       (write.value === null ? !this.#index.get(write) : this.#isFull && this.#weight === 0);
     if (packed.every(isDirect)) return await this.#storage.append(writes, durability);
     const number = ++this.#begun;
@@ -272,13 +296,16 @@ export class Journal implements Storage {
    */
   #schedule(): void {
     const [oldest] = this.#rows;
-    if (!this.#isActive || oldest === undefined || this.#checkpointing !== undefined) return;
+    const packAt = this.#packed.hasLoose && !this.#isFull ? this.#packAt : Infinity;
+    if (!this.#isActive || (oldest === undefined && packAt === Infinity) || this.#checkpointing !== undefined) return;
     const { foldAboveBytes, foldBytes } = this.#limits;
-    const isUrgent =
-      this.#isFull || this.#load > foldAboveBytes || this.#weight > WEIGHT_FACTOR * (this.#index.weight + foldBytes);
-    const at = Math.max(this.#pausedUntil, isUrgent ? 0 : Math.max(oldest.dueAt, this.#restsUntil));
+    const isLarge = this.#load > foldAboveBytes || this.#weight > WEIGHT_FACTOR * (this.#index.weight + foldBytes);
+    const isUrgent = oldest !== undefined && (this.#isFull || isLarge);
+    const dueAt = isUrgent ? 0 : Math.max(Math.min(oldest?.dueAt ?? Infinity, packAt), this.#restsUntil);
+    const at = Math.max(this.#pausedUntil, dueAt);
     const delayMs = at - this.#clock.now();
-    if (delayMs <= 0) this.#checkpoint().catch(() => undefined);
+    const isRowDue = isUrgent || (oldest !== undefined && oldest.dueAt <= packAt);
+    if (delayMs <= 0) this.#checkpoint(isRowDue ? "oldest" : "loose").catch(() => undefined);
     else if (at < this.#armedFor) {
       this.#cancelTimer?.();
       this.#armedFor = at;
@@ -290,14 +317,14 @@ export class Journal implements Storage {
   }
 
   /** Runs one checkpoint at a time. Each checkpoint counts as one slice of the node's background work. */
-  #checkpoint(): Promise<void> {
+  #checkpoint(what: "oldest" | "loose" = "oldest"): Promise<void> {
     const ended = (pauseMs: number): void => {
       this.#checkpointing = undefined;
       this.#pausedUntil = this.#clock.now() + pauseMs;
       this.#restsUntil = pauseMs > 0 ? this.#clock.now() + CHECKPOINT_AGAIN_MS : 0;
       this.#schedule();
     };
-    return (this.#checkpointing ??= this.#checkpointOldest().then(
+    return (this.#checkpointing ??= (what === "oldest" ? this.#checkpointOldest() : this.#packLoose()).then(
       () => ended(1_000 / this.#slicesPerSecond()),
       (error: unknown) => {
         this.#onFailed(error);
@@ -307,18 +334,27 @@ export class Journal implements Storage {
     ));
   }
 
+  async #packLoose(): Promise<void> {
+    this.#isPacking = true;
+    await this.#packed.packLoose().finally(() => (this.#isPacking = false));
+  }
+
   async #checkpointOldest(): Promise<void> {
     if (this.#isFull) await this.#storage.removeRows(RESERVE, RESERVE);
     const rows = this.#rows;
     const found = new Set<Entry>();
     let count = 0;
+    let writes = 0;
     let weight = 0;
-    while (count < rows.length && found.size < this.#limits.foldWrites && weight < this.#limits.foldBytes) {
+    while (count < rows.length && writes < this.#limits.foldWrites && weight < this.#limits.foldBytes) {
       const row = rows[count++]!;
       weight += row.weight;
       for (const write of decodeRow(row.body.number, row.head).entries) {
         const entry = this.#index.get(write);
-        if (entry?.part.number === row.body.number) found.add(entry);
+        if (entry?.part.number !== row.body.number || found.has(entry)) continue;
+        found.add(entry);
+        const isPacked = entry.length === REMOVED ? this.#packed.has(entry) : this.#packed.takes(entry, entry.length);
+        writes += isPacked ? PACKED_SHARE : 1;
       }
     }
     const latest = [...found];
@@ -326,9 +362,9 @@ export class Journal implements Storage {
     const values = await this.#index.valuesOf(latest);
     // Commit strictly even if there are no writes. The old entries may already be flushed, so the later entries that
     // replace them must be flushed before the old entries are removed.
-    await this.#storage.commit(
+    await this.#packed.commit(
       latest.map(({ store, key }, i) => ({ store, key, value: values[i] ?? null })),
-      "strict",
+      this.#isFull,
     );
     // The index serves these writes until the removal is confirmed, but their payloads may be gone from disk before
     // then. Keep the values in memory.

@@ -10,6 +10,7 @@ import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { COVERED_ADDRESS } from "../../core/dynamo/replica/coverage-row.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
@@ -47,7 +48,7 @@ export interface NodeDiskHandlers {
 
 export class NodeDisk {
   readonly #storage: GroupCommit;
-  readonly #files: Pick<Storage, "wipe">;
+  readonly #files: Pick<Storage, "wipe" | "peekRecord">;
   readonly #keys: KeyListing;
   readonly #history: Config["history"];
   readonly #handlers: NodeDiskHandlers;
@@ -177,7 +178,13 @@ export class NodeDisk {
       const keys = (await this.#keys.list(range)) as readonly Key[];
       // The node reads and sends the listed records at once, so long listings that end together take turns.
       if (keys.length >= LONG_LISTING) await (this.#lastListing = this.#lastListing.then(this.#nextTask));
-      this.#handlers.ended({ kind: "keys-listed", ticket, keys });
+      const sets = new Map<Key, DvvSet>();
+      for (const key of keys) {
+        const bytes = this.#files.peekRecord?.(key);
+        const record = bytes && decoded(bytes);
+        if (typeof record === "object") sets.set(key, record.set);
+      }
+      this.#handlers.ended({ kind: "keys-listed", ticket, keys, ...(sets.size > 0 && { sets }) });
     } catch (error) {
       this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
     }

@@ -88,6 +88,11 @@ export interface Storage {
    * index in memory.
    */
   listKeys?(range: KeyRange): Promise<readonly string[] | undefined>;
+  /**
+   * Returns the record of a key that `listKeys` has just listed, if it is small and the storage has it in memory. Any
+   * other result is undefined, and says nothing. The bytes must be decoded at once, and must not be changed.
+   */
+  peekRecord?(key: string): Uint8Array | undefined;
   /** Removes all traces of the values that have been replaced so far. Resolves with false if it could not. */
   wipe?(): Promise<boolean> | undefined;
   /** Idempotent. Committed data stays. */
@@ -104,8 +109,17 @@ export interface BodySpan {
   readonly length: number;
 }
 
-/** A storage that can also hold journal entries ("rows"). Calls that touch the same data take effect in call order. */
+/** A page of small records under its first key (`packed-records.ts`). null removes the page. */
+export type PageWrite = readonly [first: string, bytes: Uint8Array | null];
+
+/**
+ * A storage that can also hold journal entries ("rows") and pages. Calls that touch the same data take effect in call
+ * order.
+ */
 export interface RowStorage extends Storage {
+  /** Writes the pages in the same transaction. */
+  commit(writes: readonly StorageWrite[], durability: Durability, pages?: readonly PageWrite[]): Promise<void>;
+  readPages(): Promise<[first: string, bytes: Uint8Array][]>;
   /** Like `commit`, but also adds a journal entry in the same transaction. Appends take effect in call order. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
   /** Returns the entries in order, without payloads. Both bounds are inclusive, here and in `removeRows`. */

@@ -142,7 +142,8 @@ export class FollowServer {
     const changes = since?.log === log ? this.#changesOf(lease, since.position, Infinity) : undefined;
     if (since !== undefined && changes === undefined)
       return this.#node.reply(from, { ...emptyPage(asked, "restart"), log }, epoch);
-    this.reader.start({ to: from, epoch, asked, window: windowOf(asked), changes, head });
+    const isOwn = from === this.#env.self;
+    this.reader.start({ to: from, epoch, asked, window: windowOf(asked), changes, head, isOwn });
   }
 
   /** Renews leases and reports the digests of the changes since their positions. Reads no records. */

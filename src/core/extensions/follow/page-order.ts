@@ -13,6 +13,8 @@ export interface PageOrder {
   readonly window: KeyWindow;
   /** The keys to read, if the follower has asked only for changes. */
   readonly changes: readonly Change[] | undefined;
+  /** True if the page is for this node's own follower, and so crosses no link. */
+  readonly isOwn?: boolean;
   /** Set if the page is for a light client, which takes it for the whole truth. */
   readonly client?: {
     /** Keys that belong to the window although the disk may lack them. */

@@ -1,6 +1,7 @@
 /**
  * Reads a page of a window from this node's records and hints. States of a page: listing its keys in the disk's index,
- * unless they are given, and then reading their records.
+ * unless they are given, and then reading their records. Small records that come with the listing bypass the key
+ * cache. One that changes after the listing is in the follower's lease, like any change after the page.
  *
  * Limits: a page ends with `transferPageBytesMax` bytes, or as `SIZES` says. Records that are not sent, for example
  * because the follower has them (`known-ranges.ts`), count only towards what the page may read.
@@ -20,10 +21,11 @@ import type { KeyWindow } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
 import type { PageOrder, PageRead } from "./page-order.ts";
 
-/** Pages for light clients are larger, because their round trips are longer. */
+/** Pages for light clients are larger, because their round trips are longer. This node's own need no link. */
 const SIZES = {
-  member: { records: 256, readKeys: 2_048, readFactor: 8 },
-  client: { records: 1_024, readKeys: 8_192, readFactor: 32 },
+  member: { records: 256, readKeys: 2_048, sendFactor: 1, readFactor: 8 },
+  own: { records: 2_048, readKeys: 2_048, sendFactor: 8, readFactor: 8 },
+  client: { records: 1_024, readKeys: 8_192, sendFactor: 1, readFactor: 32 },
 };
 /** How many keys are listed or read at once, which bounds the work of one step. */
 const BATCH_KEYS = 256;
@@ -44,6 +46,8 @@ interface Page<Order> extends PageRead {
   range?: KeyRange;
   /** The keys still to be added, in order. */
   unread: readonly { readonly key: Key; readonly position?: LogPosition }[];
+  /** The records that came with the listing. */
+  listed: ReadonlyMap<Key, DvvSet> | undefined;
   /** How many of the `unread` keys are being read, and the results so far. */
   reading: number;
   readonly read: Map<Key, DvvSet | undefined>;
@@ -79,6 +83,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
       outcome: "whole",
       next: undefined,
       unread: changes ?? (asked.isOneKey && asked.prefix !== "" ? [{ key: asked.prefix as Key }] : []),
+      listed: undefined,
       reading: 0,
       read: new Map(),
       missing:
@@ -92,11 +97,14 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     else this.#list(ticket, page, asked.after);
   }
 
-  onListed(ticket: Ticket, listed: readonly Key[]): void {
+  onListed(ticket: Ticket, listed: readonly Key[], sets?: ReadonlyMap<Key, DvvSet>): void {
     const page = this.pages.get(ticket);
     if (page?.range === undefined) return;
     this.progressAt = this.#env.now;
-    const keys = keysIn(page.range, [...listed, ...this.#hints.keys(), ...(page.order.client?.otherKeys ?? [])]);
+    const others = [...this.#hints.keys(), ...(page.order.client?.otherKeys ?? [])];
+    const keys = others.length === 0 ? listed : keysIn(page.range, [...listed, ...others]);
+    // A light client takes its page for the whole truth, so its records must be as fresh as possible.
+    page.listed = page.order.client === undefined ? sets : undefined;
     page.unread = keys.map((key) => ({ key }));
     page.next = keys[page.range.countMax - 1];
     this.#readOn(ticket, page);
@@ -123,10 +131,10 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
   }
 
   #list(ticket: Ticket, page: Page<Order>, after: string): void {
-    const { asked, window, client } = page.order;
+    const { asked, window, client, isOwn } = page.order;
     const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
     page.reading = 0;
-    page.range = rangeOf(window, after, isCompared ? SIZES.member.readKeys : BATCH_KEYS);
+    page.range = rangeOf(window, after, isCompared || isOwn === true ? SIZES.member.readKeys : BATCH_KEYS);
     this.#env.askDisk(this, { kind: "list-keys", ticket, range: page.range });
   }
 
@@ -134,11 +142,11 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
   #readOn(ticket: Ticket, page: Page<Order>): void {
     const { transferPageBytesMax } = this.#env.config;
     const { content, found, order } = page;
-    const size = SIZES[order.client === undefined ? "member" : "client"];
+    const size = SIZES[order.client !== undefined ? "client" : order.isOwn === true ? "own" : "member"];
     const isFull = () =>
       content.records.length >= size.records ||
       found.count >= size.readKeys ||
-      Math.max(content.bytes, found.bytes / size.readFactor) >= transferPageBytesMax;
+      Math.max(content.bytes / size.sendFactor, found.bytes / size.readFactor) >= transferPageBytesMax;
     for (const [i, { key, position }] of page.unread.slice(0, page.reading).entries()) {
       const end = content.endBefore(key);
       if (end !== undefined) return this.#end(ticket, { ...page, next: end });
@@ -159,12 +167,20 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
       const goesOn = order.client !== undefined && page.next !== undefined && !isFull();
       return goesOn ? this.#list(ticket, page, page.next!) : this.#end(ticket, page);
     }
-    const fitting = Math.ceil(((transferPageBytesMax - content.bytes) * found.count) / Math.max(1, found.bytes));
+    const fitting = Math.ceil(
+      ((size.sendFactor * transferPageBytesMax - content.bytes) * found.count) / Math.max(1, found.bytes),
+    );
     const count = Math.min(fitting || FIRST_READS, BATCH_KEYS, size.records - content.records.length);
     const keys = page.unread.slice(0, count);
     page.reading = keys.length;
     page.read.clear();
-    for (const { key } of keys) this.#replica.read(key, { kind: "follow", ticket, key });
+    const others = keys.filter(({ key }) => {
+      const set = this.#hints.targetsOf(key).size === 0 ? page.listed?.get(key) : undefined;
+      if (set !== undefined) page.read.set(key, set);
+      return set === undefined;
+    });
+    if (others.length === 0) return this.#readOn(ticket, page);
+    for (const { key } of others) this.#replica.read(key, { kind: "follow", ticket, key });
   }
 
   #end(ticket: Ticket, page: Page<Order>): void {

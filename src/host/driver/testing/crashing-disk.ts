@@ -10,9 +10,9 @@ import type { Prng } from "../../../base/prng.ts";
 import { DiskFullError } from "../journal.ts";
 import { keysInRange } from "../keys-in-range.ts";
 import { MemoryDisk } from "../memory-storage.ts";
-import type { Durability, NumberedRow, RowStorage, StorageWrite } from "../ports.ts";
+import type { Durability, NumberedRow, PageWrite, RowStorage, StorageWrite } from "../ports.ts";
 
-export type DiskCall = "append" | "commit" | "removeRows" | "readRows" | "readBodies" | "read" | "scan";
+export type DiskCall = "append" | "commit" | "removeRows" | "readRows" | "readPages" | "readBodies" | "read" | "scan";
 /** A failed call either had no effect ("lost") or took effect ("kept"). The caller cannot tell which. */
 export type Fate = "done" | "lost" | "kept";
 
@@ -20,6 +20,7 @@ export class CrashingDisk {
   readonly behind = new MemoryDisk();
   readonly rows = new Map<number, Uint8Array>();
   readonly bodies = new Map<number, Uint8Array>();
+  readonly pages = new Map<string, Uint8Array>();
   bytesMax = Infinity;
   fate: (call: DiskCall) => Fate = () => "done";
   readonly #prng: Prng;
@@ -36,7 +37,7 @@ export class CrashingDisk {
   }
 
   get bytes(): number {
-    return [...this.rows.values(), ...this.bodies.values()].reduce(
+    return [...this.rows.values(), ...this.bodies.values(), ...this.pages.values()].reduce(
       (sum, { length }) => sum + length,
       this.behind.bytes,
     );
@@ -68,7 +69,9 @@ export class CrashingDisk {
       read: (reads) => call("read", "stores", () => reads.map(({ store, key }) => stores[store].get(key)?.slice())),
       scan: (store, range) => call("scan", "stores", () => structuredClone(stores[store].scan(range))),
       listKeys: (range) => call("scan", "stores", () => keysInRange(this.behind.recordKeys, range)),
-      commit: (writes, durability) => call("commit", "stores", () => this.#write(writes), durability),
+      commit: (writes, durability, pages) =>
+        call("commit", "stores", () => this.#write(writes, undefined, pages), durability),
+      readPages: () => call("readPages", "stores", () => [...this.pages].sort(([a], [b]) => (a < b ? -1 : 1))),
       append: (writes, durability, row) => call("append", "rows", () => this.#write(writes, row), durability),
       readRows: (first, last) => call("readRows", "rows", () => this.#rowsBetween(first, last)),
       readBodies: (spans) =>
@@ -85,18 +88,30 @@ export class CrashingDisk {
     return [...this.rows].filter(([number]) => number >= first && number <= last).sort(([a], [b]) => a - b);
   }
 
-  #write(writes: readonly StorageWrite[], row?: NumberedRow): void {
-    const needed =
-      this.behind.bytesAfter(writes) - this.behind.bytes + (row?.[1].length ?? 0) + (row?.[2]?.length ?? 0);
+  #write(writes: readonly StorageWrite[], row?: NumberedRow, pages: readonly PageWrite[] = []): void {
+    const parts = [row?.[1], row?.[2], ...pages.map(([, bytes]) => bytes)];
+    const needed = parts.reduce(
+      (sum, part) => sum + (part?.length ?? 0),
+      this.behind.bytesAfter(writes) - this.behind.bytes,
+    );
     if (needed > 0 && this.bytes + needed > this.bytesMax) throw new DiskFullError("The disk is full.");
     const before = writes.map(({ store, key }) => ({ store, key, value: this.behind.stores[store].get(key) ?? null }));
     this.behind.apply(writes.map((write) => ({ ...write, value: write.value && write.value.slice() })));
     if (row !== undefined) this.rows.set(row[0], row[1].slice());
     if (row?.[2] !== undefined) this.bodies.set(row[0], row[2].slice());
+    const pagesBefore = pages.map(([first]): PageWrite => [first, this.pages.get(first) ?? null]);
+    this.#writePages(pages);
     this.#unflushed.push(() => {
+      this.#writePages(pagesBefore);
       this.behind.apply(before);
       if (row !== undefined) for (const parts of [this.rows, this.bodies]) parts.delete(row[0]);
     });
+  }
+
+  #writePages(pages: readonly PageWrite[]): void {
+    for (const [first, bytes] of pages)
+      if (bytes === null) this.pages.delete(first);
+      else this.pages.set(first, bytes.slice());
   }
 
   #remove(rows: readonly NumberedRow[]): void {

@@ -1,0 +1,277 @@
+/**
+ * The stores behind a journal, with the small records packed into pages in key order. IndexedDB charges for each row,
+ * so a list of a thousand small records costs about as much as a dozen pages. A page has the format of a journal
+ * entry's header (`journal-row.ts`), and is stored under its first key. All pages are read at startup.
+ *
+ * A record is either in a page or in a row of `records`, and one transaction moves it. Large records have rows, and so
+ * do small ones beyond the budget, or from a release without pages. A small record that is read from a row is packed
+ * later, so an old database is converted as it is used or scrubbed, and an interruption leaves nothing to resume.
+ *
+ * Only checkpoints change pages, one at a time. The pages in memory change when a commit begins. That is correct even
+ * if it fails, because the journal still overlays its writes, and a record that only moves keeps its value.
+ *
+ * Limits: `PACKING_LIMITS`, and LOOSE_MAX records that wait to be packed. Pages are split but never merged.
+ */
+
+import { SortedList, lowerBound } from "../../base/sorted-list.ts";
+import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
+import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
+import { type Entry, decodeRow, encodeRow } from "./journal-row.ts";
+import type { PageWrite, RowStorage, ScanPage, ScanRange, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+
+export const PACKING_LIMITS = {
+  /** A change rewrites its whole page, which pays off only for records that cost less than their rows. */
+  packedRecordBytesMax: 768,
+  pageBytes: 16_384,
+  /** The size of all pages, which bounds their memory and their time at startup. */
+  packedBytesMax: 16 * 1_048_576,
+};
+const LOOSE_MAX = 65_536;
+const LOOSE_PER_COMMIT = 1_024;
+
+/** Only the pages that are used are decoded. */
+type Page = [first: string, bytes: Uint8Array, entries?: readonly Entry[]];
+
+/** The writes that concern one page, and what they change on the disk. */
+interface Step {
+  readonly rows: readonly StorageWrite[];
+  readonly pages: readonly PageWrite[];
+}
+
+const entriesOf = (page: Page): readonly Entry[] => (page[2] ??= decodeRow(0, page[1]).entries);
+const valueOf = ({ part, at, length }: Entry): Uint8Array => part.bytes!.subarray(at, at + length);
+/** A page has its directory twice. */
+const bytesOf = ({ key, value }: StorageWrite): number => 2 * (key.length + 9) + value!.length;
+
+export class PackedRecords {
+  readonly #storage: RowStorage;
+  readonly #limits: typeof PACKING_LIMITS;
+  readonly #onLoose: () => void;
+  #pages = new SortedList<Page>();
+  #bytes = 0;
+  /** The packed records in ring order. The first scan builds it. */
+  #addresses: SortedList<string> | undefined;
+  /** The addresses of small records that were read from rows. */
+  readonly #loose = new Set<string>();
+  /** A commit has failed, so the disk may have other pages than the memory. */
+  #isUncertain = false;
+
+  /** `onLoose` is called when `hasLoose` becomes true. */
+  constructor(storage: RowStorage, limits: typeof PACKING_LIMITS, onLoose: () => void) {
+    this.#storage = storage;
+    this.#limits = limits;
+    this.#onLoose = onLoose;
+  }
+
+  async load(): Promise<void> {
+    const stored = await this.#storage.readPages();
+    this.#pages = new SortedList();
+    this.#bytes = 0;
+    this.#addresses = undefined;
+    for (const [first, bytes] of stored) this.#add([first, bytes]);
+    this.#isUncertain = false;
+  }
+
+  get hasLoose(): boolean {
+    return this.#loose.size > 0;
+  }
+
+  has(read: StorageRead): boolean {
+    return this.#entryAt(read) !== undefined;
+  }
+
+  /** Whether a value of this length would probably go into a page. */
+  takes({ store, key }: StorageRead, length: number): boolean {
+    const { packedRecordBytesMax, packedBytesMax } = this.#limits;
+    const isSmall = store === "records" && length <= packedRecordBytesMax && keyOfRecord(key) !== "";
+    return isSmall && (this.#bytes < packedBytesMax || this.has({ store, key }));
+  }
+
+  /** See `Storage.peekRecord`. */
+  peek(key: string): Uint8Array | undefined {
+    const entry = this.#entryOf(key);
+    return entry && valueOf(entry);
+  }
+
+  readBodies: RowStorage["readBodies"] = (spans) => this.#storage.readBodies(spans);
+
+  async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
+    const entries = reads.map((read) => this.#entryAt(read));
+    const others = reads.filter((_, i) => entries[i] === undefined);
+    const rows = others.length === 0 ? [] : await this.#storage.read(others);
+    others.forEach((read, i) => this.#onRow(read, rows[i]));
+    let next = 0;
+    return entries.map((entry) => (entry === undefined ? rows[next++] : valueOf(entry).slice()));
+  }
+
+  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+    const here = this.#keysIn(range);
+    const rows = await this.#storage.listKeys?.(range);
+    return rows && (rows.length === 0 ? here : keysIn(range, [...here, ...rows]));
+  }
+
+  async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    // Both sources are asked in the same turn, so that no commit can move a record in between.
+    const here = store === "records" ? this.#scanPages(range) : undefined;
+    const rows = await this.#storage.scan(store, range);
+    for (const [key, value] of rows.entries) this.#onRow({ store, key }, value);
+    if (here === undefined || here.entries.length === 0) return rows;
+    const ends = [here, rows].flatMap(({ entries, done }) => (done ? [] : entries.at(-1)![0])).sort();
+    const entries: ScanPage["entries"][number][] = [];
+    let bytes = 0;
+    for (const entry of [...new Map([...rows.entries, ...here.entries])].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      const isFull = entries.length >= range.countMax || (bytes += entry[1].length) > range.bytesMax;
+      if (entries.length > 0 && (isFull || entry[0] > (ends[0] ?? range.before))) return { entries, done: false };
+      entries.push(entry);
+    }
+    return { entries, done: ends.length === 0 };
+  }
+
+  /**
+   * Stores and flushes the writes of a checkpoint, of which no two have the same key. A full disk gets no further
+   * packed records, and one transaction for each page, because it needs room for all that a transaction rewrites.
+   */
+  async commit(writes: readonly StorageWrite[], isFull: boolean): Promise<void> {
+    if (this.#isUncertain) await this.load();
+    const rows: StorageWrite[] = [];
+    const byPage = new Map<Page | undefined, StorageWrite[]>();
+    for (const write of writes) {
+      const isPacked = this.has(write) || (!isFull && write.value !== null && this.takes(write, write.value.length));
+      const page = isPacked ? this.#pageOf(keyOfRecord(write.key)) : undefined;
+      (isPacked ? (byPage.get(page) ?? byPage.set(page, []).get(page)!) : rows).push(write);
+    }
+    if (!isFull) {
+      const steps = [...byPage].map(([page, own]) => this.#rewrite(page, own));
+      const all = [...rows, ...steps.flatMap((step) => step.rows)];
+      return this.#store({ rows: all, pages: steps.flatMap((step) => step.pages) });
+    }
+    await this.#store({ rows, pages: [] });
+    for (const [page, own] of byPage) await this.#store(this.#rewrite(page, own));
+  }
+
+  /** Moves some records from their rows into pages. Nothing else may write to `records` meanwhile. */
+  async packLoose(): Promise<void> {
+    const reads = [...this.#loose].slice(0, LOOSE_PER_COMMIT).map((key) => ({ store: "records", key }) as const);
+    // After a failure, the records are tried again only when they are read again.
+    for (const { key } of reads) this.#loose.delete(key);
+    const values = await this.#storage.read(reads);
+    const writes = reads.flatMap((read, i) => {
+      const value = values[i];
+      return value !== undefined && this.takes(read, value.length) ? { ...read, value } : [];
+    });
+    if (writes.length > 0) await this.commit(writes, false);
+  }
+
+  #onRow(read: StorageRead, value: Uint8Array | undefined): void {
+    if (value === undefined || this.#loose.size >= LOOSE_MAX || !this.takes(read, value.length)) return;
+    if (this.#loose.add(read.key).size === 1) this.#onLoose();
+  }
+
+  async #store({ rows, pages }: Step): Promise<void> {
+    try {
+      await (pages.length === 0 ? this.#storage.commit(rows, "strict") : this.#storage.commit(rows, "strict", pages));
+    } catch (error) {
+      this.#isUncertain ||= pages.length > 0;
+      throw error;
+    }
+  }
+
+  /** Applies the writes to a page in memory, or makes the first page. */
+  #rewrite(page: Page | undefined, writes: readonly StorageWrite[]): Step {
+    const records = new Map<string, StorageWrite>();
+    for (const entry of page ? entriesOf(page) : [])
+      records.set(keyOfRecord(entry.key), { store: "records", key: entry.key, value: valueOf(entry) });
+    const rows: StorageWrite[] = [];
+    for (const write of writes) {
+      const key = keyOfRecord(write.key);
+      const before = records.get(key);
+      // A key has one address, but the port does not demand that.
+      if (before !== undefined && before.key !== write.key) rows.push(write);
+      else if (write.value === null || write.value.length > this.#limits.packedRecordBytesMax) {
+        records.delete(key);
+        this.#addresses?.delete(write.key);
+        if (write.value !== null) rows.push(write);
+      } else {
+        records.set(key, write);
+        if (before !== undefined) continue;
+        this.#addresses?.set(write.key);
+        rows.push({ store: "records", key: write.key, value: null });
+      }
+    }
+    const pages: PageWrite[] = [];
+    if (page !== undefined) {
+      this.#pages.delete(page[0]);
+      this.#bytes -= page[1].length;
+      pages.push([page[0], null]);
+    }
+    for (const part of this.#split([...records.keys()].sort().map((key) => records.get(key)!))) {
+      const [first, { head, entries }] = [keyOfRecord(part[0]!.key), encodeRow(0, part, Infinity)];
+      this.#add([first, head, entries]);
+      pages.push([first, head]);
+    }
+    return { rows, pages: [...new Map(pages)] };
+  }
+
+  /** Cuts records into the fewest pages of about equal size. */
+  #split(records: readonly StorageWrite[]): StorageWrite[][] {
+    const total = records.reduce((sum, record) => sum + bytesOf(record), 0);
+    const share = total / Math.ceil(total / this.#limits.pageBytes);
+    const parts: StorageWrite[][] = [];
+    let bytes = 0;
+    for (const record of records) {
+      if (bytes >= parts.length * share) parts.push([]);
+      parts.at(-1)!.push(record);
+      bytes += bytesOf(record);
+    }
+    return parts;
+  }
+
+  #add(page: Page): void {
+    this.#pages.set(page);
+    this.#bytes += page[1].length;
+  }
+
+  #pageOf(key: string): Page | undefined {
+    return this.#pages.atOrBefore(key) ?? this.#pages.first;
+  }
+
+  #entryOf(key: string): Entry | undefined {
+    const page = this.#pages.atOrBefore(key);
+    const entries = page === undefined ? [] : entriesOf(page);
+    const entry = entries[lowerBound(entries, (each) => keyOfRecord(each.key) < key)];
+    return entry !== undefined && keyOfRecord(entry.key) === key ? entry : undefined;
+  }
+
+  #entryAt({ store, key }: StorageRead): Entry | undefined {
+    const entry = store === "records" ? this.#entryOf(keyOfRecord(key)) : undefined;
+    return entry?.key === key ? entry : undefined;
+  }
+
+  #keysIn({ from, before, reverse, countMax }: KeyRange): string[] {
+    const keys: string[] = [];
+    for (const page of this.#pages.between(this.#pageOf(from)?.[0] ?? from, before, reverse))
+      for (const entry of reverse ? entriesOf(page).toReversed() : entriesOf(page)) {
+        if (keys.length >= countMax) return keys;
+        const key = keyOfRecord(entry.key);
+        if (key >= from && key < before) keys.push(key);
+      }
+    return keys;
+  }
+
+  #scanPages({ after, before, countMax, bytesMax }: ScanRange): ScanPage {
+    if (this.#addresses === undefined) {
+      this.#addresses = new SortedList();
+      for (const page of this.#pages.all()) for (const { key } of entriesOf(page)) this.#addresses.set(key);
+    }
+    const entries: [string, Uint8Array][] = [];
+    let bytes = 0;
+    for (const key of this.#addresses.between(after, before)) {
+      if (key <= after || key >= before) continue;
+      const value = this.peek(keyOfRecord(key))!;
+      bytes += value.length;
+      if (entries.length > 0 && (entries.length >= countMax || bytes > bytesMax)) return { entries, done: false };
+      entries.push([key, value.slice()]);
+    }
+    return { entries, done: true };
+  }
+}
