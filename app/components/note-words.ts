@@ -126,6 +126,8 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "tombstone-reaped": ({ key }) => `Forgot that ${key} was deleted: no old copy is left anywhere that could come back.`,
   "clock-shortened": ({ spare, key }) =>
     `Forgot ${spare.length} earlier writers of ${key}: all that they wrote was replaced everywhere.`,
+  copies: ({ isWhole }) => (isWhole ? "Keeps a copy of all data, beside its share." : "Keeps only its share."),
+  "in-step": () => "Has everything that a member had when the two met.",
   "cluster-state": () => "The state that all members share has changed.",
   leftovers: () => "Has found expired values or uploads that may be unused.",
   "quota-reached": () => "Looks for space to free, because a guest has reached its quota.",

@@ -386,6 +386,8 @@ export class LightClient {
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
     "peer-cut": () => undefined,
+    "signaling-time": () => undefined,
+    "client-copy": ({ request }) => this.#answer(request, { kind: "copied", isStored: false }),
     outdated: () => undefined,
     "check-links": () => this.#detector.pace.stir(),
     visibility: ({ hidden }) => (hidden ? undefined : this.#detector.pace.stir()),

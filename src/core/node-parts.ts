@@ -12,6 +12,9 @@ import { InterimCopies } from "./extensions/backup/interim-copies.ts";
 import { PartitionReadServer } from "./extensions/backup/partition-read-server.ts";
 import type { PartitionReader } from "./extensions/backup/partition-reader.ts";
 import { ChannelRouter } from "./extensions/channels/channel-router.ts";
+import { Copies } from "./extensions/copies/copies.ts";
+import { CopyBudget } from "./extensions/copies/copy-budget.ts";
+import { Witness } from "./extensions/copies/witness.ts";
 import { Announcements } from "./extensions/follow/announcements.ts";
 import { FollowRelay } from "./extensions/follow/follow-relay.ts";
 import { type FollowReplies, FollowServer } from "./extensions/follow/follow-server.ts";
@@ -188,6 +191,8 @@ export class NodeParts {
   collector: StatisticsCollector | undefined;
   partitionReader: PartitionReader | undefined;
   readonly interimCopies: InterimCopies;
+  readonly copies: Copies;
+  readonly witness: Witness;
   readonly pageServer: PartitionReadServer;
   readonly announcements: Announcements;
   readonly followServer: FollowServer;
@@ -238,6 +243,7 @@ export class NodeParts {
       leftQuorum: (partitions) => this.release.onLeftQuorum(partitions),
       caughtUp: () => this.recentWrites.caughtUp,
       fence: () => this.fence.saved,
+      copies: () => this.copies.budget.saved,
       ages: () => this.generations?.ages ?? ages,
       bucketSet: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "bucket-set", refusal } }),
       changeMade: (request, refusal) => env.emit({ kind: "answer", request, what: { kind: "report-change", refusal } }),
@@ -263,7 +269,9 @@ export class NodeParts {
       changed: (key, before, after, delta) => {
         this.access?.ledger.onRecord(key, before, after, delta);
         this.diskLists?.onStoring(before, after);
+        this.copies.onChanged(key, before, after);
       },
+      allowsCopies: () => this.copies.budget.allowsCopies,
       isHidden: () => this.membership.hidden,
       tagged: (key, place, record, stored) => this.fence.tagged(key, place, record, stored),
     });
@@ -283,6 +291,7 @@ export class NodeParts {
     this.followServer = new FollowServer(env, this.writeLog, newReader, this.hints, {
       announce: (to, version) => this.announcements.add(to, version),
       answersFor,
+      sharesCopy: (key, follower) => this.copies.sharesCopy(key, follower),
       isSending: (key, to, begunBy) => this.puts.isSending(key, to, begunBy),
       ...followers,
     });
@@ -504,7 +513,22 @@ export class NodeParts {
       changed: () => host.ringChanged(),
     });
     this.knownServer = new KnownServer(env, this.membership, this.merge, this.gossip);
-    this.release = new PartitionRelease(env, this.replica, this.exchange, this.membership, this.merge);
+    const budget = new CopyBudget(env, this.forest, options.meta?.copies, incarnation, {
+      save: () => this.membership.save(),
+      wake: () => this.copies.wake(),
+    });
+    this.copies = new Copies(env, this.forest, this.replica, budget, {
+      isStarted: () => host.phase() !== "starting",
+      isSettled: () => host.phase() === "member",
+      released: () => this.release.onStarted(),
+      stray: (partition) => this.release.onStray(partition),
+      kept: (request, isStored) => env.emit({ kind: "answer", request, what: { kind: "copied", isStored } }),
+    });
+    this.witness = new Witness(env, this.copies, this.membership, this.merge);
+    this.release = new PartitionRelease(env, this.replica, this.exchange, this.membership, this.merge, {
+      keepsCopies: () => budget.keepsCopies,
+      handedOver: (partition) => this.interimCopies.onHandedOver(partition),
+    });
     this.departure = new Departure(env, this.membership, this.release, this.hints, {
       isVoter: () => host.isVoter(),
       left: () => this.membership.left(Math.max(1, Math.round(host.wall()))),
@@ -585,6 +609,7 @@ export class NodeParts {
       scrub: this.scrub,
       pages: this.transferServer,
       listings: this.treeServer,
+      copies: this.copies.pull,
     };
     parts[work].onSlice();
   }
@@ -640,6 +665,7 @@ export class NodeParts {
     this.autoRemoval?.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
     this.handoff.onPeerUp(peer);
+    this.witness.onPeerUp(peer);
     // A node that starts in a large ring reaches all members at once, and these two calls are expensive per peer.
     if (mayShareData) {
       this.transfer.onPeerUp(peer);
@@ -659,6 +685,8 @@ export class NodeParts {
     this.gossip.onPeerDown(peer);
     this.fence.onPeerDown(peer);
     this.dormancy.onPeerDown(peer);
+    this.witness.onPeerDown(peer);
+    this.copies.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
     this.reservations.onLinkChanged(peer);

@@ -58,6 +58,13 @@ export interface NodeView {
   readonly requests: number;
   /** How background work yields to client requests. */
   readonly background: AdmissionStatus;
+  /** Absent at a light client. */
+  readonly copies?: {
+    /** Whether this member keeps a copy of every record that it does not hold. */
+    readonly isWhole: boolean;
+    /** The reachable members whose earlier writes this member, or else the ring, is known to have. */
+    readonly inStep: readonly NodeId[];
+  };
   /** Absent until the node knows of tables. */
   readonly tables?: TablesView | undefined;
   /** The state of a light client; undefined at a member. */
@@ -105,6 +112,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
     slowByMost: parts.load.slow,
     requests: parts.requests.size,
     background: parts.admission.status,
+    copies: { isWhole: parts.copies.isWhole, inStep: parts.witness.inStep },
     light: undefined,
     sizes: {
       keys,
@@ -129,6 +137,7 @@ export function viewOf(id: NodeId, phase: NodePhase, parts: NodeParts, listsGues
       corrections: parts.scrub.size,
       tombstones: parts.reaping?.size ?? 0,
       watches: parts.reapWatch.size,
+      copyPeers: parts.copies.size + parts.witness.size,
       handOvers: parts.release.size,
       surveys: parts.collector?.size ?? 0,
       sizes: parts.sizes.size,
@@ -197,6 +206,7 @@ export function memoryOf(parts: NodeParts): Readonly<Record<string, unknown>> {
     reapWatch: parts.reapWatch.memory,
     survey: parts.collector?.memory,
     gather: parts.partitionReader?.memory,
+    ...(parts.copies.memory !== undefined && { copies: [parts.copies.memory, parts.witness.memory] }),
     interimCopies: parts.interimCopies.memory,
     archiveSource: parts.pageServer.memory,
     follower: parts.follower.memory,

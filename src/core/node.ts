@@ -329,6 +329,8 @@ export class MemberNode {
     this.#parts.detector.onClockJump();
     this.#parts.autoRemoval?.onClockJump();
     this.#parts.dormancy.onClockJump();
+    this.#parts.copies.onClockJump();
+    this.#parts.witness.onClockJump();
     this.#parts.serverPair?.onClockJump();
   }
 
@@ -441,6 +443,8 @@ export class MemberNode {
       this.#parts.dormancy.onOutdated();
       this.#parts.autoRemoval?.onOutdated();
     },
+    "signaling-time": ({ time }) => this.#parts.witness.onSignalingTime(time),
+    "client-copy": ({ request, records }) => this.#parts.copies.onGiven(request, records),
     "check-links": () => this.#parts.detector.pace.stir(),
     visibility: ({ hidden }) => {
       if (!hidden) this.#parts.detector.pace.stir();
@@ -469,6 +473,10 @@ export class MemberNode {
     },
     versions: () => this.#parts.announcements.flush(),
     relay: () => this.#parts.followRelay.onTimer(),
+    copies: () => {
+      this.#parts.copies.onTimer();
+      this.#parts.witness.review();
+    },
     "hint-scan": () => this.#parts.handoff.onScanTimer(),
     "slow-peers": () => this.#parts.slowPeers.onTimer(),
     admission: () => this.#parts.admission.onTimer(),
@@ -538,6 +546,7 @@ export class MemberNode {
   #onCompletion(completion: Completion): void {
     if (completion.kind === "stored" && completion.durability === "buffered") this.#parts.recorder.count("buffered");
     dispatch(this.#onCompleted, completion.origin, completion);
+    if (completion.kind === "minted") this.#parts.copies.onMinted(completion.key, completion.set);
   }
 
   readonly #onCompleted: Handlers<Origin, [Completion]> = {
@@ -562,6 +571,8 @@ export class MemberNode {
     sync: (origin, completion) => this.#parts.fence.standings.onCompletion(origin, completion),
     judge: (_, completion) => this.#parts.fence.judge?.onCompletion(completion),
     purge: ({ asked }, completion) => this.#parts.generations?.onMarked(asked, completion),
+    copy: (origin, completion) => this.#parts.copies.onCompletion(origin, completion),
+    "copy-news": (origin, completion) => this.#parts.copies.onCompletion(origin, completion),
     nobody: () => undefined,
   };
 
@@ -614,6 +625,8 @@ export class MemberNode {
     if (this.#parts.merge.size === 0) this.#parts.gets.onRing(ring, (key) => ring.partitionOf(key));
     this.#parts.transfer.onRing();
     this.#parts.activation.onRing();
+    this.#parts.copies.review();
+    this.#parts.witness.review();
     this.#parts.release.onRing();
     this.#parts.departure.onRing();
     this.#parts.dormancy.onRing();
@@ -755,7 +768,16 @@ export class MemberNode {
     },
     "transfer-page": (message, from) => this.#parts.transfer.onPage(from, message),
     "archive-request": (message, from) => this.#parts.pageServer.onRequest(from, message),
-    "archive-page": (message, from) => this.#parts.partitionReader?.onPage(from, message),
+    "archive-page": (message, from) => {
+      this.#parts.partitionReader?.onPage(from, message);
+      this.#parts.copies.pull.onPage(from, message);
+    },
+    "copy-compare": (message, from) => this.#parts.copies.onCompare(from, message),
+    "copy-roots": (message, from) => {
+      this.#parts.copies.onRoots(from, message);
+      this.#parts.witness.review();
+    },
+    "copy-news": (message, from) => this.#parts.copies.onNews(from, message),
     "follow-request": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
     "follow-renew": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
     "follow-page": (message, from) => this.#parts.follower.onMessage(from, message),

@@ -9,7 +9,9 @@ import { MemoryNodes, nodeId, randomBytes } from "./memory-nodes.ts";
 
 export { nodeId };
 
-type NodeConfig = Partial<Pick<Config, "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax">>;
+type NodeConfig = Partial<
+  Pick<Config, "history" | "removeAfterMs" | "reapAfterMs" | "dormantAfterMs" | "dormantMax" | "copyBytesMax">
+>;
 
 export class MemoryCluster extends MemoryNodes {
   readonly clock = new LeapingClock();

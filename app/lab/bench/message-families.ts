@@ -78,6 +78,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   reap: "tree",
   purge: "gossip",
   transfer: "copy",
+  copy: "copy",
   release: "copy",
   known: "copy",
   sizes: "copy",

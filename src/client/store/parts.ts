@@ -57,6 +57,7 @@ const CONFIGURABLE = [
   "dormantMax",
   "quietAfterMs",
   "scrubMs",
+  "copyBytesMax",
   "label",
   "history",
   "lightPeersMax",

@@ -43,6 +43,8 @@ const STATUS_NOTES: ReadonlySet<Note["what"]> = new Set([
   "reap-blocked",
   "partition-held",
   "partition-dropped",
+  "copies",
+  "in-step",
   "storage-failed",
   "view-stale",
   "view-refreshed",

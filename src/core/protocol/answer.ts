@@ -14,6 +14,8 @@ export type Answer =
   | { readonly kind: "gathered"; readonly what: Gathered }
   /** Answers `client-follow` and each `client-follow-more`, as soon as there is an update. */
   | { readonly kind: "followed"; readonly what: Followed }
+  /** Answers `client-copy`. */
+  | { readonly kind: "copied"; readonly isStored: boolean }
   /** Answers `change-access`. */
   | { readonly kind: "access-changed"; readonly result: AccessChangeResult };
 

@@ -141,6 +141,10 @@ export type NodeEvent = {
       }
     /** A deadline given by `wakeAt` has passed. Harmless at any other time. */
     | { readonly kind: "wake" }
+    /** The time at the signaling server, which dates what `extensions/copies/witness.ts` records. */
+    | { readonly kind: "signaling-time"; readonly time: Millis }
+    /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */
+    | { readonly kind: "client-copy"; readonly request: RequestId; readonly records: readonly KeyedRecord[] }
     /** The peer is running behind a simulated partition, or is no longer known to be. */
     | { readonly kind: "peer-cut"; readonly peer: NodeId; readonly isCut: boolean }
     /**

@@ -276,6 +276,16 @@ export class Driver {
     this.#step({ kind: "channel-post", post });
   }
 
+  /** See the event `signaling-time`. */
+  setSignalingTime(time: Millis): void {
+    this.#step({ kind: "signaling-time", time });
+  }
+
+  /** Merges records as copies. Resolves with false if this node keeps no copies, or could not store them all. */
+  keepCopies(records: Followed["records"]): Promise<boolean> {
+    return this.#submit({ kind: "client-copy", records }, ({ isStored }: AnswerOf<"copied">) => isStored);
+  }
+
   /** See the event `outdated`. */
   setOutdated(): void {
     this.#step({ kind: "outdated" });

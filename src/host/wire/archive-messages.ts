@@ -17,7 +17,7 @@ export const archiveRequest = message<ArchiveRequest>("archive-request", {
   request,
   ring,
   partition,
-  store: choice("the store that is wanted", ["hints", "records", "history"]),
+  store: choice("the store that is wanted", ["hints", "records", "history", "copies"]),
   prefix: text("the start of keys", 0, KEY_BYTES_MAX),
   moment: millis("a moment"),
   after: storedAddress,

@@ -1,6 +1,7 @@
 /** The codec of members, which has every kind of message. `message-encoding.ts` describes the format. */
 
 import { CLIENT_MESSAGES } from "./client-codec.ts";
+import * as copies from "./copy-messages.ts";
 import * as fence from "./fence-fields.ts";
 import * as membership from "./membership-messages.ts";
 import * as overlay from "./overlay-messages.ts";
@@ -41,6 +42,10 @@ export const memberCodec = codecOf((inner): MessageTable => ({
   "fetch-reply": { id: 24, body: repair.fetchReply },
   "recent-request": { id: 36, body: repair.recentRequest },
   "recent-reply": { id: 37, body: repair.recentReply },
+
+  "copy-compare": { id: 122, body: copies.copyCompare },
+  "copy-roots": { id: 123, body: copies.copyRoots },
+  "copy-news": { id: 124, body: copies.copyNews },
 
   "reap-watch-request": { id: 50, body: repair.reapWatchRequest },
   "reap-watch-reply": { id: 51, body: repair.reapWatchReply },

@@ -4,10 +4,10 @@
  */
 
 import { NewerFormatError } from "../../base/errors.ts";
-import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
+import type { NodeMeta, SavedCopies } from "../../core/dynamo/protocol/effect.ts";
 import { earlierMeta } from "./earlier-meta.ts";
 import { generationAges, optionalFence } from "./fence-fields.ts";
-import { flag, optional, struct, uint } from "./fields.ts";
+import { boolean, flag, optional, struct, uint } from "./fields.ts";
 import { decodeGuarded, encodeGuarded } from "./record.ts";
 import { caughtUp } from "./repair-messages.ts";
 import { partitions } from "./values.ts";
@@ -23,6 +23,10 @@ const nodeMeta = struct<NodeMeta>({
   buffering: flag("whether writes are acknowledged from memory"),
   ages: optional("whether generations have ages", generationAges),
   fence: optionalFence,
+  copies: optional(
+    "whether the records have been measured",
+    struct<SavedCopies>({ bytes: uint("a size"), fits: boolean("whether the data fits") }),
+  ),
 });
 
 /** Encodes `meta` into a new buffer. */

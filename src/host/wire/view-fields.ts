@@ -67,6 +67,8 @@ import {
 
 import { NODE_BYTES, inNodeOrder, nodeId } from "./values.ts";
 import {
+  HEARD_MAX,
+  type Heard,
   type ClusterState,
   type Forgetting,
   type Horizon,
@@ -348,6 +350,13 @@ export const clusterState = optional(
         asked: generation,
         unpurged: part("a purge's report", struct({ server: nodeId, count: uint("a number of records") })),
       }),
+    ),
+    heard: part(
+      "members that were heard",
+      inNodeOrder(
+        list("heard members", HEARD_MAX, NODE_BYTES + 1, struct<Heard>({ node: nodeId, until: uint("a time") })),
+        ({ node }) => node,
+      ),
     ),
   }),
 );

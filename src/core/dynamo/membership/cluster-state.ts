@@ -56,6 +56,15 @@ export interface PurgeRequest {
   readonly unpurged: { readonly server: NodeId; readonly count: number } | undefined;
 }
 
+/** The ring has had everything that a member wrote while it was online, up to this time at the signaling server. */
+export interface Heard {
+  readonly node: NodeId;
+  readonly until: Millis;
+}
+
+/** The state keeps the latest entries. A member without one counts as never heard. */
+export const HEARD_MAX = 128;
+
 export interface ClusterState {
   /** Changes whenever separately created clusters merge, and travels with the members that arrived in the merge. */
   readonly merge?: Versioned | undefined;
@@ -66,14 +75,16 @@ export interface ClusterState {
   readonly forgetting?: Forgetting | undefined;
   readonly horizon?: Horizon | undefined;
   readonly purge?: PurgeRequest | undefined;
+  /** Sorted by node id, and never empty; see `extensions/copies/witness.ts`. */
+  readonly heard?: readonly Heard[] | undefined;
 }
 
-export const STATE_PARTS = ["merge", "restart", "soleServer", "forgetting", "horizon", "purge"] as const;
+export const STATE_PARTS = ["merge", "restart", "soleServer", "forgetting", "horizon", "purge", "heard"] as const;
 
 type Rank = readonly (number | string)[];
 
 /** The fields of each part, in the order in which they decide a conflict. */
-function ranksOf({ merge, restart, soleServer: sole, forgetting, horizon, purge }: ClusterState) {
+function ranksOf({ merge, restart, soleServer: sole, forgetting, horizon, purge, heard }: ClusterState) {
   return {
     merge: merge && [merge.version, merge.setBy],
     restart: restart && [restart.version, restart.setBy, restart.restored, restart.rolledBack],
@@ -81,6 +92,7 @@ function ranksOf({ merge, restart, soleServer: sole, forgetting, horizon, purge 
     forgetting: forgetting && [forgetting.version, forgetting.setBy, forgetting.afterMs],
     horizon: horizon && [horizon.begun, horizon.generation, horizon.floor],
     purge: purge && [purge.asked, purge.unpurged?.server ?? "", purge.unpurged?.count ?? 0],
+    heard: heard?.flatMap(({ node, until }) => [node, until]),
   } satisfies Record<keyof ClusterState, Rank | undefined>;
 }
 
@@ -93,9 +105,12 @@ function outranks(a: Rank | undefined, b: Rank | undefined): boolean {
 /** Returns `state` itself if `news` has nothing newer. */
 export function mergeState(state: ClusterState | undefined, news: ClusterState | undefined): ClusterState | undefined {
   if (news === undefined) return state;
-  const raised = { ...news, horizon: higherHorizon(state?.horizon, news.horizon) };
+  const heard = laterHeard(state?.heard, news.heard);
+  const raised = { ...news, horizon: higherHorizon(state?.horizon, news.horizon), heard };
   const [ours, theirs] = [ranksOf(state ?? {}), ranksOf(raised)];
-  const newer = STATE_PARTS.filter((part) => outranks(theirs[part], ours[part]));
+  const newer = STATE_PARTS.filter((part) =>
+    part === "heard" ? heard !== state?.heard : outranks(theirs[part], ours[part]),
+  );
   return newer.length === 0 ? state : { ...state, ...Object.fromEntries(newer.map((part) => [part, raised[part]])) };
 }
 
@@ -103,6 +118,16 @@ function higherHorizon(a: Horizon | undefined, b: Horizon | undefined): Horizon 
   if (a === undefined || b === undefined) return b;
   const [begun, generation] = [Math.max(a.begun, b.begun), Math.max(a.generation, b.generation)];
   return { begun, generation, floor: Math.max(a.floor, b.floor) };
+}
+
+/** Returns `ours` itself if `news` changes nothing. */
+function laterHeard(ours: ClusterState["heard"], news: ClusterState["heard"]): ClusterState["heard"] {
+  if (news === undefined) return ours;
+  const latest = new Map(ours?.map((entry) => [entry.node, entry]));
+  for (const entry of news) if (entry.until > (latest.get(entry.node)?.until ?? -1)) latest.set(entry.node, entry);
+  const byNode = (a: Heard, b: Heard) => (a.node < b.node ? -1 : 1);
+  const kept = [...latest.values()].sort((a, b) => b.until - a.until || byNode(a, b)).slice(0, HEARD_MAX);
+  return kept.sort(byNode).every((entry, i) => entry === ours?.[i]) ? ours : kept;
 }
 
 /** The change with which a node announces that two clusters have merged; see `cluster-merge.ts`. */

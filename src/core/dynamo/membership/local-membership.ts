@@ -83,6 +83,8 @@ export interface LocalMembershipActions {
   leftQuorum(partitions: readonly Partition[]): void;
   /** How far this node has read its peers' write logs, to be stored in the metadata; see `recent-writes.ts`. */
   caughtUp(): NodeMeta["caughtUp"];
+  /** The size of the records, to be stored in the metadata; see `copy-budget.ts`. */
+  copies?(): NodeMeta["copies"];
   /** The ages of generations, to be stored in the metadata; see `generations.ts`. */
   ages?(): NonNullable<NodeMeta["ages"]>;
   /** How far this node has synchronized, to be stored in the metadata; see `fence.ts`. */
@@ -749,7 +751,8 @@ export class LocalMembership implements DiskOwner {
   /** The metadata that the next run needs. */
   #meta(): NodeMeta {
     const caughtUp = this.#node.caughtUp();
-    const meta = this.#membership();
+    const copies = this.#node.copies?.();
+    const meta = { ...this.#membership(), ...(copies && { copies }) };
     const ages = this.#node.ages?.() ?? [];
     const fence = this.#node.fence?.();
     return { ...meta, ...(caughtUp && { caughtUp }), ...(fence && { fence }), ...(ages.length > 0 && { ages }) };

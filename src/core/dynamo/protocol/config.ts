@@ -178,6 +178,8 @@ export interface Config {
   readonly label?: string;
   /** How often this node compares Merkle trees with another holder, in round-robin order (paper, section 4.7). */
   readonly antiEntropyMs: Millis;
+  /** While the cluster's records take no more than this, a member keeps copies of all. With 0, it keeps its share. */
+  readonly copyBytesMax: number;
   /**
    * The limits of the log of recently changed keys, in keys and in bytes. A peer that was briefly away catches up from
    * this log. With 0 keys, only Merkle trees are used. See `write-log.ts`.
@@ -375,6 +377,7 @@ export const defaultConfig: Config = {
   dormantAfterMs: undefined,
   dormantMax: 256,
   antiEntropyMs: 10_000,
+  copyBytesMax: 0,
   recentWritesMax: 65_536,
   recentWriteBytesMax: 4 * 1_048_576,
   writeAgesMax: 4_096,
@@ -416,6 +419,7 @@ export const storeDefaults = {
   quietAfterMs: 10_000,
   fullReadsPerSecond: 1,
   isEager: true,
+  copyBytesMax: 64 * 1_048_576,
 } as const satisfies Partial<Config>;
 
 /** How durably this node stores writes. Reaping forces "strict", because its proof fails if a disk loses writes. */

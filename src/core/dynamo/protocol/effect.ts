@@ -79,6 +79,15 @@ export interface NodeMeta {
   readonly ages?: readonly GenerationAge[] | undefined;
   /** In a cluster that forgets: how far this node has synchronized; see `extensions/forgetting/fence.ts`. */
   readonly fence?: SavedFence | undefined;
+  /** Absent until the node has measured its records; see `extensions/copies/copy-budget.ts`. */
+  readonly copies?: SavedCopies | undefined;
+}
+
+export interface SavedCopies {
+  /** The approximate size of this node's records. */
+  readonly bytes: number;
+  /** Whether the cluster's data is taken to fit the budget for copies. */
+  readonly fits: boolean;
 }
 
 export interface GenerationAge {

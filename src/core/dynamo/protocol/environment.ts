@@ -59,6 +59,9 @@ export type Origin =
   | { readonly kind: "judge" }
   /** A record is marked for the purge that was asked for in this generation; see `generations.ts`. */
   | { readonly kind: "purge"; readonly asked: number }
+  /** A copy that this node has fetched or that its host has given it, or one that a peer has sent unasked. */
+  | { readonly kind: "copy"; readonly request: RequestId }
+  | { readonly kind: "copy-news"; readonly from: NodeId }
   /** No mechanism waits for the completion. */
   | { readonly kind: "nobody" };
 
@@ -96,7 +99,15 @@ export type Completion =
     };
 
 /** Work that no client waits for, named after its mechanism. "pages" and "listings" are reads on behalf of peers. */
-export type BackgroundWork = "hints" | "transfer" | "exchange" | "hand-over" | "scrub" | "pages" | "listings";
+export type BackgroundWork =
+  | "hints"
+  | "transfer"
+  | "exchange"
+  | "hand-over"
+  | "scrub"
+  | "pages"
+  | "listings"
+  | "copies";
 
 export interface Environment {
   readonly self: NodeId;

@@ -126,6 +126,9 @@ export interface ViewReply {
 /** Why a record is sent. It does not change how the record is merged; the trace and the statistics use it. */
 export type PutPurpose = "write" | "repair" | "hint" | "transfer";
 
+/** Why a replica merges a record. A "copy" may be of a partition that the node does not hold. */
+export type MergePurpose = PutPurpose | "copy";
+
 /** Asks the receiver to merge this record into its own, and to reply when the result is durable. */
 export interface ReplicaPut {
   readonly kind: "replica-put";
@@ -471,8 +474,11 @@ export interface SyncReply {
   readonly sets: readonly DvvSet[];
 }
 
-/** What a node stores of a partition: hints for others, its records, and replaced records. */
-export type ArchiveStore = "hints" | "records" | "history";
+/**
+ * What a node stores of a partition: hints for others, its records, and replaced records. "copies" are
+ * its records too, but are served even if the node does not hold the partition, and so prove nothing about a quorum.
+ */
+export type ArchiveStore = "hints" | "records" | "history" | "copies";
 
 /** Requests a page of a partition, for an archive or a point-in-time read; see `partition-reader.ts`. */
 export interface ArchiveRequest {
@@ -507,6 +513,31 @@ export interface ArchivePage {
   readonly next: string | undefined;
   /** For the history: the wall-clock time from which the sender's history is complete. */
   readonly coveredFrom: Millis;
+}
+
+/** A whole member begins a round; see `extensions/copies/copies.ts`. */
+export interface CopyCompare {
+  readonly kind: "copy-compare";
+  readonly request: RequestId;
+  /** The sum of the roots of the sender's Merkle trees. */
+  readonly total: Digest;
+  /** Whether the sender's records have changed since its last round, so that the receiver should run one too. */
+  readonly isNews: boolean;
+}
+export interface CopyRoots {
+  readonly kind: "copy-roots";
+  readonly request: RequestId;
+  /** The root of each partition. Undefined if their sum is that of the request. */
+  readonly roots: readonly Digest[] | undefined;
+  /** Whether the sender keeps copies. "exceeded" means that it does not, because there is too much data. */
+  readonly budget: "whole" | "share" | "exceeded";
+}
+/** A write, for a whole member that is not on the key's preference list. It is not acknowledged. */
+export interface CopyNews {
+  readonly kind: "copy-news";
+  readonly key: Key;
+  /** Undefined for a large record, which the receiver fetches. */
+  readonly set: DvvSet | undefined;
 }
 
 /** Narrows a prefix; see `KeyWindow`. The follower chooses the `id`, which names its lease. */
@@ -690,6 +721,9 @@ export type Message =
   | SyncReply
   | ArchiveRequest
   | ArchivePage
+  | CopyCompare
+  | CopyRoots
+  | CopyNews
   | FollowRequest
   | FollowPage
   | FollowNews

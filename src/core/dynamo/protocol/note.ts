@@ -4,7 +4,7 @@ import type { ClusterState } from "../membership/cluster-state.ts";
 import type { Leaf } from "../repair/merkle-forest.ts";
 import type { Clock } from "../replica/dvvset.ts";
 import type { Actor, Key, Millis, NodeId } from "./identifiers.ts";
-import type { Message, PutPurpose } from "./message.ts";
+import type { Message, MergePurpose } from "./message.ts";
 import type { GuestRefusal } from "./person.ts";
 
 /** A trace event. The lab renders these, transcripts print them, and the simulator's `sometimes` checks count them. */
@@ -34,7 +34,7 @@ export type Note =
   | {
       readonly what: "merged";
       readonly key: Key;
-      readonly purpose: PutPurpose;
+      readonly purpose: MergePurpose;
       readonly siblings: number;
       readonly changed: boolean;
     }
@@ -108,6 +108,10 @@ export type Note =
   | { readonly what: "partition-held"; readonly partition: number }
   | { readonly what: "partition-opened"; readonly partition: number }
   | { readonly what: "partition-dropped"; readonly partition: number }
+  /** This member has begun or ceased to keep copies of all records. */
+  | { readonly what: "copies"; readonly isWhole: boolean }
+  /** This member, or else the ring, now has what the peer had when their link came up. */
+  | { readonly what: "in-step"; readonly peer: NodeId }
   /** This node renews its epochs on all links. Each old epoch ends when the peer uses the new one. */
   | { readonly what: "epochs-renewed" }
   /** A record that consisted only of tombstones was dropped, because no older version of the key exists anywhere. */

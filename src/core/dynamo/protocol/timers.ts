@@ -35,6 +35,7 @@ export type NodeTimer =
   | "flush"
   | "follow"
   | "relay"
+  | "copies"
   | "gather"
   | "generations"
   | "gossip"

@@ -33,7 +33,7 @@ import { type Digest, type Leaf, type MerkleForest, recordDigest } from "../repa
 import { CLOCK_ENTRIES_WARN, SIBLINGS_WARN } from "../protocol/identifiers.ts";
 import type { Actor, AskedDurability, Durability, Key, Millis, NodeId, Ticket } from "../protocol/identifiers.ts";
 import { isGone, memberOf } from "../membership/membership.ts";
-import type { ClientWrite, PutPurpose, NoRoom } from "../protocol/message.ts";
+import type { ClientWrite, MergePurpose, NoRoom } from "../protocol/message.ts";
 import { actorToContinue, earlierMint, isBloated, mint, reusesOperation, skipsDots } from "./mint.ts";
 import type { Completion, Origin, Refusal, Environment } from "../protocol/environment.ts";
 import { SharedFlush } from "./shared-flush.ts";
@@ -50,7 +50,7 @@ type Work =
       readonly kind: "merge";
       readonly place: Place;
       readonly set: DvvSet;
-      readonly purpose: PutPurpose;
+      readonly purpose: MergePurpose;
       readonly origin: Origin;
       readonly durability: AskedDurability;
     }
@@ -99,6 +99,8 @@ export interface ReplicaEvents extends Buffering {
   failed?(key: Key): void;
   /** The store of a record begins. `delta` is the change of its leaf's sum. */
   changed?(key: Key, before: DvvSet | undefined, after: DvvSet | undefined, delta: Digest): void;
+  /** Whether records of any partition may be stored as copies (`copy-budget.ts`). */
+  allowsCopies?(): boolean;
   /** The tab is hidden, so its timers may be a second late. */
   isHidden?(): boolean;
   /** Adds this node's notes on its versions to a record or hint that is about to be stored (`arrivals.ts`). */
@@ -190,8 +192,9 @@ export class Replica implements DiskOwner {
   }
 
   /** Merges into the record. Completes with "stored" or "refused". */
-  merge(key: Key, set: DvvSet, purpose: PutPurpose, origin: Origin, asked: AskedDurability = "strict"): void {
-    const durability = purpose === "write" ? this.#durabilityFor(asked) : "strict";
+  merge(key: Key, set: DvvSet, purpose: MergePurpose, origin: Origin, asked: AskedDurability = "strict"): void {
+    // No node drops a record because a copy of it has been stored, so a copy needs no flush.
+    const durability = purpose === "write" ? this.#durabilityFor(asked) : purpose === "copy" ? "relaxed" : "strict";
     this.#submit(key, { kind: "merge", place: "record", set, purpose, origin, durability });
   }
 
@@ -586,7 +589,7 @@ export class Replica implements DiskOwner {
 
   #merge(state: State, work: Work & { kind: "merge" }): void {
     const { place, origin, purpose, durability } = work;
-    if (!this.#mayChange(state.key, place)) {
+    if (!(purpose === "copy" ? this.#node.allowsCopies?.() === true : this.#mayChange(state.key, place))) {
       this.#refuse(state.key, origin, "moved");
       return;
     }

@@ -5,7 +5,7 @@
  *   closing       this node stops serving it; trees are compared, and each owner is sent what it lacks
  *   left quorum   this node's membership entry durably states that it no longer holds the partition
  *   clearing      trees are compared once more, because an interrupted transfer may have left records here
- *   dropped       the partition's records are deleted, page by page
+ *   dropped       the partition's records are deleted, page by page, unless the node keeps them as copies
  *
  * A removed node starts at `clearing` for all its data, as does a node that loses a partition before its copy is
  * complete. Limits: one round of requests, one round of exchanges and one page of RECORDS_PER_PAGE records at a time.
@@ -60,12 +60,21 @@ interface Round {
   readonly missing: Map<Partition, Set<NodeId>>;
 }
 
+export interface ReleaseActions {
+  /** Whether records stay on the disk once their owners have them (`extensions/copies`). */
+  keepsCopies(): boolean;
+  /** The owners have all records that this node has of the partition. */
+  handedOver(partition: Partition): void;
+}
+const KEEPS_NOTHING: ReleaseActions = { keepsCopies: () => false, handedOver: () => {} };
+
 export class PartitionRelease implements DiskOwner {
   readonly #env: Environment;
   readonly #replica: Pick<Replica, "dropRecord" | "dropDamaged">;
   readonly #exchange: Pick<TreeExchange, "start">;
   readonly #membership: Pick<LocalMembership, "unopened" | "leaveQuorum">;
   readonly #clusterMerge: Pick<ClusterMerge, "isApart">;
+  readonly #node: ReleaseActions;
   /** Partitions that may still have records here. */
   readonly #toClear = new Set<Partition>();
   /** The subset of `#toClear` that is safe to drop, with the owners that are known to have all of its local records. */
@@ -93,7 +102,9 @@ export class PartitionRelease implements DiskOwner {
     exchange: Pick<TreeExchange, "start">,
     membership: Pick<LocalMembership, "unopened" | "leaveQuorum">,
     clusterMerge: Pick<ClusterMerge, "isApart">,
+    actions = KEEPS_NOTHING,
   ) {
+    this.#node = actions;
     this.#env = env;
     this.#replica = replica;
     this.#exchange = exchange;
@@ -208,7 +219,10 @@ export class PartitionRelease implements DiskOwner {
       advanced = true;
       if (round.what === "closing") continue;
       round.missing.delete(partition);
-      this.#clear.set(partition, round.owners.get(partition) ?? []);
+      if (this.#node.keepsCopies()) {
+        this.#toClear.delete(partition);
+        this.#node.handedOver(partition);
+      } else this.#clear.set(partition, round.owners.get(partition) ?? []);
     }
     this.#endRound();
     this.#nextPage();
@@ -226,13 +240,23 @@ export class PartitionRelease implements DiskOwner {
     this.#arm();
   }
 
-  /** Called at startup. Partitions that this node does not hold may still have records from an earlier run. */
+  /** Called at startup, and when the node stops keeping copies. Partitions that it does not hold may have records. */
   onStarted(): void {
     const { ring, self } = this.#env;
     const own = ring === undefined ? undefined : memberOf(ring.view, self);
     if (ring === undefined || own === undefined) return;
     this.#gone = isGone(own);
     for (let p = 0; p < ring.view.claims.length; p++) if (!holds(own, p) && !ring.owns(self, p)) this.#toClear.add(p);
+    this.#arm();
+  }
+
+  /** A record has been stored in a partition that this node may have cleared, or be about to drop. */
+  onStray(partition: Partition): void {
+    const { ring, self } = this.#env;
+    if (ring === undefined || ring.owns(self, partition) || heldBy(ring, self, partition)) return;
+    this.#cancelRelease(partition);
+    this.#toClear.add(partition);
+    this.#endRound();
     this.#arm();
   }
 

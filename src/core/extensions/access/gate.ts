@@ -214,6 +214,9 @@ export class Gate {
       case "purge":
       case "archive-request":
       case "archive-page":
+      case "copy-compare":
+      case "copy-roots":
+      case "copy-news":
       case "follow-page":
       case "follow-news":
       case "follow-renewed":

@@ -37,6 +37,10 @@ export class InterimCopies {
       else if (!this.isOutsideQuorum(partition)) this.#partitions.delete(partition);
   }
 
+  onHandedOver(partition: Partition): void {
+    if (!this.#counts(partition)) this.#partitions.delete(partition);
+  }
+
   /** Whether this node has counted in the partition's quorums without holding it, has left them, and has records. */
   isOutsideQuorum(partition: Partition): boolean {
     return this.#partitions.has(partition) && !this.#counts(partition) && this.#forest.root(partition) !== 0;

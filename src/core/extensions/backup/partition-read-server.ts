@@ -92,8 +92,9 @@ export class PartitionReadServer implements DiskOwner {
     // Convert the inclusive bound `through` to an exclusive one.
     const end = asked.through === undefined ? before : `${asked.through}\u0000`;
     const range = { after, before: end < before ? end : before };
+    const store = asked.store === "copies" ? "records" : asked.store;
     const bytesMax = Math.min(asked.bytesMax, this.#env.config.transferPageBytesMax);
-    this.#pages.set(scan(this.#env, this, asked.store, range, RECORDS_PER_PAGE_MAX, bytesMax), page);
+    this.#pages.set(scan(this.#env, this, store, range, RECORDS_PER_PAGE_MAX, bytesMax), page);
   }
 
   onScanned(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void {
@@ -146,7 +147,7 @@ export class PartitionReadServer implements DiskOwner {
 }
 
 function keyAt(store: ArchiveStore, address: string): Key {
-  if (store === "records") return keyOfRecord(address);
+  if (store === "records" || store === "copies") return keyOfRecord(address);
   return store === "hints" ? parseHintAddress(address).key : parseHistoryAddress(address).key;
 }
 

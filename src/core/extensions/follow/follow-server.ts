@@ -50,6 +50,8 @@ export interface FollowReplies {
 
 export interface FollowServerActions extends FollowReplies {
   answersFor(partition: Partition): boolean;
+  /** Whether this node's record of the key is only a copy, and the follower keeps such a copy itself. */
+  sharesCopy?(key: Key, follower: NodeId): boolean;
   /** Sends a version whose value another holder sends, perhaps a little later; see `announcements.ts`. */
   announce(to: NodeId, version: FollowVersion): void;
   /** Whether a put of the key that this node began by `begunBy` is still on its way to the node's replica. */
@@ -142,8 +144,9 @@ export class FollowServer {
     const changes = since?.log === log ? this.#changesOf(lease, since.position, Infinity) : undefined;
     if (since !== undefined && changes === undefined)
       return this.#node.reply(from, { ...emptyPage(asked, "restart"), log }, epoch);
+    const skips = (key: Key) => this.#node.sharesCopy?.(key, from) === true && this.#hints.targetsOf(key).size === 0;
     const isOwn = from === this.#env.self;
-    this.reader.start({ to: from, epoch, asked, window: windowOf(asked), changes, head, isOwn });
+    this.reader.start({ to: from, epoch, asked, window: windowOf(asked), changes, head, isOwn, skips });
   }
 
   /** Renews leases and reports the digests of the changes since their positions. Reads no records. */
@@ -227,7 +230,7 @@ export class FollowServer {
 
   /** Notifies followers that a record or hint was stored. An unreachable follower catches up at its next renewal. */
   onStored(key: Key, set: DvvSet, isRecord: boolean): void {
-    const leases = this.#leasesOn(key);
+    const leases = this.#leasesOn(key).filter(({ node }) => !isRecord || this.#node.sharesCopy?.(key, node) !== true);
     if (leases.length === 0) return;
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
     // Until a follower has chosen its senders, all holders send values. A node that is still copying is no holder.

@@ -15,6 +15,8 @@ export interface PageOrder {
   readonly changes: readonly Change[] | undefined;
   /** True if the page is for this node's own follower, and so crosses no link. */
   readonly isOwn?: boolean;
+  /** Whether to leave a listed key out without reading it. */
+  readonly skips?: (key: Key) => boolean;
   /** Set if the page is for a light client, which takes it for the whole truth. */
   readonly client?: {
     /** Keys that belong to the window although the disk may lack them. */

@@ -105,7 +105,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     const keys = others.length === 0 ? listed : keysIn(page.range, [...listed, ...others]);
     // A light client takes its page for the whole truth, so its records must be as fresh as possible.
     page.listed = page.order.client === undefined ? sets : undefined;
-    page.unread = keys.map((key) => ({ key }));
+    page.unread = keys.filter((key) => page.order.skips?.(key) !== true).map((key) => ({ key }));
     page.next = keys[page.range.countMax - 1];
     this.#readOn(ticket, page);
   }

@@ -56,6 +56,10 @@ const ROLES = {
   "follow-renewed": undefined,
   "follow-version": undefined,
   "follow-end": undefined,
+  // Members keep no copies in a cluster that forgets.
+  "copy-compare": undefined,
+  "copy-roots": undefined,
+  "copy-news": undefined,
   "coordinate-get": undefined,
   "coordinate-put": undefined,
   "still-working": undefined,

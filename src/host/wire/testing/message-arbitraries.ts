@@ -196,6 +196,7 @@ export const clusterState: fc.Arbitrary<ClusterState | undefined> = maybe(
     forgetting: maybe(record({ ...versioned, afterMs: unbounded })),
     horizon: maybe(record({ begun: fromOne, generation: uint, floor: uint })),
     purge: maybe(record({ asked: uint, unpurged: maybe(record({ server: nodeId, count: uint })) })),
+    heard: maybe(fc.tuple(record({ node: nodeId, until: uint }))),
   }),
 );
 
@@ -567,6 +568,13 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     sets: fc.array(dvvSet, { maxLength: 3 }),
   }),
   "hint-offer": record({ request: uint, ring: fc.nat(), ttlMs: fc.nat(), key, salt: nodeId, hash: nodeId }),
+  "copy-compare": record({ request: uint, total: fc.nat(), isNews: fc.boolean() }),
+  "copy-roots": record({
+    request: uint,
+    roots: maybe(fc.array(fc.nat())),
+    budget: fc.constantFrom("whole", "share", "exceeded"),
+  }),
+  "copy-news": record({ key, set: maybe(dvvSet) }),
   "sizes-request": record({ request: uint, partitions }),
   "sizes-reply": record({
     request: uint,

@@ -1,0 +1,367 @@
+/**
+ * Makes whole members equal (`copy-budget.ts`), so that any two that meet end up with the same records, whichever
+ * partitions they hold. Quorums, hints and anti-entropy do not know of copies, and go by the preference list alone.
+ *
+ * A write's coordinator sends the record to the whole members that get it in no other way, and awaits no reply. What
+ * that misses is found by a **round**, in which a member compares the roots of all its Merkle trees with a peer's, and
+ * fetches the partitions that differ (`copy-pull.ts`). A round only fetches, so it makes the peer run one too. States
+ * of a peer:
+ *
+ *   idle       no round is due, or it is too early for the next
+ *   comparing  the peer has been sent the sum of this node's roots, and replies with its roots unless the sums match
+ *   differing  the roots have arrived, and wait for the pull from another peer to end
+ *   pulling    records are being fetched
+ *
+ * A round is due when a link comes up, and once this node's records have changed, so an idle cluster sends nothing.
+ * Limits: one entry for each reachable member.
+ */
+
+import { LARGE_BYTES, hasBacklog, silentMs } from "../../dynamo/load/silence.ts";
+import { holds, memberOf } from "../../dynamo/membership/membership.ts";
+import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
+import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/protocol/identifiers.ts";
+import type { CopyCompare, CopyNews, CopyRoots } from "../../dynamo/protocol/message.ts";
+import { type Digest, type MerkleForest, addDigests } from "../../dynamo/repair/merkle-forest.ts";
+import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
+import { recordBytes } from "../../dynamo/replica/record-size.ts";
+import type { Replica } from "../../dynamo/replica/replica.ts";
+import type { KeyedRecord } from "../follow/followed.ts";
+import type { CopyBudget } from "./copy-budget.ts";
+import { CopyPull } from "./copy-pull.ts";
+
+const TICK_MS: Millis = 500;
+/** Writes in flight make roots differ, so a round waits for this long a pause in them, but no longer than the second. */
+const QUIET_MS: Millis = 1_000;
+const BUSY_MS_MAX: Millis = 30_000;
+/** For this long after a link has come up, the partitions that both nodes hold are left to hints and anti-entropy. */
+const REPAIR_FIRST_MS: Millis = 2_500;
+/** The delay after a round that has failed doubles up to this. */
+const AGAIN_MS_MAX: Millis = 30_000;
+
+interface Peer {
+  state: "idle" | "comparing" | "differing" | "pulling";
+  readonly linkedAt: Millis;
+  /** What the peer has last said about its budget. Undefined until it has. */
+  budget: CopyRoots["budget"] | undefined;
+  /** The sum of this node's roots when it last began a round. */
+  offered: Digest | undefined;
+  /** The sum of the peer's roots in the last complete round. */
+  pulled: Digest | undefined;
+  /** Whether the peer may have records that this node lacks, apart from those that a running round fetches. */
+  isAhead: boolean;
+  /** Whether this node has fetched records that the peer may lack. */
+  isBehind: boolean;
+  /** Whether a round has been completed over this link. */
+  hasSynced: boolean;
+  request: RequestId;
+  roots: readonly Digest[];
+  /** When the last round began, and the earliest time for the next. */
+  askedAt: Millis;
+  nextAt: Millis;
+  againMs: Millis;
+  /** Whether the running pull leaves out partitions that differ. */
+  isPartial: boolean;
+}
+
+export interface CopiesActions {
+  /** Whether the Merkle trees and the hints have been read from the disk. */
+  isStarted(): boolean;
+  /** Whether this node has all partitions that it owns. */
+  isSettled(): boolean;
+  /** This node has stopped keeping copies, so it must hand them to their owners and drop them. */
+  released(): void;
+  /** The same for one copy that has been stored since. */
+  stray(partition: Partition): void;
+  /** Answers `client-copy`. */
+  kept(request: RequestId, isStored: boolean): void;
+}
+
+export class Copies {
+  readonly budget: CopyBudget;
+  readonly pull: CopyPull;
+  readonly #env: Environment;
+  readonly #forest: MerkleForest;
+  readonly #replica: Pick<Replica, "merge">;
+  readonly #node: CopiesActions;
+  readonly #peers = new Map<NodeId, Peer>();
+  /** How many records of each `client-copy` are not stored yet. The host sends one at a time. */
+  readonly #given = new Map<RequestId, number>();
+  #was = { isWhole: false, keepsCopies: false };
+  #changedAt: Millis = -Infinity;
+  #wakeAt: Millis = Infinity;
+
+  constructor(
+    env: Environment,
+    forest: MerkleForest,
+    replica: Pick<Replica, "merge">,
+    budget: CopyBudget,
+    actions: CopiesActions,
+  ) {
+    this.#env = env;
+    this.#forest = forest;
+    this.#replica = replica;
+    this.budget = budget;
+    this.#node = actions;
+    this.pull = new CopyPull(env, forest, replica, (...end) => this.#onPulled(...end));
+  }
+
+  get size(): number {
+    return this.#peers.size + this.#given.size;
+  }
+
+  get memory(): unknown {
+    if (this.#env.config.copyBytesMax === 0) return undefined;
+    return [this.#peers, this.#given, this.#was, this.#changedAt, this.#wakeAt, this.budget.memory, this.pull.memory];
+  }
+
+  /** Like `CopyBudget.isWhole`, as of the last change of the ring or the budget. */
+  get isWhole(): boolean {
+    return this.#was.isWhole;
+  }
+
+  /** Whether this node has fetched everything from the peer at least once since their link came up. */
+  hasSynced(node: NodeId): boolean {
+    return this.#peers.get(node)?.hasSynced === true;
+  }
+
+  /** Whether this node has everything that the peer is known to have. */
+  isCurrent(node: NodeId): boolean {
+    const peer = this.#peers.get(node);
+    if (!this.isWhole || peer?.hasSynced !== true || peer.budget !== "whole") return false;
+    return !peer.isAhead && peer.state !== "differing" && peer.state !== "pulling";
+  }
+
+  /** Whether the key's record on this disk is a copy, and the peer is whole too. */
+  sharesCopy(key: Key, node: NodeId): boolean {
+    if (this.#peers.get(node)?.budget !== "whole") return false;
+    const { owners, counted } = this.#env.listOf(key)!;
+    return !counted.includes(this.#env.self) && !owners.includes(this.#env.self);
+  }
+
+  /** Asks for a review within `inMs`. */
+  wake(inMs: Millis = 0): void {
+    const { now, timers } = this.#env;
+    if (now + inMs >= this.#wakeAt) return;
+    this.#wakeAt = now + inMs;
+    timers.set("copies", this.#wakeAt);
+  }
+
+  onTimer(): void {
+    this.#wakeAt = Infinity;
+    this.review();
+  }
+
+  /** Begins whatever is due. Called when the ring, a link or the budget may have changed. */
+  review(): void {
+    const { config, ring, self, now } = this.#env;
+    if (config.copyBytesMax === 0 || ring === undefined || !this.#node.isStarted()) return;
+    this.#reviewBudget();
+    if (!this.isWhole) return this.pull.stop();
+    this.pull.review();
+    const total = this.#total;
+    for (const { node, capacity } of ring.view.members) {
+      if (node === self || capacity === 0 || !this.#env.reachable(node)) continue;
+      const peer = this.#peerOf(node);
+      if (peer.state === "comparing" && silentMs(this.#env, node, peer.askedAt) >= config.transferTimeoutMs)
+        this.#fail(peer);
+      if (peer.state === "differing" && this.pull.peer === undefined) this.#pullFrom(node, peer);
+      const dueAt = peer.state === "idle" ? this.#dueAt(node, peer, total) : now + TICK_MS;
+      if (dueAt <= now) this.#compare(node, peer, total);
+      this.wake(dueAt <= now ? config.transferTimeoutMs : dueAt - now);
+    }
+  }
+
+  onPeerDown(node: NodeId): void {
+    this.#peers.delete(node);
+    if (this.pull.peer === node) this.pull.stop();
+    // The peer's last writes may have reached other members, but not this one.
+    if (this.isWhole) for (const peer of this.#peers.values()) peer.offered = undefined;
+    if (this.isWhole) this.wake(QUIET_MS);
+  }
+
+  /** This node was suspended, so it cannot know what its peers have stored meanwhile. */
+  onClockJump(): void {
+    for (const peer of this.#peers.values()) peer.isAhead = true;
+    if (this.#peers.size > 0) this.wake();
+  }
+
+  /** The store of a record begins. */
+  onChanged(key: Key, before: DvvSet | undefined, after: DvvSet | undefined): void {
+    if (this.#env.config.copyBytesMax === 0) return;
+    this.budget.onChanged(key, before, after);
+    this.#changedAt = this.#env.now;
+    if (this.isWhole && this.#peers.size > 0) this.wake(QUIET_MS);
+  }
+
+  /** This node has coordinated a write, whose record is on its way to the owners. */
+  onMinted(key: Key, set: DvvSet): void {
+    if (!this.isWhole) return;
+    const { counted, joining } = this.#env.listOf(key)!;
+    if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
+    // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
+    const news = { kind: "copy-news", key, set: recordBytes(set) > LARGE_BYTES ? undefined : set } as const;
+    for (const [node, { budget }] of this.#peers)
+      if (budget === "whole" && !counted.includes(node) && !joining.includes(node))
+        this.#env.send(node, news, "foreground");
+  }
+
+  onNews(from: NodeId, { key, set }: CopyNews): void {
+    const peer = this.#peers.get(from);
+    if (!this.isWhole || peer === undefined) return;
+    if (set !== undefined) return this.#replica.merge(key, set, "copy", { kind: "copy-news", from });
+    peer.isAhead = true;
+    peer.nextAt = Math.max(peer.nextAt, Math.min(this.#env.now + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+    this.wake(QUIET_MS);
+  }
+
+  /** Merges records that the host has found elsewhere on this device. */
+  onGiven(request: RequestId, records: readonly KeyedRecord[]): void {
+    const isAllowed = this.#node.isStarted() && this.budget.allowsCopies;
+    if (!isAllowed || records.length === 0) return this.#node.kept(request, isAllowed);
+    this.#given.set(request, records.length);
+    for (const { key, set } of records) this.#replica.merge(key, set, "copy", { kind: "copy", request });
+  }
+
+  onCompletion(origin: Origin & { readonly kind: "copy" | "copy-news" }, completion: Completion): void {
+    const isStored = completion.kind === "stored";
+    if (!this.#was.keepsCopies) this.#node.stray(this.#env.ring!.partitionOf(completion.key));
+    if (origin.kind === "copy") {
+      this.pull.onCompletion(origin.request, completion);
+      this.#onGivenStored(origin.request, isStored);
+    } else if (!isStored && this.#peers.has(origin.from)) {
+      this.#peers.get(origin.from)!.isAhead = true;
+      this.wake(QUIET_MS);
+    }
+  }
+
+  onCompare(from: NodeId, { request, total, isNews }: CopyCompare): void {
+    const { ring } = this.#env;
+    if (ring === undefined || memberOf(ring.view, from) === undefined) return;
+    const isSame = total === this.#total;
+    const roots = isSame ? undefined : this.#roots;
+    this.#env.send(from, { kind: "copy-roots", request, roots, budget: this.#report }, "background");
+    if (!this.isWhole) return;
+    const peer = this.#peerOf(from);
+    peer.budget = "whole";
+    if (isNews && !isSame && total !== peer.pulled) peer.isAhead = true;
+    this.review();
+  }
+
+  onRoots(from: NodeId, { request, roots, budget }: CopyRoots): void {
+    const peer = this.#peers.get(from);
+    if (peer?.state !== "comparing" || peer.request !== request) return;
+    Object.assign(peer, { budget, isAhead: false });
+    if (budget === "exceeded") this.budget.onExceeded();
+    if (roots === undefined) this.#succeed(from, peer, peer.offered);
+    else Object.assign(peer, { state: "differing", roots });
+    this.review();
+  }
+
+  get #roots(): Digest[] {
+    return this.#env.ring!.view.claims.map((_, partition) => this.#forest.root(partition));
+  }
+
+  get #total(): Digest {
+    return this.#roots.reduce(addDigests, 0);
+  }
+
+  get #report(): CopyRoots["budget"] {
+    return this.isWhole ? "whole" : this.budget.isExceeded ? "exceeded" : "share";
+  }
+
+  #peerOf(node: NodeId): Peer {
+    const { now } = this.#env;
+    const times = { linkedAt: now, askedAt: -Infinity, nextAt: now, againMs: TICK_MS };
+    const known = { budget: undefined, offered: undefined, pulled: undefined, roots: [], request: 0, isPartial: false };
+    if (!this.#peers.has(node))
+      this.#peers.set(node, { state: "idle", isAhead: true, isBehind: true, hasSynced: false, ...times, ...known });
+    return this.#peers.get(node)!;
+  }
+
+  #reviewBudget(): void {
+    const { budget } = this;
+    budget.review(this.#node.isSettled());
+    const [was, { isWhole, keepsCopies }] = [this.#was, budget];
+    this.#was = { isWhole, keepsCopies };
+    if (was.keepsCopies && !keepsCopies) this.#node.released();
+    if (was.isWhole === isWhole) return;
+    this.#peers.clear();
+    this.#env.note({ what: "copies", isWhole });
+  }
+
+  /** When the next round with the peer is due; Infinity if nothing calls for one. */
+  #dueAt(node: NodeId, peer: Peer, total: Digest): Millis {
+    if (peer.isAhead || peer.isBehind) return peer.nextAt;
+    // A member that is not whole neither sends its writes here, nor says when its records have changed.
+    if (peer.budget !== "whole") return Math.max(peer.nextAt, peer.askedAt + this.#env.config.antiEntropyMs);
+    // Members that hold everything get every write anyway, and anti-entropy compares them.
+    if (peer.offered === total || this.#env.ring!.view.claims.every((_, p) => this.#bothHold(node, p))) return Infinity;
+    return Math.max(peer.nextAt, Math.min(this.#changedAt + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+  }
+
+  #bothHold(node: NodeId, partition: Partition): boolean {
+    const { counted } = this.#env.ring!.preferenceList(partition);
+    return counted.includes(node) && counted.includes(this.#env.self);
+  }
+
+  #compare(node: NodeId, peer: Peer, total: Digest): void {
+    const [request, isNews] = [this.#env.nextRequest(), peer.isBehind || peer.offered !== total];
+    Object.assign(peer, { state: "comparing", request, askedAt: this.#env.now, offered: total, isBehind: false });
+    const compare = { kind: "copy-compare", request, total, isNews } as const;
+    if (!this.#env.send(node, compare, "background")) this.#fail(peer);
+  }
+
+  #pullFrom(node: NodeId, peer: Peer): void {
+    const { ring, self, now } = this.#env;
+    const own = memberOf(ring!.view, self)!;
+    const differing = peer.roots.flatMap((root, partition) =>
+      root === 0 || root === this.#forest.root(partition) || partition >= ring!.view.claims.length ? [] : partition,
+    );
+    // Fetching what a transfer, a hint or a write is about to bring would send it over the link twice.
+    const isComing = (partition: Partition): boolean =>
+      holds(own, partition)
+        ? this.#bothHold(node, partition) && (now - peer.linkedAt < REPAIR_FIRST_MS || hasBacklog(this.#env, node))
+        : ring!.owns(self, partition) &&
+          ring!.preferenceList(partition).counted.some((holder) => holder !== self && this.#env.reachable(holder));
+    const wanted = differing.filter((partition) => !isComing(partition));
+    Object.assign(peer, { state: "pulling", isPartial: wanted.length < differing.length });
+    this.pull.start(node, wanted);
+  }
+
+  #onPulled(node: NodeId, isComplete: boolean, records: number): void {
+    if (records > 0) this.#env.note({ what: "exchanged", peer: node, records });
+    if (records > 0) this.#onFetched();
+    const peer = this.#peers.get(node);
+    if (peer === undefined) return this.wake();
+    if (!isComplete) this.#fail(peer);
+    else if (!peer.isPartial) this.#succeed(node, peer, peer.roots.reduce(addDigests, 0));
+    else Object.assign(peer, { state: "idle", roots: [], isAhead: true, nextAt: this.#env.now + TICK_MS });
+    this.wake();
+  }
+
+  /** This node has records that no write has sent to the others. */
+  #onFetched(): void {
+    for (const peer of this.#peers.values()) peer.isBehind = true;
+    this.wake();
+  }
+
+  #onGivenStored(request: RequestId, isStored: boolean): void {
+    const left = this.#given.get(request);
+    if (left === undefined) return;
+    if (isStored && left > 1) return void this.#given.set(request, left - 1);
+    this.#given.delete(request);
+    this.#onFetched();
+    this.#node.kept(request, isStored);
+  }
+
+  #succeed(node: NodeId, peer: Peer, pulled: Digest | undefined): void {
+    if (!peer.hasSynced) this.#env.note({ what: "in-step", peer: node });
+    const times = { nextAt: this.#env.now + TICK_MS, againMs: TICK_MS };
+    Object.assign(peer, { state: "idle", roots: [], pulled, hasSynced: true, ...times });
+  }
+
+  #fail(peer: Peer): void {
+    const times = { nextAt: this.#env.now + peer.againMs, againMs: Math.min(2 * peer.againMs, AGAIN_MS_MAX) };
+    Object.assign(peer, { state: "idle", roots: [], isAhead: true, isBehind: true, ...times });
+  }
+}
