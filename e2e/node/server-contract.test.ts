@@ -137,9 +137,10 @@ test("both kinds of server give their stores the same parts and settings, apart 
   const [real, modelled] = [await realSite(1), await testSite(1)].map((site) => hostOf(site.server()).parts());
   const namesIn = (parts: object) => Object.entries(parts).flatMap(([name, part]) => (part === undefined ? [] : name));
   const onlyIn = (one: object, other: object) => namesIn(one).filter((name) => !namesIn(other).includes(name));
-  expect(onlyIn(real!, modelled!).sort()).toEqual(["awaitReactions", "history", "holdGuests", "invite", "onClosed"]);
+  const onlyReal = ["awaitReactions", "history", "holdGuests", "invite", "keepsSince", "onClosed"];
+  expect(onlyIn(real!, modelled!).sort()).toEqual(onlyReal);
   expect(onlyIn(modelled!, real!).sort()).toEqual(["light", "quietAfterMs", "secretBytes", "unusedDevice"]);
-  const ofMachine = { zone: "", listBytesMax: 0, quietAfterMs: 0 };
+  const ofMachine = { zone: "", listBytesMax: 0, quietAfterMs: 0, keepsSince: 0 };
   const crowd = connectionLimits(undefined, { filesMax: 1_048_576, memoryBytes: 2 ** 34 }).node;
   expect({ ...configOf(modelled!), ...ofMachine }).toEqual({ ...configOf(real!), ...crowd, ...ofMachine });
 });

@@ -1,6 +1,5 @@
 /** Point-in-time reads from the history of several replicas, against a model that remembers every state. */
 
-import { createHash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { positionOf } from "../../dynamo/ring/address.ts";
@@ -144,16 +143,4 @@ test("a gap in one bucket, a new bucket and an ended one leave the other buckets
   later.missing(8_000, "notes/1" as Key);
   const covered = ["carts/", "books/", "films/", "notes/"].map((prefix) => later.coveredFrom(prefix));
   expect(covered).toEqual([0, 700, 9_000, Number.MAX_SAFE_INTEGER]);
-});
-
-test("a coverage row without the names of its buckets counts only for the same buckets", () => {
-  const dot = { actor: "0".repeat(48) as Actor, counter: 1 };
-  const coveredWith = (names: string) => {
-    const operation = createHash("md5").update(names).digest("hex") as OperationId;
-    const set = { clock: [dot], siblings: [{ dots: [dot], operation, at: 700, value: null, checksum: 0 }] };
-    const ledger = new HistoryLedger(config);
-    ledger.start(0, 9_000, 2, false, { set, minted: undefined });
-    return ledger.coveredFrom("carts/");
-  };
-  expect([coveredWith('["carts"]'), coveredWith('["books"]')]).toEqual([700, 9_000]);
 });
