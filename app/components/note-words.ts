@@ -127,6 +127,7 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "clock-shortened": ({ spare, key }) =>
     `Forgot ${spare.length} earlier writers of ${key}: all that they wrote was replaced everywhere.`,
   copies: ({ isWhole }) => (isWhole ? "Keeps a copy of all data, beside its share." : "Keeps only its share."),
+  heard: () => "A member has gone, and those that remain have all its writes.",
   "in-step": () => "Has everything that a member had when the two met.",
   "cluster-state": () => "The state that all members share has changed.",
   leftovers: () => "Has found expired values or uploads that may be unused.",

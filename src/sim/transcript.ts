@@ -314,6 +314,7 @@ const notes: Formats<Note, "what"> = {
   "partition-opened": formatPartition,
   "partition-dropped": formatPartition,
   copies: ({ isWhole }) => `copies ${isWhole ? "on" : "off"}`,
+  heard: (note, names) => `has the writes of ${names.node(note.peer)}`,
   "in-step": (note, names) => `in-step with ${names.node(note.peer)}`,
   "buffer-full": (note) => `buffer-full ${note.key}`,
   "buffer-lost": (note) => `buffer-lost ${note.key ?? "by a crash"}`,

@@ -8,10 +8,13 @@ import { Prng } from "../base/prng.ts";
 import * as keeperCode from "../core/keeper-parts.ts";
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
 import { MemoryDevice } from "../host/driver/device-disk.ts";
+import type { ClosedTab } from "../host/driver/hand-in.ts";
 import type { LeapingClock } from "../host/driver/leaping-clock.ts";
 import * as memberCode from "../host/driver/member-start.ts";
 import { MemoryDisk, MemoryStorage } from "../host/driver/memory-storage.ts";
 import { MemoryHub, MemoryTransport } from "../host/driver/memory-transport.ts";
+import { META_KEY } from "../host/driver/node-disk.ts";
+import { decodeMeta } from "../host/wire/node-meta.ts";
 import type { Storage } from "../host/driver/ports.ts";
 import { Credentials } from "../client/store/access/credentials.ts";
 import { Guest } from "../client/store/access/guest.ts";
@@ -59,7 +62,7 @@ export abstract class MemoryNodes {
   partsOf: ((n: number) => Partial<StoreParts>) | undefined;
   /** Makes a node speak another protocol version, as a different release would. */
   readonly protocols = new Map<number, number>();
-  readonly #members = new Set<NodeId>();
+  readonly #members = new Map<NodeId, number>();
   readonly #keyrings = new Map<number, MemoryKeyring>();
   readonly #browserDevices = new Map<string, MemoryDevice>();
 
@@ -92,8 +95,8 @@ export abstract class MemoryNodes {
       seedState: "none" as const,
     });
     if (guest !== undefined) Object.defineProperty(transport, "present", { get: present });
-    if (parts.light !== true) this.#members.add(link.self);
-    const running = () => [...this.#members].filter((member) => this.hub.transports.has(member));
+    if (parts.light !== true) this.#members.set(link.self, n);
+    const running = () => [...this.#members.keys()].filter((member) => this.hub.transports.has(member));
     Object.defineProperty(transport, "running", { get: running });
     const disk = entryOf(this.disks, n, MemoryDisk);
     const device = entryOf(this.devices, n, MemoryDevice);
@@ -108,6 +111,7 @@ export abstract class MemoryNodes {
       clock,
       zone: `zone-${n}`,
       [cache ? "device" : "unusedDevice"]: device.disk(),
+      closedTabs: async () => this.#closedTabs(link.self, device),
       discard: async () => void this.discarded.push(n),
       // A test that cuts the network expects its nodes to notice within seconds, however long they were idle.
       quietAfterMs: Infinity,
@@ -115,5 +119,15 @@ export abstract class MemoryNodes {
       ...this.partsOf?.(n),
     });
     return { id: link.self, store, transport };
+  }
+
+  /** The members of one browser are those that share a cache. */
+  #closedTabs(self: NodeId, device: MemoryDevice): ClosedTab[] {
+    return [...this.#members].flatMap(([node, n]) => {
+      const disk = this.disks.get(n) ?? new MemoryDisk();
+      const isClosed = node !== self && !this.hub.transports.has(node) && !this.discarded.includes(n);
+      const meta = isClosed && this.devices.get(n) === device && disk.stores.meta.get(META_KEY);
+      return meta ? { node, meta: decodeMeta(meta), isFrozen: false, storage: () => new MemoryStorage({ disk }) } : [];
+    });
   }
 }

@@ -5,11 +5,13 @@
 
 import type { OpenStoreOptions } from "../api.ts";
 import { cacheLimits } from "../../host/browser/cache-limits.ts";
+import { closedTabs } from "../../host/browser/closed-tabs.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";
 import { IndexedDbStorage } from "../../host/browser/indexeddb-storage.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
 import { roomLockName } from "../../host/browser/signaling.ts";
+import { DatedJournal } from "../../host/browser/slot-dates.ts";
 import { profileZone } from "../../host/browser/slots.ts";
 import { claimSlotOf } from "../../host/browser/spare-slots.ts";
 import { inTurnOfTabs } from "../../host/browser/turn-of-tabs.ts";
@@ -17,7 +19,6 @@ import type { ClusterParameters } from "../../core/dynamo/protocol/config.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { cutKeeperOf } from "../../host/driver/cut-keeper.ts";
 import { ABSENCE_MS_MAX, GuardedClock } from "../../host/driver/guarded-clock.ts";
-import { Journal } from "../../host/driver/journal.ts";
 import { onDemand } from "../../host/driver/on-demand.ts";
 import { storedHistory } from "../../host/driver/stored-history.ts";
 import type { StoreParts } from "../store/parts.ts";
@@ -62,7 +63,7 @@ export async function memberOpening(
     );
   if (spare === undefined)
     reopeners.set(namespace, () => claimSlotOf(namespace, "any").then((slot) => slot && openSpare(slot)));
-  let storage: Journal | undefined;
+  let storage: DatedJournal | undefined;
   try {
     // The frozen tab that ran this node also has its place in the browser's room.
     if (identity.hasFormerHolder)
@@ -77,7 +78,7 @@ export async function memberOpening(
       onWiped: () =>
         closeBecause("the browser has deleted its database; reload this tab to start as a new node", "lost"),
     });
-    storage = new Journal(database, pageClock);
+    storage = new DatedJournal(database, pageClock);
     await storage.open();
     const { history, deleteEnded } = await storedHistory(storage, options.history, Date.now());
     // A tab must also open on a full disk. The next start with this option tries again.
@@ -102,6 +103,7 @@ export async function memberOpening(
       inTurnOfTabs,
       isSpare: spare !== undefined,
       spares: spare ? undefined : async (host) => (await spareCode()).spareTabs(host, namespace, openSpare),
+      closedTabs: spare ? undefined : () => closedTabs(namespace, identity.slot, mayClaim),
       discard: () => discardIdentity(identity),
       abandon: () => {
         database.abandon();

@@ -11,6 +11,7 @@ import type { VoteCount } from "../../core/tables/table-request.ts";
 import type { CutKeeper } from "../../host/driver/cut-keeper.ts";
 import type { DeviceDisk } from "../../host/driver/device-disk.ts";
 import type { Driver, DriverOptions } from "../../host/driver/driver.ts";
+import type { ClosedTab, HandIn } from "../../host/driver/hand-in.ts";
 import type { Clock, Storage, Transport } from "../../host/driver/ports.ts";
 import type { ArchivePort } from "../../host/driver/tables-watch.ts";
 import type { Credentials } from "./access/credentials.ts";
@@ -174,6 +175,8 @@ export interface StoreParts extends Configured {
   readonly holdGuests?: () => Promise<void>;
   /** Called when the node first learns that tables exist. By default there are no spare nodes. */
   readonly spares?: ((host: StoreHost) => Promise<Spares>) | undefined;
+  /** Lists the disks of this browser's members whose tabs are not running. By default there are none. */
+  readonly closedTabs?: (() => Promise<readonly ClosedTab[]>) | undefined;
   /** Deletes the data and the identity of a node that has departed. Runs between closing the storage and `onClosed`. */
   readonly discard?: () => Promise<void>;
   /** Closes the storage and releases the identity within one task, because the page may freeze after that task. */
@@ -227,6 +230,8 @@ export interface StoreHost {
   readonly assertOpen: () => void;
   /** The store's spare nodes. Undefined if it has none, is closed, or cannot load their code. */
   readonly spareSeats: () => Promise<Spares | undefined>;
+  /** How far the disks of this browser's closed tabs have been merged. Undefined without `closedTabs`. */
+  readonly handIn: () => Pick<HandIn, "isPending" | "has" | "hasAll"> | undefined;
   /** Schedules a `status` event. */
   readonly statusChanged: () => void;
 }

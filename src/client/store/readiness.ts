@@ -51,7 +51,9 @@ export async function untilReady(store: StartingStore, signal: AbortSignal | und
       return false;
     }
     const others = role === "light" ? reachable : reachable - 1;
-    return !isAwaitingLink || others > 0 || (members <= 1 && role !== "light");
+    const handIn = store.host.handIn();
+    if (isAwaitingLink && handIn?.isPending === true) return false;
+    return !isAwaitingLink || others > 0 || handIn?.hasAll === true || (members <= 1 && role !== "light");
   };
   const { clock } = store.host.parts();
   const timers = [

@@ -53,6 +53,7 @@ import { notOpenError } from "../../host/driver/request-errors.ts";
 import { CLOCK_CHANNEL, ExpiryClock } from "./expiry-clock.ts";
 import { EXTENSION_HOST } from "./extension-host.ts";
 import type { Founding } from "../../host/driver/founding.ts";
+import type { HandIn } from "../../host/driver/hand-in.ts";
 import { SIGNED_OUT } from "../values/live.ts";
 import { PersonalData } from "./access/personal-data.ts";
 import { RawCalls } from "./raw-calls.ts";
@@ -102,6 +103,7 @@ export class TabringStore implements Store {
   #departure: StoreEvents["departed"] | undefined;
   #detachCut: (() => void) | undefined;
   #founding: Founding | undefined;
+  #handIn: HandIn | undefined;
   #spares: Promise<Spares | undefined> | undefined;
   readonly #forgetSpares = (): undefined => (this.#spares = undefined);
   readonly #host: StoreHost = {
@@ -121,6 +123,7 @@ export class TabringStore implements Store {
     assertOpen: () => this.#assertOpen(),
     spareSeats: async () =>
       this.#closing ? undefined : (this.#spares ??= this.#parts.spares?.(this.#host).catch(this.#forgetSpares)),
+    handIn: () => this.#handIn,
     statusChanged: () => this.#queueStatus(),
   };
   readonly #expiry: ExpiryClock = new ExpiryClock(
@@ -431,6 +434,7 @@ export class TabringStore implements Store {
     this.#closing = undefined;
     this.#refusals = new Refusals(this.#host);
     this.#founding = undefined;
+    this.#handIn = undefined;
     this.#spares = undefined;
     this.#parts = parts.cutKeeper && parts.device ? { ...parts, device: parts.cutKeeper.wrap(parts.device) } : parts;
     const input = new FreezableInput();
@@ -465,6 +469,7 @@ export class TabringStore implements Store {
       onNote: (note, atMs) => {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);
+        this.#handIn?.onNote(note);
         if (note.what === "peer-up") this.#expiry.onLink(note.peer);
         if (note.what === "merged" && note.changed && note.siblings > 1) this.#buckets.conflicts.onSiblings(note.key);
         if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
@@ -527,6 +532,11 @@ export class TabringStore implements Store {
   async open(found: ClusterParameters | undefined): Promise<void> {
     await Promise.all([this.#personal.open(), this.#driver.open()]);
     if (this.#isSuperseded) this.#driver.setOutdated();
+    const { closedTabs, light } = this.#parts;
+    if (closedTabs !== undefined && light !== true && this.#closing === undefined) {
+      const own = { driver: this.#driver, isCut: this.#host.isCut, onChange: this.#host.statusChanged };
+      this.#handIn = new this.#memberCode.HandIn({ ...this.#parts, ...own, closedTabs });
+    }
     if (found === undefined || this.#parts.light === true) return;
     this.#founding = new this.#memberCode.Founding(this.#host, found);
     await this.#founding.start();
@@ -545,6 +555,7 @@ export class TabringStore implements Store {
     this.#closing ??= (async () => {
       this.#closure = { why, data };
       this.#canary?.stop();
+      this.#handIn?.close();
       this.#expectedLinks.stop();
       this.#detachCut?.();
       this.#buckets.device.close(this.#departure !== undefined);

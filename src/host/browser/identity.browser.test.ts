@@ -15,6 +15,8 @@ import { claimFounding, claimIdentity, discardIdentity, type Identity } from "./
 import { IndexedDbStorage, openNodeDatabase } from "./indexeddb-storage.ts";
 import { SCHEMA_VERSION } from "./node-database-upgrade.ts";
 import { usable } from "./page-checks.ts";
+import { pageClock } from "./page-clock.ts";
+import { DatedJournal } from "./slot-dates.ts";
 import { claimSlot } from "./slot-takeover.ts";
 import { deleteSlots, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
 
@@ -142,6 +144,24 @@ describe("claimIdentity", () => {
     expect(await claim(cluster)).toMatchObject({ origin: "taken-up", slot: 1, node: all[1]!.node });
     expect(await claim(cluster)).toMatchObject({ origin: "taken-up", slot: 2, node: all[2]!.node });
     expect(await claim(cluster)).toMatchObject({ origin: "new", slot: 3 });
+  });
+
+  test("a new tab takes the most recently written free slot, but a returning tab resumes its own", async () => {
+    const [cluster, tab] = [freshCluster(), tabMemory()];
+    const all = [await claim(cluster, tab), await claim(cluster), await claim(cluster)];
+    const wall = vi.spyOn(pageClock, "wall");
+    for (const [i, identity] of all.entries()) {
+      await remember(identity, encodeMeta({ incarnation: 1, view, unopened: [] }));
+      wall.mockReturnValue([1_000, 3_000, 2_000][i]!);
+      const journal = new DatedJournal(new IndexedDbStorage(identity), pageClock);
+      await journal.open();
+      await journal.commit([{ store: "records", key: "k", value: Uint8Array.of(5) }], "relaxed");
+      await journal.close();
+      await identity.release();
+    }
+    wall.mockRestore();
+    expect(await claim(cluster)).toMatchObject({ origin: "taken-up", slot: 1 });
+    expect(await claim(cluster, tab)).toMatchObject({ origin: "resumed", slot: 0 });
   });
 
   test("a tab whose node has left takes over a free node with data rather than creating a new one", async () => {

@@ -29,8 +29,9 @@ import {
   storageErrorOf,
 } from "./indexeddb-storage.ts";
 import { clusterOf } from "./namespaces.ts";
-import { convertKey } from "./node-database-upgrade.ts";
+import { SCHEMA_VERSION, convertKey } from "./node-database-upgrade.ts";
 import { type Host, type IdentityHost, assertCluster, usable } from "./page-checks.ts";
+import { latestFirst } from "./slot-dates.ts";
 import { type SlotClaim, claimSlot, takeOverSlot } from "./slot-takeover.ts";
 import { PREFIX, SLOTS_MAX, clusterSlots, slotDatabaseName, takeLock } from "./slots.ts";
 
@@ -54,7 +55,7 @@ export interface Identity extends SlotClaim {
  *  1. resumed: the slot that this tab used before, according to sessionStorage. After a reload the old page may still
  *     hold the lock, so the claim waits up to a second. A duplicated tab inherits a copy of sessionStorage; it finds
  *     the lock held and moves on to the next slot.
- *  2. taken-up: the lowest slot that has a database and is not used by a tab.
+ *  2. taken-up: the most recently written slot that is not used by a tab.
  *  3. taken-up: the slot of a frozen tab, unless a running tab has data; see `slot-takeover.ts`.
  *
  * Failing that, it takes the first free slot whose node has not met its cluster, or else creates a new slot. Nodes with
@@ -105,8 +106,15 @@ export async function claimIdentity(
     return undefined;
   }
 
+  /** A tab that resumes its slot need not read the dates of the others. */
+  async function* candidates(): AsyncGenerator<number> {
+    const others = existing.filter((each) => !isRemembered(each));
+    yield* existing.filter(isRemembered);
+    yield* await latestFirst(host, cluster, others);
+  }
+
   async function choose(): Promise<Identity | undefined> {
-    for (const slot of [...existing.filter(isRemembered), ...existing.filter((each) => !isRemembered(each))]) {
+    for await (const slot of candidates()) {
       const waitMs = isRemembered(slot) && host.reloaded === true ? RELOAD_WAIT_MS : 0;
       const claim = await claimSlot(host, nameOf(slot), waitMs);
       if (claim === undefined) held.push(slot);
@@ -249,7 +257,7 @@ export function readIdentity(
     try {
       const stored = await inTime(readKey(host, database));
       const key = stored ?? (await inTime(makeKey(database)));
-      const node = toHex(new Uint8Array(await host.subtle.digest("SHA-256", key), 0, 16)) as NodeId;
+      const node = await nodeIdOf(host, key);
       const hasData = await inTime(hasDataOf(database, node));
       return { identity: { node, nodeKey: toHex(key), storeId }, fresh: stored === undefined, hasData };
     } catch (error) {
@@ -258,6 +266,25 @@ export function readIdentity(
       database.close();
     }
   });
+}
+
+/** Reads a slot without holding it. Undefined if only its holder can, because it needs an upgrade or has no id yet. */
+export async function peekIdentity(
+  host: Host,
+  databaseName: string,
+): Promise<{ node: NodeId; storeId: string; meta: NodeMeta | undefined } | undefined> {
+  const { database, storeId } = await openNodeDatabase(databaseName, { mustExist: true, keepsSchema: true });
+  try {
+    const [key, meta] = await inTime(Promise.all([database.get("identity", "key"), metaOf(database)]));
+    if (database.version < SCHEMA_VERSION || typeof key !== "string") return undefined;
+    return { node: await nodeIdOf(host, Uint8Array.from(fromHex(key)!)), storeId, meta };
+  } finally {
+    database.close();
+  }
+}
+
+async function nodeIdOf(host: Host, key: Uint8Array<ArrayBuffer>): Promise<NodeId> {
+  return toHex(new Uint8Array(await host.subtle.digest("SHA-256", key), 0, 16)) as NodeId;
 }
 
 /** Undefined if the node has no id yet. */

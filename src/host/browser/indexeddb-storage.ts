@@ -319,6 +319,8 @@ export interface IndexedDbStorageOptions {
   readonly transactionTimeoutMs?: number;
   /** Makes every write fail once another tab has taken over the slot; see `slot-takeover.ts`. */
   readonly fence?: number | undefined;
+  /** Rejects every write, so that a tab can read a slot that it does not hold. */
+  readonly isReadOnly?: boolean;
 }
 
 interface Scope {
@@ -612,6 +614,8 @@ export class IndexedDbStorage implements RowStorage {
    */
   #perform<Result>(what: string, scope: Scope, body: Body<Result>): Promise<Result> {
     if (this.#state !== "open") return Promise.reject(this.#refusal);
+    if (this.#options.isReadOnly === true && scope.mode === "readwrite")
+      return Promise.reject(new StorageError("This storage is open only for reading. Nothing was written."));
     if (this.#inFlight.size >= CALLS_MAX)
       return Promise.reject(
         new StorageError(

@@ -92,6 +92,13 @@ export async function takeOverSlot(
   return undefined;
 }
 
+/** Whether a tab holds the slot, and whether that tab answers a roll call. */
+export async function holderOf(host: Host, databaseName: string): Promise<"none" | "running" | "frozen"> {
+  const [locks, ended] = [await heldLocks(host), new AbortController()];
+  if (!locks.some(({ name }) => name === databaseName)) return "none";
+  return (await isAwake(locks, databaseName, ended.signal).finally(() => ended.abort())) ? "running" : "frozen";
+}
+
 async function heldLocks(host: Host): Promise<LockInfo[]> {
   return (await host.locks.query()).held ?? [];
 }

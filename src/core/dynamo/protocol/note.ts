@@ -112,6 +112,8 @@ export type Note =
   | { readonly what: "copies"; readonly isWhole: boolean }
   /** This member, or else the ring, now has what the peer had when their link came up. */
   | { readonly what: "in-step"; readonly peer: NodeId }
+  /** The peer has gone, and the members that are present have all of its writes. */
+  | { readonly what: "heard"; readonly peer: NodeId }
   /** This node renews its epochs on all links. Each old epoch ends when the peer uses the new one. */
   | { readonly what: "epochs-renewed" }
   /** A record that consisted only of tombstones was dropped, because no older version of the key exists anywhere. */

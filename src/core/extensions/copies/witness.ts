@@ -79,7 +79,9 @@ export class Witness {
   onPeerDown(node: NodeId): void {
     const { ring, now } = this.#env;
     const member = ring && memberOf(ring.view, node);
-    if (member !== undefined && this.#offsetMs !== undefined && this.#isNeeded && this.#hasWritesOf(member)) {
+    const isHeard = member !== undefined && this.#links.has(node) && this.#isNeeded && this.#hasWritesOf(member);
+    if (isHeard) this.#env.note({ what: "heard", peer: node });
+    if (isHeard && this.#offsetMs !== undefined) {
       const until = Math.ceil((now + this.#offsetMs) / ROUNDED_MS) * ROUNDED_MS;
       this.#membership.setState({ heard: [{ node, until }] });
     }

@@ -1,0 +1,244 @@
+/**
+ * Merges into a member's replica what the closed tabs of its browser have on their disks. Each tab is a node with its
+ * own disk, and the next tab takes over only one of them. Nobody else could reach the writes on the others.
+ *
+ * A **review** looks at those disks. It runs at the start, and whenever a member of this device goes away. A disk does
+ * not change while its tab is closed, so the incarnation that has been merged is stored, and is not read again.
+ *
+ * The records are merged as copies, so nothing happens in a cluster that keeps none (`copy-budget.ts`).
+ * Limits: one review at a time, with one disk open and one page of records in memory.
+ */
+
+import { utf8Encode } from "../../base/bytes.ts";
+import { StorageError, TabringError } from "../../base/errors.ts";
+import { type Member, hasDeparted, holds, isGone, memberOf } from "../../core/dynamo/membership/membership.ts";
+import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Note } from "../../core/dynamo/protocol/note.ts";
+import { leafOf, partitionOfLeaf } from "../../core/dynamo/repair/merkle-forest.ts";
+import { type AddressRange, keyOfRecord, parseHintAddress, partitionRange } from "../../core/dynamo/ring/address.ts";
+import type { KeyedRecord } from "../../core/extensions/follow/followed.ts";
+import { decodeRecord } from "../wire/record.ts";
+import type { Driver } from "./driver.ts";
+import { LeafJournal } from "./leaf-journal.ts";
+import type { Clock, Storage } from "./ports.ts";
+
+/** A tab says goodbye before its disk is closed, so a review may come too early. The delay doubles each time. */
+const SOON_MS: Millis = 125;
+/** A tab that is gone for this long has been closed, and not reloaded. One that still runs by then is only cut off. */
+const RELOAD_MS: Millis = 2_000;
+const AGAIN_MS_MAX: Millis = 64_000;
+const PAGE = { countMax: 512, bytesMax: 1_048_576 };
+
+/** The disk of another member in this browser, whose tab is not running. */
+export interface ClosedTab {
+  readonly node: NodeId;
+  readonly meta: NodeMeta;
+  /** The tab may run again without a new incarnation. */
+  readonly isFrozen: boolean;
+  /** Returns a storage that is not open yet, and is only read. */
+  storage(): Storage;
+}
+
+export interface HandInHost {
+  readonly driver: Driver;
+  readonly node: NodeId;
+  readonly zone: string;
+  readonly storage: Storage;
+  readonly clock: Clock;
+  readonly durability?: string | undefined;
+  readonly closedTabs: () => Promise<readonly ClosedTab[]>;
+  /** Whether a simulated partition makes this tab act as a separate device. */
+  readonly isCut: () => boolean;
+  /** `isPending` or `has` may have changed. */
+  readonly onChange: () => void;
+}
+
+export class HandIn {
+  readonly #host: HandInHost;
+  #state: "idle" | "reviewing" | "reviewing-again" | "closed" = "idle";
+  /** What the last review has found. Undefined until the first has listed the disks. */
+  #keepsCopies: boolean | undefined;
+  /** The members that may have writes which this node lacks. */
+  readonly #lacking = new Set<NodeId>();
+  /** The members whose writes were with the ring when they went away. Their disks are read only as a safeguard. */
+  readonly #heard = new Set<NodeId>();
+  readonly #merged = new Set<NodeId>();
+  #delayMs = RELOAD_MS;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(host: HandInHost) {
+    this.#host = host;
+    void host.driver.started.then(() => this.#review());
+  }
+
+  /** Whether a closed tab of this browser may have writes that this node lacks. */
+  get isPending(): boolean {
+    return this.#keepsCopies === undefined || this.#lacking.size > 0;
+  }
+
+  /** Whether the member is a closed tab of this browser whose disk has been merged. */
+  has(node: NodeId): boolean {
+    return this.#merged.has(node);
+  }
+
+  /** Whether all other members of the ring are such tabs, so that there is nobody to wait for. */
+  get hasAll(): boolean {
+    const { driver, node } = this.#host;
+    return driver.view?.members.every((one) => one.node === node || isGone(one) || this.has(one.node)) === true;
+  }
+
+  onNote(note: Note): void {
+    if (note.what === "view" && this.#keepsCopies === undefined && this.#state === "idle") this.#reviewIn(0);
+    else if (this.#keepsCopies === false) return note.what === "copies" ? this.#reviewIn(0) : undefined;
+    else if (note.what === "peer-up")
+      for (const nodes of [this.#lacking, this.#heard, this.#merged]) nodes.delete(note.peer);
+    else if (note.what === "peer-down" || note.what === "peer-suspect" || note.what === "heard") {
+      if (!this.#others.some(({ node }) => node === note.peer) || this.has(note.peer)) return;
+      if (note.what === "heard") this.#heard.add(note.peer);
+      if (this.#heard.has(note.peer)) this.#lacking.delete(note.peer);
+      else this.#lacking.add(note.peer);
+      // Reading the disk of a tab that is reloading would only slow it down.
+      this.#delayMs = this.#lacking.size > 0 ? SOON_MS : RELOAD_MS;
+      this.#reviewIn(this.#lacking.size > 0 ? 0 : RELOAD_MS);
+    }
+  }
+
+  close(): void {
+    this.#state = "closed";
+    this.#cancelTimer?.();
+  }
+
+  /** The other members of this device that store data. */
+  get #others(): Member[] {
+    const { driver, node, zone } = this.#host;
+    const members = driver.view?.members ?? [];
+    return members.filter((one) => one.zone === zone && one.node !== node && one.capacity > 0 && !hasDeparted(one));
+  }
+
+  #reviewIn(delayMs: Millis): void {
+    this.#cancelTimer?.();
+    if (this.#state === "closed") return;
+    const { clock, driver } = this.#host;
+    this.#cancelTimer = clock.after(delayMs, () => void driver.started.then(() => this.#review()));
+  }
+
+  async #review(): Promise<void> {
+    if (this.#state === "reviewing") this.#state = "reviewing-again";
+    if (this.#state !== "idle" || this.#host.driver.view === undefined) return;
+    this.#enter("reviewing");
+    // After a failure, such as a full disk, reads stay in doubt until a later review succeeds.
+    const isDone = await this.#mergeAll().catch(() => false);
+    const mustRepeat = this.#enter("idle") === "reviewing-again";
+    this.#host.onChange();
+    if (mustRepeat) return this.#review();
+    if (isDone || (!this.isPending && this.#delayMs >= AGAIN_MS_MAX)) return;
+    this.#reviewIn(this.#delayMs);
+    this.#delayMs = Math.min(2 * this.#delayMs, AGAIN_MS_MAX);
+  }
+
+  /** Returns the state before. */
+  #enter(state: "idle" | "reviewing"): string {
+    const before = this.#state;
+    if (before !== "closed") this.#state = state;
+    return before;
+  }
+
+  /** Resolves with whether every member of this device is now either reachable or merged. */
+  async #mergeAll(): Promise<boolean> {
+    const { driver, storage, closedTabs, isCut, durability } = this.#host;
+    const isAllowed = await driver.keepCopies([]);
+    const tabs = isAllowed && !isCut() ? (await closedTabs()).filter((tab) => this.#belongs(tab)) : [];
+    const marks = tabs.length === 0 ? [] : await storage.read(tabs.map(markOf));
+    for (const node of this.#lacking)
+      if ((!isAllowed || this.#delayMs >= RELOAD_MS) && !tabs.some((tab) => tab.node === node))
+        this.#lacking.delete(node);
+    const unread = tabs.filter((tab, i) => {
+      const isMerged = tab.isFrozen ? this.has(tab.node) : marks[i]?.join() === markOf(tab).value.join();
+      if (isMerged) this.#onMerged(tab.node);
+      else if (!this.#heard.has(tab.node)) this.#lacking.add(tab.node);
+      return !isMerged;
+    });
+    this.#keepsCopies = isAllowed;
+    for (const tab of unread) {
+      await this.#merge(tab);
+      this.#onMerged(tab.node);
+      // Buffered copies could be lost while the mark survives. Without a mark, the disk is only compared again.
+      if (!tab.isFrozen && durability !== "buffered") await storage.commit([markOf(tab)], "relaxed").catch(() => {});
+    }
+    const up = driver.inspect()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
+    return !isAllowed || (!this.isPending && this.#others.every(({ node }) => this.has(node) || up.includes(node)));
+  }
+
+  #onMerged(node: NodeId): void {
+    this.#lacking.delete(node);
+    this.#merged.add(node);
+  }
+
+  /** The `zone` option can make the tabs of one browser separate devices. A removed member's data must stay out. */
+  #belongs({ node, meta: { view: theirs } }: ClosedTab): boolean {
+    const view = this.#host.driver.view!;
+    if (theirs?.parameters.partitions !== view.parameters.partitions) return false;
+    const entries = [memberOf(theirs, node), memberOf(view, node)];
+    return entries[0]?.zone === this.#host.zone && !entries.some((entry) => entry && hasDeparted(entry));
+  }
+
+  async #merge(tab: ClosedTab): Promise<void> {
+    const { driver, node, storage } = this.#host;
+    const { partitions } = driver.view!.parameters;
+    const disk = tab.storage();
+    try {
+      await disk.open();
+      const [theirs, ours] = await Promise.all([new LeafJournal(disk).load(), new LeafJournal(storage).load()]);
+      const own = new Map(ours.map(({ leaf, digest }) => [leaf, digest]));
+      const leaves = new Set(theirs.flatMap(({ leaf, digest }) => (own.get(leaf) === digest ? [] : leaf)));
+      // Beyond the budget, this node would only pass the rest on to owners that are known to have it.
+      const isShare = this.#heard.has(tab.node) && driver.inspect()!.copies?.isWhole !== true;
+      const self = memberOf(driver.view!, node)!;
+      const wanted = (address: string) => (leaves.has(leafOf(address, partitions)) ? keyOfRecord(address) : undefined);
+      const records: KeyedRecord[] = [];
+      let bytes = 0;
+      const keep = async (): Promise<void> => {
+        bytes = 0;
+        if (!(await driver.keepCopies(records.splice(0)))) throw new StorageError("The copies were not stored.");
+      };
+      const take = async (store: "records" | "hints", range: AddressRange, keyAt: typeof wanted): Promise<void> => {
+        for await (const [address, value] of entriesOf(disk, store, range)) {
+          const key = keyAt(address);
+          const set = key && setOf(value);
+          if (set && (records.push({ key, set }) >= PAGE.countMax || (bytes += value.length) >= PAGE.bytesMax))
+            await keep();
+        }
+      };
+      for (const partition of new Set([...leaves].map(partitionOfLeaf)))
+        if (!isShare || holds(self, partition)) await take("records", partitionRange(partition, partitions), wanted);
+      await take("hints", partitionRange(0, 1), (address): Key => parseHintAddress(address).key);
+      await keep();
+    } finally {
+      await disk.close();
+    }
+  }
+}
+
+function markOf({ node, meta }: ClosedTab) {
+  return { store: "meta", key: `handed-in/${node}`, value: utf8Encode(String(meta.incarnation)) } as const;
+}
+
+async function* entriesOf(disk: Storage, store: "records" | "hints", range: AddressRange) {
+  for (let { after } = range; ;) {
+    const { entries, done } = await disk.scan(store, { ...range, after, ...PAGE });
+    yield* entries;
+    if (done) return;
+    after = entries.at(-1)![0];
+  }
+}
+
+/** Undefined for a corrupt record, which nobody can recover from that disk. */
+function setOf(bytes: Uint8Array): KeyedRecord["set"] | undefined {
+  try {
+    return decodeRecord(bytes).set;
+  } catch (error) {
+    if (error instanceof TabringError) return undefined;
+    throw error;
+  }
+}
