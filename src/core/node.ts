@@ -233,6 +233,10 @@ export class MemberNode {
     return this.#parts.admission.status.perSecond;
   }
 
+  get keepsCopies(): boolean {
+    return this.#parts.copies.budget.keepsCopies;
+  }
+
   /** Records that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
   buffered(): Iterable<readonly [Key, DvvSet]> {
     return this.#parts.replica.buffered();

@@ -126,6 +126,16 @@ export class ClusterContact {
     return view !== undefined && !this.isLight && this.presentHolders <= view.parameters.n && this.holds(key);
   }
 
+  /** Whether this node's replica gets every record of the cluster; see `core/extensions/copies/copy-budget.ts`. */
+  get isWhole(): boolean {
+    return this.#host.driver().keepsCopies;
+  }
+
+  /** The replicas on this device that the page can read itself. */
+  get replicas(): Pick<ReturnType<NodeHost["parts"]>, "storage" | "neighbour"> {
+    return this.#host.parts();
+  }
+
   holds(key: Key): boolean {
     const { view } = this;
     return view !== undefined && !this.isLight && ringOf(view).listOf(key).counted.includes(this.#host.parts().node);

@@ -45,7 +45,8 @@ export class DeviceReads {
   async #get(key: Key, options: ReadOptions & { readonly endsAt: Deadline }, needsValue: boolean): Promise<Looked> {
     const host = this.#host;
     const device = this.#device;
-    if (device.cache.unread.has(key)) await device.loading(key, true);
+    const loading = device.loadingKey(key);
+    if (loading !== undefined) await loading;
     const since = device.cache.tick;
     const waiting = this.#drafts.of(key);
     if (device.serves(key, options) && device.contact.isCutOff) await this.#firstLink(options);

@@ -42,6 +42,7 @@ import { Outbox } from "./outbox.ts";
 import { OvertakenReads } from "./overtaken-reads.ts";
 import { type Receipt, Receipts } from "./receipts.ts";
 import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
+import { ReplicaReader } from "./replica-reader.ts";
 import { WriteStamps } from "./write-stamps.ts";
 
 /** How long a newly opened node waits for its first link before it serves requests from the device. */
@@ -90,6 +91,7 @@ interface BaseTerms {
 
 export class Device {
   readonly cache: RecordCache;
+  readonly replicas: ReplicaReader;
   readonly outbox: Outbox;
   readonly files: DeviceFiles;
   readonly receipts: Receipts;
@@ -129,9 +131,11 @@ export class Device {
       wall: () => clock.wall(),
       floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
+      isWhole: () => contact.isWhole || (contact.view === undefined && this.replicas.hasNeighbour),
       grown: () => this.#reader?.onGrowth(),
       changed: (...change) => this.#dropOldChunks(...change),
     });
+    this.replicas = new ReplicaReader(this.cache, contact, clock, (keys) => this.#notify(keys));
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.receipts = new Receipts(clock, contact, this.#writer, () => this.#disk);
     this.files = new DeviceFiles(
@@ -193,6 +197,7 @@ export class Device {
     let isUnread = false;
     this.#disk = disk;
     this.#isOpening = true;
+    this.replicas.open();
     this.files.open(disk);
     this.#writer.open({
       write: (entries, isStrict) => {
@@ -272,6 +277,7 @@ export class Device {
     for (const cancel of this.#timers) cancel();
     this.contact.links.stop();
     this.#reader?.close();
+    this.replicas.close();
     this.outbox.close();
     this.#writer.close();
     this.#catchUp();
@@ -283,6 +289,13 @@ export class Device {
   /** Reads these cached records into memory. Returns undefined if there is nothing to wait for. Never rejects. */
   loading(prefix: string, isOneKey: boolean): Promise<void> | undefined {
     return this.#reader?.read(prefix, isOneKey);
+  }
+
+  /** Like `loading`, for a read of the key. It includes the key's record in the replicas on this device. */
+  loadingKey(key: Key): Promise<void> | undefined {
+    if (this.#disk === undefined) return undefined;
+    const loading = this.loading(key, true);
+    return loading === undefined ? this.replicas.readKey(key) : loading.then(() => this.replicas.readKey(key));
   }
 
   /** Resolves when the disk has stored or rejected the changes so far. */
@@ -340,7 +353,9 @@ export class Device {
     // A reply that includes all that is cached needs no merge. It can have a version that the cache counts as replaced,
     // if a guest's write has overtaken that version, because members lower a guest's context to the dots they know.
     const includesCached = received !== EMPTY && descends(received.clock, cached.clock);
-    const known = replaces || supersedes || includesCached ? received : sync(received, cached);
+    // What a whole member has only in memory comes from a replica, and its deletes are never forgotten.
+    const isReplaced = includesCached || supersedes || (replaces && (cache.isSaved(key) || !contact.isWhole));
+    const known = isReplaced ? received : sync(received, cached);
     // An incomplete reply must not overwrite a record that it could not be merged with.
     const isKept = replaces || !cache.unread.has(key);
     // A member caches the tombstones of other holders, or it would download them again at its next visit.
@@ -372,6 +387,7 @@ export class Device {
    * user's last keystrokes would vanish for a round trip.
    */
   shownOver(key: Key, stored: DvvSet, rows = this.outbox.rowsOf(key)): DvvSet {
+    if (rows.length === 0 && this.outbox.rowsOf(key).length === 0) return stored;
     const { outbox } = this;
     const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
     const mayRunAgain = update?.spared !== undefined && update.guess === undefined;
@@ -438,7 +454,7 @@ export class Device {
   /** Gives new actors to the key's entries that need them; see `dated-rows.ts`. `isNew` means never sent. */
   redate(key: Key, isNew = (row: Row) => row.since === UNSENT): void {
     // Each change of the outbox makes the live lists read the key. They would find the work half done, and repeat it.
-    if (this.#redating.has(key)) return;
+    if (this.outbox.rowsOf(key).length === 0 || this.#redating.has(key)) return;
     this.#redating.add(key);
     try {
       this.#redateRows(key, isNew);

@@ -3,7 +3,7 @@
 import type { Rights } from "../../core/extensions/access/rights.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Driver } from "../../host/driver/driver.ts";
-import type { Clock } from "../../host/driver/ports.ts";
+import type { Clock, ReplicaView, Storage } from "../../host/driver/ports.ts";
 
 export interface NodeHost {
   readonly parts: () => {
@@ -11,6 +11,8 @@ export interface NodeHost {
     readonly light?: boolean | undefined;
     readonly reapAfterMs?: Millis | undefined;
     readonly clock: Clock;
+    readonly storage: Pick<Storage, "read">;
+    readonly neighbour?: (() => Promise<ReplicaView | undefined>) | undefined;
     readonly zone: string;
     readonly browserZone?: ((onKnown: () => void) => string | undefined) | undefined;
     readonly transport: {

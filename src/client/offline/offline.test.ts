@@ -137,7 +137,7 @@ describe("the cache", () => {
   });
 
   test("still serves records that the ring lost by continuing without their holders", async () => {
-    const cluster = await OfflineCluster.of(6);
+    const cluster = await OfflineCluster.of(6, { copyBytesMax: 0 });
     const [tab, ...others] = cluster.tabs as [Tab, ...Tab[]];
     const keys = Array.from({ length: 12 }, (_, i) => `${10 + i}`);
     await cluster.during(Promise.all(keys.map((key) => notes(tab).put(key, key))));

@@ -2,6 +2,8 @@
  * The records that this browser's pages have read, watched or written. The cache is not a replica: no node ever
  * receives a record from it, so it never counts toward a quorum and cannot resurrect a deleted value in the cluster.
  *
+ * A whole member's replica has every record, so it caches records only in memory (`replica-reader.ts`).
+ *
  * Limits: CACHE_RECORDS_MAX records and CACHE_BYTES_MAX bytes, with least-recently-used eviction. Each tab enforces the
  * limits for the records that it knows, and for all records once it has read them (`cache-reader.ts`).
  *
@@ -24,6 +26,7 @@ export const CACHE_RECORDS_MAX = 10_000;
 export const CACHE_BYTES_MAX = 16 * 2 ** 20;
 /** Beyond this many records, those that the tab's own replica has are cached only in memory. */
 const DUPLICATES_MAX = 1_000;
+const EVICTED_AT_ONCE = 256;
 export const CACHED = "cache/";
 /** An unchanged record that is in use is rewritten at this interval, so that its recency survives a reload. */
 const USED_AGAIN_MS: Millis = 86_400_000;
@@ -55,6 +58,8 @@ interface CacheHost {
   floor(): Generation;
   /** Whether the tab's own replica has the key. */
   isReplicated(key: Key): boolean;
+  /** Whether the tab's own replica gets every record of the cluster. */
+  isWhole(): boolean;
   /** A record is being saved. */
   grown(): void;
   /** Nodes have reported another record than the cached one. */
@@ -85,6 +90,10 @@ export class RecordCache {
     return this.#records.get(key)?.set ?? EMPTY;
   }
 
+  isSaved(key: Key): boolean {
+    return this.#records.get(key)?.isOnDisk === true || this.unread.has(key);
+  }
+
   isConfirmedSince(key: Key, tick: number): boolean {
     return (this.#records.get(key)?.tick ?? 0) > tick;
   }
@@ -109,6 +118,8 @@ export class RecordCache {
     if (before !== undefined && !equal(before.set, set)) this.#host.changed(key, before.set, set);
     // A few photos would evict everything else, so chunks have their own cache (`device-files.ts`).
     if (set.siblings.length === 0 || isFileChunk(key) || isUploadRecord(key, set)) return this.#remove(key);
+    if (this.#host.isWhole() && (isConfirmed || !this.isSaved(key)))
+      return this.#setInMemory(key, set, isConfirmed, isAnnounced, since);
     const wall = this.#host.wall();
     const isSame = before?.isOnDisk === true && isIdentical(before.set, set) && wall - before.usedAt < USED_AGAIN_MS;
     // The next visit would otherwise review the record.
@@ -123,6 +134,27 @@ export class RecordCache {
     if (isOnDisk && !isSaved) this.#host.grown();
     if ((isOnDisk && !isSaved) || isAnnounced) this.#save(key, { set, usedAt, isOnDisk, since }, isAnnounced);
     this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk, since });
+  }
+
+  /** A record that an earlier visit has saved leaves the disk, now that the nodes have confirmed it. */
+  #setInMemory(key: Key, set: DvvSet, isConfirmed: boolean, isAnnounced: boolean, since: Generation): void {
+    const before = this.#records.get(key);
+    const isOnDisk = this.isSaved(key) && isAnnounced;
+    if (this.isSaved(key) && !isOnDisk) this.#writer.set(cachedName(key), {});
+    this.unread.delete(key);
+    const usedAt = before?.set === set ? before.usedAt : this.#host.wall();
+    if (isAnnounced) this.#save(key, { set, usedAt, isOnDisk, since }, true);
+    this.#keep(key, set, { usedAt, tick: isConfirmed ? ++this.tick : (before?.tick ?? 0), isOnDisk, since });
+  }
+
+  /** Merges a record from a replica on this device, without saving it. Returns whether it has added anything. */
+  addCopy(key: Key, copy: DvvSet): boolean {
+    const before = this.#records.get(key);
+    const set = before === undefined ? copy : sync(before.set, copy);
+    if (set === before?.set || this.unread.has(key) || isFileChunk(key) || isUploadRecord(key, set)) return false;
+    // The copy is of unknown age, so it must not pass for a record that was saved just now.
+    this.#keep(key, set, before ?? { usedAt: 0, tick: 0, isOnDisk: false, since: 0 });
+    return before === undefined || !equal(before.set, set);
   }
 
   /** Replaces a cached record like `set`, but leaves it in its place in the order of use. */
@@ -174,7 +206,9 @@ export class RecordCache {
         const since = equal(set, loaded) ? savedSince : equal(set, this.get(key)) ? own : Math.min(own, savedSince);
         if (!equal(set, this.get(key))) changed.push(key);
         const tick = isConfirmed ? ++this.tick : (before?.tick ?? 0);
-        this.#keep(key, set, { usedAt, tick, isOnDisk: true, since });
+        // A whole member announces its writes without saving them.
+        const isOnDisk = !isConfirmed || !this.#host.isWhole() || before?.isOnDisk === true;
+        this.#keep(key, set, { usedAt, tick, isOnDisk, since });
       } catch (error) {
         if (!(error instanceof MalformedMessageError)) throw error;
         this.#writer.set(name, {});
@@ -205,8 +239,14 @@ export class RecordCache {
   }
 
   #evict(): void {
-    while (this.#records.size > CACHE_RECORDS_MAX || this.#bytes > CACHE_BYTES_MAX)
-      this.#remove(this.#records.keys().next().value!);
+    if (this.#records.size <= CACHE_RECORDS_MAX && this.#bytes <= CACHE_BYTES_MAX) return;
+    // A new iterator skips the slots of all earlier evictions, so records that cost no write are evicted in batches.
+    for (const [key, { bytes, isOnDisk }] of this.#records) {
+      const countMax = isOnDisk ? CACHE_RECORDS_MAX : CACHE_RECORDS_MAX - EVICTED_AT_ONCE;
+      if (this.#records.size <= countMax && this.#bytes <= CACHE_BYTES_MAX) return;
+      if (isOnDisk) this.#remove(key);
+      else if (this.#records.delete(key)) this.#bytes -= bytes;
+    }
   }
 
   #remove(key: Key): void {

@@ -129,7 +129,8 @@ export class Sender {
   async #turn(lane: Lane): Promise<void> {
     const device = this.#device;
     const { key } = lane;
-    if (device.cache.unread.has(key)) await device.loading(key, true);
+    const loading = device.loadingKey(key);
+    if (loading !== undefined) await loading;
     if (this.calls.of(key).length > 0) await this.#awaitLinksAndEarlierWrites(key);
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
       await this.requests.briefly(device.receipts.reviewer!.check(key));

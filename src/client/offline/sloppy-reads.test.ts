@@ -6,7 +6,7 @@ import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists } from "./testing/shared-list.ts";
 
 test("a read that reaches fallbacks and one outdated owner keeps the newer value of the cache", async () => {
-  const cluster = await OfflineCluster.of(6);
+  const cluster = await OfflineCluster.of(6, { copyBytesMax: 0 });
   const { hub } = cluster.memory;
   const nodes = cluster.tabs[0]!.store.preferenceList("lists/a").map(({ node }) => node);
   const storeOf = (node: string) => cluster.tabs.find((tab) => nodeId(tab.node) === node)!.store;

@@ -9,6 +9,7 @@ import { closedTabs } from "../../host/browser/closed-tabs.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
 import { type Identity, claimFounding, claimIdentity, discardIdentity } from "../../host/browser/identity.ts";
 import { IndexedDbStorage } from "../../host/browser/indexeddb-storage.ts";
+import { openNeighbour } from "../../host/browser/neighbour-replica.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
 import { roomLockName } from "../../host/browser/signaling.ts";
 import { DatedJournal } from "../../host/browser/slot-dates.ts";
@@ -90,6 +91,7 @@ export async function memberOpening(
       ...cacheLimits(),
       history,
       storage,
+      neighbour: identity.origin === "new" ? () => openNeighbour(namespace, identity.slot) : undefined,
       persistent: persistence(options.persist !== false),
       device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
       transport: transportOf(identity.node, options, secret, identity.nodeKey),

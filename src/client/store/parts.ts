@@ -12,7 +12,7 @@ import type { CutKeeper } from "../../host/driver/cut-keeper.ts";
 import type { DeviceDisk } from "../../host/driver/device-disk.ts";
 import type { Driver, DriverOptions } from "../../host/driver/driver.ts";
 import type { ClosedTab, HandIn } from "../../host/driver/hand-in.ts";
-import type { Clock, Storage, Transport } from "../../host/driver/ports.ts";
+import type { Clock, ReplicaView, Storage, Transport } from "../../host/driver/ports.ts";
 import type { ArchivePort } from "../../host/driver/tables-watch.ts";
 import type { Credentials } from "./access/credentials.ts";
 import type { ExpiryClock } from "./expiry-clock.ts";
@@ -136,6 +136,8 @@ export interface StoreParts extends Configured {
   /** Makes this light client a guest. */
   readonly guest?: StoreGuest | undefined;
   readonly storage: Storage;
+  /** For a new member: opens the replica of another tab of its browser. */
+  readonly neighbour?: (() => Promise<ReplicaView | undefined>) | undefined;
   readonly transport: StoreTransport;
   readonly clock: Clock;
   readonly random: (bytes: number) => Uint8Array;

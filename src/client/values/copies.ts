@@ -60,14 +60,19 @@ function copyOf(value: object, copy: (part: unknown) => unknown): object {
   if (prototype === Map.prototype)
     return new Map(Array.from(value as Map<unknown, unknown>, ([name, part]) => [name, copy(part)]));
   let result: object;
+  let copied = 0;
   if (prototype === Set.prototype) result = new Set(Array.from(value as Set<unknown>, (item) => copy(item)));
   else if (isFields(value) || IS_COPYABLE in value) {
     // A spread defines its properties, so a field named `__proto__` stays an ordinary field.
     const fields: Fields = (result = { ...value });
-    for (const name of Object.keys(fields)) if (typeof fields[name] === "object") fields[name] = copy(fields[name]);
+    const names = Object.keys(fields);
+    copied = names.length;
+    for (const name of names) if (typeof fields[name] === "object") fields[name] = copy(fields[name]);
     if (prototype !== Object.prototype) Object.setPrototypeOf(result, prototype);
   } else return value;
-  for (const name of Reflect.ownKeys(value))
+  // Few values have hidden properties, and counting names is much faster than examining each.
+  const count = Object.getOwnPropertyNames(value).length + Object.getOwnPropertySymbols(value).length;
+  for (const name of count === copied ? [] : Reflect.ownKeys(value))
     if (!Object.hasOwn(result, name)) {
       const hidden = Object.getOwnPropertyDescriptor(value, name)!;
       Object.defineProperty(result, name, "value" in hidden ? { ...hidden, value: copy(hidden.value) } : hidden);

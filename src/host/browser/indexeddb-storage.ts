@@ -319,7 +319,7 @@ export interface IndexedDbStorageOptions {
   readonly transactionTimeoutMs?: number;
   /** Makes every write fail once another tab has taken over the slot; see `slot-takeover.ts`. */
   readonly fence?: number | undefined;
-  /** Rejects every write, so that a tab can read a slot that it does not hold. */
+  /** For a database whose slot another tab holds: neither creates nor upgrades it, and rejects every write. */
   readonly isReadOnly?: boolean;
 }
 
@@ -704,11 +704,12 @@ export class IndexedDbStorage implements RowStorage {
   }
 
   async #connect(): Promise<void> {
-    const { databaseName, openTimeoutMs } = this.#options;
+    const { databaseName, openTimeoutMs, isReadOnly = false } = this.#options;
     try {
       let mine: NodeDatabase | undefined = undefined;
       const { database, storeId } = await openNodeDatabase(databaseName, {
-        mustExist: this.#storeId !== undefined,
+        mustExist: this.#storeId !== undefined || isReadOnly,
+        keepsSchema: isReadOnly,
         onVersionChange: (deleted) => this.#displaced(deleted),
         onTerminated: () => this.#onConnectionLost(mine),
         timeoutMs: openTimeoutMs,

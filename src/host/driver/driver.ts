@@ -480,6 +480,11 @@ export class Driver {
     return this.#node?.view;
   }
 
+  /** See `CopyBudget.keepsCopies`. Cheap, unlike `inspect`. */
+  get keepsCopies(): boolean {
+    return this.#member?.keepsCopies === true;
+  }
+
   observe(observer: NodeObserver): () => void {
     this.#observers.add(observer);
     return () => void this.#observers.delete(observer);

@@ -1,7 +1,7 @@
 /**
  * The disk of one node. Performs the node's storage effects through group commit, converts between records and bytes,
- * and reports each result as an event. A scan waits for all earlier `store` effects, because the node relies on seeing
- * their writes.
+ * and reports each result as an event. A scan waits for all earlier writes of records, hints and history, because the
+ * node relies on seeing them.
  */
 
 import { TabringError } from "../../base/errors.ts";
@@ -56,6 +56,8 @@ export class NodeDisk {
   readonly #nextTask: () => Promise<void> | undefined;
   #lastListing = Promise.resolve();
   #storesInFlight = 0;
+  /** Those of them that a scan or a listing must see. */
+  #scannedInFlight = 0;
   /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
   refusal: string | undefined;
   /** The access list that the disk had when it was opened. */
@@ -68,7 +70,7 @@ export class NodeDisk {
   constructor(storage: Storage, clock: Clock, history: Config["history"], handlers: NodeDiskHandlers) {
     this.#history = history;
     this.#storage = new GroupCommit(storage, clock);
-    this.#keys = new KeyListing(storage, () => this.#storage.committed());
+    this.#keys = new KeyListing(storage, () => this.#earlierWrites());
     this.#nextTask = () => clock.nextTask?.();
     this.#files = storage;
     this.#handlers = handlers;
@@ -145,8 +147,11 @@ export class NodeDisk {
         needsRoom ||= write.record !== null;
       }
     }
+    const isScanned = Number(encoded.some(({ store }) => store !== "meta"));
     this.#storesInFlight++;
+    this.#scannedInFlight += isScanned;
     this.#storage.addCommit(encoded, durability, leaves, (error) => {
+      this.#scannedInFlight -= isScanned;
       if (--this.#storesInFlight === 0) this.#slab?.reuse();
       this.#keys.onCommitted(encoded, error === undefined);
       if (needsRoom) this.#setRefusal(error?.message);
@@ -164,7 +169,7 @@ export class NodeDisk {
 
   async scan({ ticket, store, after, before, countMax, bytesMax }: EffectOf<"scan">): Promise<void> {
     try {
-      await this.#storage.committed();
+      await this.#earlierWrites();
       const page = await this.#storage.scan(store, { after, before, countMax, bytesMax });
       const entries = page.entries.map(([address, bytes]) => ({ address, record: decoded(bytes) }));
       this.#handlers.ended({ kind: "scanned", ticket, entries, done: page.done });
@@ -206,6 +211,11 @@ export class NodeDisk {
   async close(): Promise<void> {
     await this.#storage.committed();
     await this.#storage.close();
+  }
+
+  /** A node flushes its state at every start, and a page's first list need not wait for that. */
+  #earlierWrites(): Promise<void> {
+    return this.#scannedInFlight === 0 ? Promise.resolve() : this.#storage.committed();
   }
 
   #row(text: string): Uint8Array {

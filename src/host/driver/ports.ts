@@ -5,7 +5,7 @@
 
 import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
-import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 
@@ -96,6 +96,14 @@ export interface Storage {
   /** Removes all traces of the values that have been replaced so far. Resolves with false if it could not. */
   wipe?(): Promise<boolean> | undefined;
   /** Idempotent. Committed data stays. */
+  close(): Promise<void>;
+}
+
+/** Another node's records on this device, which may be stale or incomplete. */
+export interface ReplicaView {
+  listKeys(range: KeyRange): Promise<readonly Key[]>;
+  /** The bytes must not be changed. */
+  recordsOf(keys: readonly Key[]): Promise<(Uint8Array | undefined)[]>;
   close(): Promise<void>;
 }
 

@@ -3,7 +3,6 @@
 import { onTestFinished } from "vitest";
 import { MemoryDevice } from "../../../host/driver/device-disk.ts";
 import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
-import type { StoreParts } from "../../store/parts.ts";
 import type { TabringStore } from "../../store/store.ts";
 
 /** The first node number for light clients, which get a new node each time they open. */
@@ -27,9 +26,8 @@ export class OfflineCluster {
     onTestFinished(() => memory.close());
   }
 
-  static async of(members: number, config: Pick<StoreParts, "reapAfterMs"> = {}): Promise<OfflineCluster> {
-    const { reapAfterMs } = config;
-    const memory = await MemoryCluster.of(members, "offline", {}, reapAfterMs === undefined ? {} : { reapAfterMs });
+  static async of(members: number, config: Parameters<typeof MemoryCluster.of>[3] = {}): Promise<OfflineCluster> {
+    const memory = await MemoryCluster.of(members, "offline", {}, config);
     const cluster = new OfflineCluster(memory);
     for (const [at, store] of memory.stores.entries())
       cluster.tabs.push({ store, node: at + 1, isLight: false, device: memory.devices.get(at + 1), isOffline: false });

@@ -215,7 +215,11 @@ export class BucketLists<Value> {
         const isUrgent = keys.state !== state || this.#host.closed.aborted || this.#host.followed.isEdited(addresses);
         state = keys.state;
         source.refresh(show, pacer.defers(addresses.length) && !isUrgent);
+        const listings = keys.windows.reduce((sum, window) => sum + window.localListings, 0);
+        if (listings !== localListings) pacer.onLastChanges();
+        localListings = listings;
       });
+      let localListings = 0;
       let { state } = keys;
       const pacer = new BurstPacer(this.#host, () => source.refresh(show));
       const reportLimit = limitReporter(keys);

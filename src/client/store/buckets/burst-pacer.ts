@@ -32,11 +32,21 @@ export class BurstPacer {
     this.#excess = Math.min(before + keys, BURST_KEYS + PAUSE_MS * STEADY_KEYS_PER_MS);
     this.#changedAt = now;
     if (before <= BURST_KEYS) return false;
-    this.#cancel ??= this.#host.after(PAUSE_MS, () => {
+    if (this.#cancel === undefined) this.#pause(PAUSE_MS);
+    return true;
+  }
+
+  /** The burst ends with the current task, so its last changes need not wait for a whole pause. */
+  onLastChanges(): void {
+    this.stop();
+    this.#pause(0);
+  }
+
+  #pause(ms: Millis): void {
+    this.#cancel = this.#host.after(ms, () => {
       this.#cancel = undefined;
       this.#notify();
     });
-    return true;
   }
 
   stop(): void {

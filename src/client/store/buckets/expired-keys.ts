@@ -11,7 +11,7 @@
 
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import type { DvvSet } from "../../../core/dynamo/replica/dvvset.ts";
-import { hasExpired } from "../../values/expiry.ts";
+import { deadlineOf, hasExpired } from "../../values/expiry.ts";
 import { encodeContext } from "../../../host/wire/context.ts";
 import type { RequestHost } from "../../offline/request-host.ts";
 
@@ -31,10 +31,11 @@ export class ExpiredKeys {
   }
 
   onRead(key: Key, set: DvvSet): void {
-    const wall = this.#host.wall();
-    const now = this.#host.now();
-    const first = (this.#firstRead ??= { wall, now });
+    const first = (this.#firstRead ??= { wall: this.#host.wall(), now: this.#host.now() });
     for (const { at } of set.siblings) if (at < first.wall - DAY_MS) this.#confirmed = Math.max(this.#confirmed, at);
+    // Reading the clocks would be a large part of the cost of a long list.
+    if (set.siblings.every(({ value }) => deadlineOf(value) === undefined)) return;
+    const [wall, now] = [this.#host.wall(), this.#host.now()];
     if (!hasExpired(wall, set.siblings)) return;
     if (!hasExpired(this.#host.expiry.confirmed() ?? wall - DAY_MS, set.siblings)) return;
     const isLongAgo = hasExpired(wall - LONG_AGO_MS, set.siblings);

@@ -84,6 +84,8 @@ export class FollowedKeys {
   state: State = "loading";
   /** False until some member, which may be this node, has replied. */
   hasAnswers = false;
+  /** How many of the replicas on this device have been listed. Their records are worth showing before the rest. */
+  localListings = 0;
   readonly prefix: string;
   /** Only the key that equals the prefix is wanted. */
   readonly isOneKey: boolean;
@@ -309,6 +311,9 @@ export class FollowedKeys {
     if (loading !== undefined) await loading;
     if (signal.aborted) return;
     this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
+    const copying = device.replicas.readWindow(this.#wanted, () => signal.aborted);
+    if (copying !== undefined) await copying.then(() => this.#onListedLocally());
+    if (signal.aborted) return;
     this.#arm("cut-off", device.patienceMs(this.shown.size > 0), () => {
       if (device.isUsable && device.contact.isCutOff) this.#merge([], "offline");
     });
@@ -343,6 +348,7 @@ export class FollowedKeys {
       for (const { key, set } of records) listing?.records?.set(key, set);
       held?.push(records);
       if (held !== undefined && waits) continue;
+      const isFirstAnswer = answered && !this.hasAnswers;
       this.hasAnswers ||= answered;
       // The state stays "live" while the follower waits for a new source, which has not contributed yet.
       this.#reported = { waits, lacksOtherDevice: (waits ? this.#reported : followed).lacksOtherDevice };
@@ -358,12 +364,19 @@ export class FollowedKeys {
         if (this.#omitsDeleted) void this.#findDeletes(listing.since, attempt);
       } else this.#merge(held?.flat() ?? records, complete ? "live" : waits ? this.state : "offline", [], waits);
       this.reviewState();
+      if (isFirstAnswer && this.shownState === "loading") this.#onListedLocally();
       if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
       held = undefined;
       if (becomesLimited) this.#show([]);
       if (!waits && !attempt.aborted) this.#endWidening();
       if (limited && !answered) return;
     }
+  }
+
+  #onListedLocally(): void {
+    if (this.shown.size === 0) return;
+    this.localListings++;
+    this.#show([]);
   }
 
   #endAt(until: Key | undefined): void {
@@ -494,8 +507,10 @@ export class FollowedKeys {
       this.#own.delete(address);
     }
     if (set === EMPTY) return void this.shown.delete(address);
-    const deadlines = set.siblings.flatMap(({ value }) => deadlineOf(value) ?? []).filter((at) => at > wall);
-    if (deadlines.length > 0) this.#deadlines.set(address, Math.min(...deadlines));
+    for (const { value } of set.siblings) {
+      const deadline = deadlineOf(value) ?? wall;
+      if (deadline > wall) this.#deadlines.set(address, Math.min(deadline, this.#deadlines.get(address) ?? Infinity));
+    }
     const versions = set.siblings.map((one) => readableAt(wall, one));
     // The dot of a call in flight must not count as seen, or the write of an earlier call would replace it.
     const { clock } = device.shownOver(address, record, device.rowsToRead(address));

@@ -30,6 +30,8 @@ interface Seen {
   readonly unplaced: readonly string[];
 }
 
+const UNSEEN: Seen = { clock: [], written: [], unplaced: [] };
+
 export class SeenVersions {
   readonly #keys = new BoundedMap<Key, Seen>(KEYS_MAX);
   readonly #floor: () => Generation;
@@ -53,8 +55,8 @@ export class SeenVersions {
   /** Merges instead of replacing, because a read that began before the last write may finish after it. */
   add(key: Key, clock: Clock): void {
     this.#beforeChange(key);
-    const before = this.#keys.get(key) ?? { clock: [], written: [], unplaced: [] };
-    this.#keys.delete(key);
+    const before = this.#keys.get(key) ?? UNSEEN;
+    if (before !== UNSEEN) this.#keys.delete(key);
     this.#keys.set(key, {
       ...before,
       // A page that stays open would otherwise collect the entries of all writers for ever.

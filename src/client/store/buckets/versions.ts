@@ -10,6 +10,7 @@ import { type BucketPolicy, mergeNameOf } from "../../../core/dynamo/membership/
 import { FUNCTION, parseArgument } from "../../../host/driver/arguments.ts";
 import { type Version, compareAge, halfId, isCommon, newestOf } from "../../values/version-order.ts";
 import { expiryOf } from "../../values/expiry.ts";
+import { readsJson } from "../json.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
 import { decoding } from "./decoding.ts";
 
@@ -160,7 +161,12 @@ export class VersionReader<Value> {
 
   /** Decodes anew for each use, because reconcilers may modify the values. */
   #decoded(address: string, live: readonly Version[]): Value[] {
-    return this.unsealed(address, live).map((bytes) => this.#decode(address, bytes));
+    // The JSON codec neither keeps nor modifies the bytes, and copying them costs as much as parsing them.
+    const isDirect = this.seal === undefined && readsJson(this.#options.codec);
+    const all = isDirect
+      ? live.map(({ value }) => value).filter((value) => value !== null)
+      : this.unsealed(address, live);
+    return all.map((bytes) => this.#decode(address, bytes));
   }
 
   /** Each sibling is upgraded and validated by itself, so that a reconciler sees only values of the current shape. */

@@ -1,12 +1,15 @@
 /** The types that describe which keys a caller follows and the updates it receives; see `follower.ts`. */
 
 import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
-import type { Key, Millis, NodeId } from "../../dynamo/protocol/identifiers.ts";
+import { KEY_BYTES_MAX, type Key, type Millis, type NodeId } from "../../dynamo/protocol/identifiers.ts";
+import type { KeyRange } from "../../dynamo/ring/key-range.ts";
 
 /** How long a follower keeps receiving updates without renewing its lease. */
 export const LEASE_MS: Millis = 30_000;
 /** The maximum number of leases in a renewal, and of changes in its reply. */
 export const RENEWED_MAX = 1_024;
+/** A prefix followed by this string sorts after every key with that prefix. */
+const BEYOND_ALL = "\uffff".repeat(KEY_BYTES_MAX / 2);
 
 export interface KeyedRecord {
   readonly key: Key;
@@ -83,6 +86,23 @@ export function contains(window: KeyWindow, key: string): boolean {
   return (
     key.startsWith(prefix) && (after === undefined || isBeyond(window, key, after)) && !isBeyond(window, key, until)
   );
+}
+
+/** The key range of the page after the key `last`, or of the first page if `last` is empty. */
+export function rangeOf(
+  { prefix, after, until, reverse = false, limit }: KeyWindow,
+  last: string,
+  keysMax: number,
+): KeyRange {
+  const start = last || after;
+  // No key lies between a key and the same key followed by U+0000.
+  const lowest = (reverse ? until : start && `${start}\0`) ?? "";
+  const end = prefix + BEYOND_ALL;
+  const highest = (reverse ? start : until && `${until}\0`) ?? end;
+  // A window with a small limit needs a second page only if it ran into deleted keys, and there may be many of those,
+  // so later pages are full size.
+  const countMax = Math.min(keysMax, last === "" ? (limit ?? Infinity) : Infinity);
+  return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
 }
 
 /** A canonical name, equal for requests that select the same keys. */

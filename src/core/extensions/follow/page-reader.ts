@@ -11,13 +11,13 @@ import { assert } from "../../../base/assert.ts";
 import type { HintIndex } from "../../dynamo/handoff/hint-index.ts";
 import type { DiskOwner } from "../../dynamo/protocol/disk-owner.ts";
 import type { Completion, Environment } from "../../dynamo/protocol/environment.ts";
-import { KEY_BYTES_MAX, type Key, type Millis, type Ticket } from "../../dynamo/protocol/identifiers.ts";
+import type { Key, Millis, Ticket } from "../../dynamo/protocol/identifiers.ts";
 import type { LogPosition } from "../../dynamo/repair/write-log.ts";
 import { type DvvSet, isDeleted } from "../../dynamo/replica/dvvset.ts";
 import { recordBytes } from "../../dynamo/replica/record-size.ts";
 import type { Replica } from "../../dynamo/replica/replica.ts";
 import { type KeyRange, keysIn } from "../../dynamo/ring/key-range.ts";
-import type { KeyWindow } from "./followed.ts";
+import { rangeOf } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
 import type { PageOrder, PageRead } from "./page-order.ts";
 
@@ -31,8 +31,6 @@ const SIZES = {
 const BATCH_KEYS = 256;
 /** How many records are read in the first batch, before their size is known. */
 const FIRST_READS = 8;
-/** A prefix followed by this string sorts after every key with that prefix. */
-const BEYOND_ALL = "\uffff".repeat(KEY_BYTES_MAX / 2);
 
 type PageReplica = Pick<Replica, "read" | "isDamaged">;
 
@@ -189,17 +187,4 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     if (!page.order.asked.isOneKey) this.lists--;
     this.#ended(page.order, page);
   }
-}
-
-/** The key range of the page after the key `last`, or of the first page if `last` is empty. */
-function rangeOf({ prefix, after, until, reverse = false, limit }: KeyWindow, last: string, keysMax: number): KeyRange {
-  const start = last || after;
-  // No key lies between a key and the same key followed by U+0000.
-  const lowest = (reverse ? until : start && `${start}\0`) ?? "";
-  const end = prefix + BEYOND_ALL;
-  const highest = (reverse ? start : until && `${until}\0`) ?? end;
-  // A window with a small limit needs a second page only if it ran into deleted keys, and there may be many of those,
-  // so later pages are full size.
-  const countMax = Math.min(keysMax, last === "" ? (limit ?? Infinity) : Infinity);
-  return { from: lowest > prefix ? lowest : prefix, before: highest < end ? highest : end, reverse, countMax };
 }
