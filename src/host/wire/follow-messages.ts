@@ -75,6 +75,7 @@ export const followRequest = message<FollowRequest>("follow-request", {
   window: bounds,
   known: optional("whether records are known", known),
   omitsDeleted: optional("whether tombstones may be omitted", boolean("whether they are")),
+  keys: optional("whether keys are named", list("keys", PAGE_RECORDS_MAX, 2, key)),
 });
 
 const outcome = choice<FollowPage["outcome"]>("the outcome of a page", ["page", "restart", "refused"]);
@@ -91,6 +92,7 @@ export const followPage = message<FollowPage>("follow-page", {
   unreached: nodeIds("holders that were not reached"),
   isFull: boolean("whether all leases are taken"),
   same: optional("whether ranges match", list("ranges", RANGES_MAX, 1, uint("a range"))),
+  omittedUntil: optional("whether tombstones are omitted", uint("the time of a tombstone")),
 });
 
 const omitted = struct<NonNullable<FollowNews["omitted"]>>({ at: uint("a sibling"), checksum: uint32("a checksum") });

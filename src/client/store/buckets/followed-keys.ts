@@ -120,6 +120,7 @@ export class FollowedKeys {
   readonly #stop = new AbortController();
   #liveSince: CompleteSince;
   #wasLive = false;
+  #isOmitting = false;
   /** The generation in which the records were listed. Undefined until there are any. */
   #generation: Generation | undefined;
   readonly #shownState: ShownState;
@@ -258,7 +259,7 @@ export class FollowedKeys {
   }
 
   get #omitsDeleted(): boolean {
-    return !this.isOneKey && this.#host.device.contact.isLight;
+    return !this.isOneKey && (this.#isOmitting || this.#host.device.contact.isLight);
   }
 
   #overlaid(key: Key): Overlaid {
@@ -336,12 +337,13 @@ export class FollowedKeys {
     let isSettled = false;
     let listing: Listing | undefined;
     let progressAt: Millis | undefined;
-    const wanted = { ...this.#wanted, ...(this.#omitsDeleted && { omitsDeleted: true }) };
+    const wanted = { ...this.#wanted, ...(!this.isOneKey && { omitsDeleted: true }) };
     for await (const followed of this.#host.follow(wanted, attempt, this.#cached())) {
       const { records, complete, waits, answered, until, unreached = [], limited = false } = followed;
       if (attempt.aborted) return;
       if (records.length > 0 || followed.progressAt !== progressAt) this.#awaitMore();
       progressAt = followed.progressAt;
+      this.#isOmitting = followed.isOmitting === true;
       if (records.length > 0 || answered) this.#generation ??= this.#host.device.stamps.generation;
       if (followed.listing !== listing?.number)
         listing = { number: followed.listing, since: this.#host.device.cache.tick, records: new Map() };

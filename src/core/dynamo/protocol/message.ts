@@ -566,8 +566,10 @@ export interface FollowRequest extends FollowedWindow {
   readonly since: { readonly log: string; readonly position: LogPosition } | undefined;
   /** The records after `after` that the sender has. Ignored with `since`. */
   readonly known?: KnownRanges | undefined;
-  /** See `WantedKeys.omitsDeleted`. Only a relay looks at it. */
+  /** See `WantedKeys.omitsDeleted`. Ignored with `since`. */
   readonly omitsDeleted?: boolean | undefined;
+  /** From a member: only the records of these keys are wanted, and no lease; see `extensions/follow/omissions.ts`. */
+  readonly keys?: readonly Key[] | undefined;
 }
 /** See `extensions/follow/known-ranges.ts`. */
 export interface KnownRanges {
@@ -596,6 +598,8 @@ export interface FollowPage {
   readonly isFull: boolean;
   /** The indexes of the request's known ranges whose records are left out, because they match. */
   readonly same?: readonly number[] | undefined;
+  /** To a member: the time of the latest tombstone that the page leaves out, if it does. */
+  readonly omittedUntil?: Millis | undefined;
 }
 /**
  * Renews these leases and requests the changes after their log positions. The receiver sends values only for the

@@ -259,7 +259,7 @@ export class FollowRelay {
     if (mode === "alone") return relayed.content.take({ ...COMPLETE, records: [], isUnloaded: true });
     relayed.request = -this.#env.nextRequest();
     this.#byRequest.set(relayed.request, relayed);
-    this.#follower.start(relayed.request, wanted, [], mode === "compared");
+    this.#follower.start(relayed.request, { ...wanted, omitsDeleted: !wanted.isOneKey }, [], mode === "compared");
   }
 
   #unfollow({ request }: Relayed, endsLeases?: boolean): void {

@@ -138,6 +138,8 @@ export class FollowServer {
     const isBusy = asked.isOneKey ? this.size >= PAGES_MAX + config.followedMax : this.reader.lists >= PAGES_MAX;
     if (ring === undefined || isBusy) return this.#node.reply(from, emptyPage(asked, "refused"), epoch);
     const [{ head, id: log }, { since }] = [this.#log, asked];
+    const order = { to: from, epoch, asked, window: windowOf(asked), head, isOwn: from === this.#env.self };
+    if (asked.keys !== undefined) return this.reader.start({ ...order, changes: asked.keys.map((key) => ({ key })) });
     const lease = this.#leasesOf(from).renew(from, asked, now, head);
     if (lease === undefined) return this.#node.reply(from, { ...emptyPage(asked, "refused"), isFull: true }, epoch);
     if (since?.log === log) this.#recall([{ lease, position: since.position }]);
@@ -145,8 +147,10 @@ export class FollowServer {
     if (since !== undefined && changes === undefined)
       return this.#node.reply(from, { ...emptyPage(asked, "restart"), log }, epoch);
     const skips = (key: Key) => this.#node.sharesCopy?.(key, from) === true && this.#hints.targetsOf(key).size === 0;
-    const isOwn = from === this.#env.self;
-    this.reader.start({ to: from, epoch, asked, window: windowOf(asked), changes, head, isOwn, skips });
+    // The follower asks only a key's holders about it, so any other member must send its tombstone.
+    const omits = (key: Key) => order.isOwn || this.#env.listOf(key)!.counted.includes(this.#env.self);
+    const mayOmit = asked.omitsDeleted === true && since === undefined;
+    this.reader.start({ ...order, changes, skips, omits: mayOmit ? omits : undefined });
   }
 
   /** Renews leases and reports the digests of the changes since their positions. Reads no records. */
@@ -276,7 +280,8 @@ export class FollowServer {
     );
   }
 
-  #onRead({ to, epoch, asked, head }: Order, { outcome, content, next, upTo = head }: PageRead): void {
+  #onRead({ to, epoch, asked, head }: Order, read: PageRead): void {
+    const { outcome, content, next, upTo = head, omittedUntil } = read;
     const { ring } = this.#env;
     const isRefused = outcome === "failed" || this.#repeatsPut(to, asked, content);
     const page = { ...emptyPage(asked, isRefused ? "refused" : "page"), log: this.#log.id };
@@ -284,6 +289,7 @@ export class FollowServer {
     const partitions = partitionsOf(ring, windowOf(asked));
     const serves = partitions.filter((partition) => this.#node.answersFor(partition));
     const { records, same } = content;
-    this.#node.reply(to, { ...page, records, ...(same && { same }), next, serves, upTo }, epoch);
+    const omitted = omittedUntil !== undefined && { omittedUntil };
+    this.#node.reply(to, { ...page, records, ...(same && { same }), ...omitted, next, serves, upTo }, epoch);
   }
 }

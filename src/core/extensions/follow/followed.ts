@@ -27,8 +27,8 @@ export interface WantedKeys {
   /** Only up to this many keys, not counting deleted ones. */
   readonly limit?: number | undefined;
   /**
-   * Light clients only: a complete listing may leave out deleted keys, because the caller drops what a listing lacks.
-   * Later deletes are still reported. A member needs the tombstones to merge the pages of several holders.
+   * A complete listing may leave out deleted keys. Later deletes are still reported. A light client drops what a
+   * listing lacks, whereas a member still reports the tombstones of the keys whose values it knows (`omissions.ts`).
    */
   readonly omitsDeleted?: boolean | undefined;
 }
@@ -64,6 +64,8 @@ export interface Followed {
    * Undefined on a member whose cluster has forgotten nothing.
    */
   readonly listing?: number | undefined;
+  /** True on a member once its listings have begun to leave out deleted keys. */
+  readonly isOmitting?: boolean | undefined;
   /** While the result is incomplete, this changes every few seconds as long as pages are arriving, however slowly. */
   readonly progressAt?: Millis | undefined;
   /** For a window that is served from the disk: true if the follower holds none of its records. */

@@ -16,6 +16,7 @@
  * Limits: `followedMax` callers, not counting the relay's; VERSIONS_MAX announced versions awaiting their values.
  */
 
+import { LatestMap } from "../../../base/bounded-map.ts";
 import { isGuestId } from "../../dynamo/protocol/person.ts";
 import { type Generation, floorOf } from "../../dynamo/horizon/horizon.ts";
 import { isInTransit } from "../../dynamo/load/silence.ts";
@@ -43,6 +44,7 @@ import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond
 import { Following, type Source } from "./following.ts";
 import { KnownRecords, MEMBER_RANGES_MAX, RANGES_MAX } from "./known-ranges.ts";
 import { LaterPages } from "./later-pages.ts";
+import { Omissions, TOMBSTONES_MAX } from "./omissions.ts";
 import { WindowIndex } from "./window-index.ts";
 import { REPLY_TIMEOUT_MS, canQuery, stateOf } from "./window-state.ts";
 
@@ -89,6 +91,7 @@ const TOLD_FIELDS = [
   "until",
   "listing",
   "progressAt",
+  "isOmitting",
 ] as const;
 const NO_PARTITIONS: readonly Partition[] = [];
 
@@ -99,6 +102,8 @@ export class Follower {
   readonly #index = new WindowIndex<Following>();
   /** Keyed by the id of an outstanding `follow-request`. */
   readonly #pending = new Map<RequestId, Following>();
+  /** The same for the requests of `omissions.ts`. One that is dropped from here is repeated after its timeout. */
+  readonly #checks = new LatestMap<RequestId, Following>(VERSIONS_MAX);
   /** The windows of each outstanding renewal. */
   readonly #renewals = new Map<RequestId, Map<Source, Following>>();
   readonly #laterPages = new LaterPages();
@@ -146,6 +151,7 @@ export class Follower {
     following.changedAt = this.#env.now;
     following.request = request;
     if (unloads) following.isUnloaded = false;
+    following.isOmitting = this.#isLight && following.omitsDeleted;
     this.#setFloor(following);
     following.id = this.#env.nextRequest();
     following.unsettledAt = this.#ringAt ?? this.#env.now;
@@ -204,11 +210,19 @@ export class Follower {
       if (this.#isLight && !following.sources.has(from)) continue;
       following.changedAt = this.#env.now;
       if (following.isUnloaded === true && from === this.#env.self) continue;
-      following.merge(key, set);
+      this.#merge(following, from, key, set);
       // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
       following.trim(2);
       this.#notifyCaller(following);
     }
+  }
+
+  #merge(following: Following, from: NodeId, key: Key, set: DvvSet): void {
+    if (following.merge(key, set)) following.omissions?.onValue(from, key, set, (node) => this.#mayOmit(node, key));
+  }
+
+  #mayOmit(node: NodeId, key: Key): boolean {
+    return node === this.#env.self || this.#env.listOf(key)?.counted.includes(node) === true;
   }
 
   /** Light clients only: a put is about to be sent. See `echoes.ts`. */
@@ -241,6 +255,8 @@ export class Follower {
       this.#forgetRequest(source);
       source.serves = undefined;
       following.state = undefined;
+      // The member cannot be asked about the tombstones that it has left out, so it must list the window again.
+      if (following.omissions !== undefined) this.#reset(following, peer);
       if (following.isOneKey && !this.#isLight) this.#updateSources(following);
       this.#notifyCaller(following);
     }
@@ -275,12 +291,14 @@ export class Follower {
     this.#setFloor(following);
     if (!this.#isLight) following.forget();
     // Reset all sources before querying any, because this node may reply synchronously.
-    for (const source of following.sources.values()) this.#reset(source);
+    for (const node of following.sources.keys()) this.#reset(following, node);
     for (const [node, source] of following.sources)
       if (source.asked === undefined && source.log === undefined) this.#requestPage(following, node, source);
   }
 
-  #reset(source: Source): void {
+  #reset({ sources, omissions }: Following, node: NodeId): void {
+    const source = sources.get(node)!;
+    omissions?.forget(node);
     this.#forgetRequest(source);
     source.serves = undefined;
     source.after = "";
@@ -306,8 +324,8 @@ export class Follower {
   }
 
   /** Whether the window depends only on this node, and has everything from it. */
-  #isSettled({ sources, state, told, isOneKey }: Following): boolean {
-    const own = sources.size === 1 ? sources.get(this.#env.self) : undefined;
+  #isSettled({ sources, state, told, isOneKey, omissions }: Following): boolean {
+    const own = sources.size === 1 && omissions?.hasDoubts !== true ? sources.get(this.#env.self) : undefined;
     return own !== undefined && state?.complete === true && told !== undefined && this.#needsNoRenewal(own, isOneKey);
   }
 
@@ -492,7 +510,8 @@ export class Follower {
     if (source.log === undefined && source.after === "") source.known = this.#knownAt(following, node);
     const known = source.known?.rangesAfter(source.after);
     const asked = { request, ...windowIn(following), after: source.after, since: source.log, ...(known && { known }) };
-    const omission = following.omitsDeleted && { omitsDeleted: true };
+    source.mayOmit = following.isOmitting && source.log === undefined;
+    const omission = following.isOmitting && { omitsDeleted: true };
     if (!this.#send(node, { kind: "follow-request", ...asked, ...omission })) this.#forgetRequest(source);
   }
 
@@ -566,7 +585,8 @@ export class Follower {
    * Leases at other members normally expire. Those of guests are ended at once, because a role limits their number, and
    * because a guest that opens and closes windows quickly would otherwise use up the leases of the holders.
    */
-  #leave({ id }: Following, node: NodeId, source: Source, wasForGuest = false): void {
+  #leave({ id, omissions }: Following, node: NodeId, source: Source, wasForGuest = false): void {
+    omissions?.forget(node);
     this.#forgetRequest(source);
     this.#laterPages.dequeue(node, source);
     const { self } = this.#env;
@@ -592,6 +612,7 @@ export class Follower {
   }
 
   #onPage(from: NodeId, page: FollowPage): void {
+    if (this.#checks.has(page.request)) return this.#onChecked(from, page);
     const following = this.#pending.get(page.request);
     const source = following?.sources.get(from);
     if (following === undefined || source?.asked !== page.request) return;
@@ -599,6 +620,31 @@ export class Follower {
     this.#take(following, from, source, page);
     if (!following.isOneKey || from === this.#env.self) this.#requestQueued(following, from);
     this.#notifyCaller(following);
+  }
+
+  #onChecked(from: NodeId, page: FollowPage): void {
+    const following = this.#checks.get(page.request)!;
+    this.#checks.delete(page.request);
+    if (following.omissions?.onChecked(from, page) !== true) return;
+    for (const { key, set } of page.records) following.merge(key, set);
+    this.#notifyCaller(following);
+  }
+
+  /** Asks about the keys in doubt, and keeps their values from the caller meanwhile. */
+  #check(following: Following, omissions: Omissions): void {
+    const { news, withheld, known } = following;
+    for (const key of withheld) if (known.has(key)) news.add(key);
+    withheld.clear();
+    if (!omissions.hasDoubts) return;
+    this.#unsettled.add(following);
+    for (const key of news) if (omissions.isDoubted(key) && news.delete(key)) withheld.add(key);
+    omissions.askAll(this.#env.now, REPLY_TIMEOUT_MS, (node, keys, begin) => {
+      const request = this.#env.nextRequest();
+      begin(request);
+      this.#checks.set(request, following);
+      const asked = { request, ...windowIn(following), after: "", since: undefined, keys };
+      this.#send(node, { kind: "follow-request", ...asked });
+    });
   }
 
   #take(following: Following, from: NodeId, source: Source, page: FollowPage): void {
@@ -616,7 +662,7 @@ export class Follower {
     }
     // A member that restarted between two pages has also lost the lease, so start over.
     if (page.outcome === "restart" || page.log !== (source.begunAt?.log ?? page.log)) {
-      this.#reset(source);
+      this.#reset(following, from);
       this.#requestPage(following, from, source);
       return;
     }
@@ -626,8 +672,10 @@ export class Follower {
     }
     following.endAt(page.until);
     following.unreached = page.unreached;
-    for (const { key, set } of [...page.records, ...(source.known?.recordsIn(page.same ?? []) ?? [])])
-      following.merge(key, set);
+    const records = [...page.records, ...(source.known?.recordsIn(page.same ?? []) ?? [])];
+    for (const { key, set } of records) this.#merge(following, from, key, set);
+    if (source.mayOmit === true) following.omissions?.onPage(from, source.after, page, records);
+    this.#beginOmitting(following);
     if (source.log !== undefined && page.records.length > 0) following.changedAt = this.#env.now;
     following.trim(1);
     if (page.next !== undefined) this.#onProgress(following, source, this.#env.now);
@@ -648,11 +696,22 @@ export class Follower {
     // Changes made while the pages were being read are in the log after this position.
     source.log ??= source.begunAt;
     source.begunAt = source.known = undefined;
+    following.omissions?.onListed(from, (cursor) =>
+      following.valuesAfter(cursor).filter((key) => this.#mayOmit(from, key)),
+    );
     source.after = "";
     source.serves = this.#coverage.setOf(from, page.serves);
     const silentSince = Math.max(source.askedAt, this.#env.progressAt(from, "foreground", "bulk"));
     source.answerMs = Math.max(REPLY_TIMEOUT_MS, 2 * (this.#env.now - silentSince));
     if (source.isStale) this.#requestPage(following, from, source);
+  }
+
+  /** A window that is served from the disk must find every record that the disk lacks, so it omits nothing. */
+  #beginOmitting(following: Following): void {
+    const { omitsDeleted, isOmitting, isUnloaded, known, present } = following;
+    if (!omitsDeleted || isOmitting || isUnloaded !== undefined || known.size - present < TOMBSTONES_MAX) return;
+    following.isOmitting = true;
+    following.omissions = new Omissions();
   }
 
   /** Handles a renewal reply. A relay also sends one unsolicited when a window's state changes. */
@@ -722,15 +781,21 @@ export class Follower {
   }
 
   #notifyCaller(following: Following): void {
+    const { omissions } = following;
+    if (omissions !== undefined) this.#check(following, omissions);
     if (!following.waits) return;
+    const isChecking = omissions?.hasDoubts === true && !following.wasComplete;
     const state = {
       ...(following.state ??= stateOf(this.#env, following, this.#isLight ? undefined : this.#coverage)),
+      ...(isChecking && { complete: false, waits: true }),
+      ...(omissions && { isOmitting: true }),
       until: following.until,
       listing: following.listing,
       progressAt: following.progressAt,
     };
     // A listing that is under way has its own copy.
-    if (state.complete) following.unconfirmed.clear();
+    if (state.complete && (omissions === undefined || !this.#isListing(following))) following.unconfirmed.clear();
+    following.wasComplete = state.complete;
     const { told, news } = following;
     const isUnchanged =
       TOLD_FIELDS.every((name) => told?.[name] === state[name]) && told?.unreached?.join() === state.unreached?.join();
@@ -763,7 +828,7 @@ export class Follower {
     const own = following.sources.get(this.#env.self)!;
     // The caller has lost nothing, so the window stays complete.
     const { serves } = own;
-    this.#reset(own);
+    this.#reset(following, this.#env.self);
     own.serves = serves;
     this.#requestPage(following, this.#env.self, own);
   }

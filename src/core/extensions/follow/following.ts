@@ -4,6 +4,7 @@ import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/pro
 import type { LogPosition } from "../../dynamo/repair/write-log.ts";
 import type { Followed } from "./followed.ts";
 import type { KnownRecords } from "./known-ranges.ts";
+import type { Omissions } from "./omissions.ts";
 import { WindowRecords } from "./window-records.ts";
 
 export interface Source {
@@ -17,6 +18,8 @@ export interface Source {
   after: string;
   /** What this listing may leave out. Undefined if that is nothing. */
   known: KnownRecords | undefined;
+  /** Whether the outstanding request lets the source leave out tombstones. */
+  mayOmit?: boolean;
   /** The next page is requested as soon as this node's own listing, or the pages of other windows, allow it. */
   isQueued: boolean;
   /** Everything that the source had up to this position in its log has arrived. */
@@ -46,6 +49,12 @@ export class Following extends WindowRecords {
   /** When the ring last changed, either before following began or while the result was complete. */
   unsettledAt: Millis = 0;
   readonly sources = new Map<NodeId, Source>();
+  /** On a member, defined once `isOmitting`. */
+  omissions: Omissions | undefined;
+  /** A later doubt only delays its own key, and leaves the window complete. */
+  wasComplete = false;
+  /** The keys in doubt that the caller has yet to be told of. */
+  readonly withheld = new Set<Key>();
   /** True while the caller is waiting for an update. */
   waits = true;
   /** Cached state. Reset to undefined when the sources, or the partitions that they serve, change. */

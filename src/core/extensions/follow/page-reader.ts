@@ -19,6 +19,7 @@ import type { Replica } from "../../dynamo/replica/replica.ts";
 import { type KeyRange, keysIn } from "../../dynamo/ring/key-range.ts";
 import { rangeOf } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
+import { TOMBSTONES_MAX } from "./omissions.ts";
 import type { PageOrder, PageRead } from "./page-order.ts";
 
 /** Pages for light clients are larger, because their round trips are longer. This node's own need no link. */
@@ -51,6 +52,8 @@ interface Page<Order> extends PageRead {
   readonly read: Map<Key, DvvSet | undefined>;
   /** How many more keys that are not deleted fill the window. */
   missing: number;
+  /** How many deleted keys a listing for this node has. */
+  tombstones: number;
 }
 
 export class PageReader<Order extends PageOrder> implements DiskOwner {
@@ -83,6 +86,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
       unread: changes ?? (asked.isOneKey && asked.prefix !== "" ? [{ key: asked.prefix as Key }] : []),
       listed: undefined,
       reading: 0,
+      tombstones: 0,
       read: new Map(),
       missing:
         client !== undefined && isFirst && asked.window.until === undefined ? (window.limit ?? Infinity) : Infinity,
@@ -129,10 +133,10 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
   }
 
   #list(ticket: Ticket, page: Page<Order>, after: string): void {
-    const { asked, window, client, isOwn } = page.order;
+    const { asked, window, client, isOwn, omits } = page.order;
     const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
     page.reading = 0;
-    page.range = rangeOf(window, after, isCompared || isOwn === true ? SIZES.member.readKeys : BATCH_KEYS);
+    page.range = rangeOf(window, after, isCompared || isOwn === true || omits ? SIZES.member.readKeys : BATCH_KEYS);
     this.#env.askDisk(this, { kind: "list-keys", ticket, range: page.range });
   }
 
@@ -141,7 +145,10 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     const { transferPageBytesMax } = this.#env.config;
     const { content, found, order } = page;
     const size = SIZES[order.client !== undefined ? "client" : order.isOwn === true ? "own" : "member"];
+    const isListing = order.isOwn === true && order.changes === undefined;
     const isFull = () =>
+      // This node's own pages are large, and its follower may want to do without tombstones from here on.
+      (page.tombstones >= TOMBSTONES_MAX && order.asked.window.limit !== undefined) ||
       content.records.length >= size.records ||
       found.count >= size.readKeys ||
       Math.max(content.bytes / size.sendFactor, found.bytes / size.readFactor) >= transferPageBytesMax;
@@ -154,8 +161,14 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
         found.bytes += recordBytes(own);
       }
       const set = order.client === undefined ? own : order.client.recordOf(key, own);
-      if (set !== undefined) content.add(key, set);
-      if (set !== undefined && !isDeleted(set) && --page.missing === 0)
+      const isTombstone = set !== undefined && isDeleted(set);
+      if (isTombstone && order.omits?.(key) === true)
+        page.omittedUntil = Math.max(page.omittedUntil ?? 0, ...set.siblings.map(({ at }) => Math.ceil(at)));
+      else if (set !== undefined) {
+        content.add(key, set);
+        if (isTombstone && isListing) page.tombstones++;
+      }
+      if (set !== undefined && !isTombstone && --page.missing === 0)
         return this.#end(ticket, { ...page, next: undefined, until: key });
       if (isFull() && i < page.unread.length - 1)
         return this.#end(ticket, { ...page, next: position === undefined ? key : "", upTo: position });

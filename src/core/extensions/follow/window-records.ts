@@ -28,6 +28,8 @@ export class WindowRecords implements KeyWindow {
   readonly reverse: boolean;
   readonly limit: number | undefined;
   readonly omitsDeleted: boolean;
+  /** Whether listings are asked to leave out deleted keys now. */
+  isOmitting = false;
   until: Key | undefined;
   /** A member prunes its records only as it gets to them, so the follower prunes what it receives. */
   floor: Generation = 0;
@@ -49,15 +51,17 @@ export class WindowRecords implements KeyWindow {
     this.omitsDeleted = omitsDeleted;
   }
 
-  merge(key: Key, received: DvvSet): void {
+  /** Returns true if the key has got a value, and had none. */
+  merge(key: Key, received: DvvSet): boolean {
     const set = pruned(received, this.floor);
-    if (!contains(this, key) || (set === EMPTY && received !== EMPTY)) return;
+    if (!contains(this, key) || (set === EMPTY && received !== EMPTY)) return false;
     const before = this.known.get(key);
     const merged = before === undefined ? set : sync(before, set);
-    if (before !== undefined && equal(before, merged)) return;
+    if (before !== undefined && equal(before, merged)) return false;
     this.present += presence(merged) - presence(before);
     this.known.set(key, merged);
     this.news.add(key);
+    return presence(merged) > presence(before);
   }
 
   /**
@@ -89,11 +93,18 @@ export class WindowRecords implements KeyWindow {
     for (const key of sortIn(this, [...new Set([...this.known.keys(), ...this.unconfirmed.keys()])])) {
       if (left === 0 || !contains(this, key)) continue;
       const set = pruned(this.known.get(key) ?? this.unconfirmed.get(key)!, this.floor);
-      if (set === EMPTY || (this.omitsDeleted && isDeleted(set))) continue;
+      if (set === EMPTY || (this.isOmitting && isDeleted(set))) continue;
       records.push({ key, set });
       left -= presence(set);
     }
     return records;
+  }
+
+  /** The keys after the cursor that have a value here or in the caller's cache. */
+  valuesAfter(cursor: string): Key[] {
+    const keys = new Set([...this.known.keys(), ...this.unconfirmed.keys()]);
+    const hasValue = (key: Key) => presence(this.known.get(key) ?? this.unconfirmed.get(key)) === 1;
+    return [...keys].filter((key) => hasValue(key) && contains(this, key) && (!cursor || isBeyond(this, key, cursor)));
   }
 
   forget(): void {

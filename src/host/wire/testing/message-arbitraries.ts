@@ -626,6 +626,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     since: maybe(record({ log: logId, position: uint })),
     window: windowBounds,
     omitsDeleted: maybe(fc.boolean()),
+    keys: maybe(fc.array(key, { maxLength: 3 })),
     known: maybe(
       record({ ranges: fc.array(record({ key, digest: fc.nat() }), { maxLength: 3 }), isAll: fc.boolean() }),
     ),
@@ -642,6 +643,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     unreached: nodeIds,
     isFull: fc.boolean(),
     same: maybe(fc.array(uint, { maxLength: 3 })),
+    omittedUntil: maybe(uint),
   }),
   "follow-renew": record({
     request: uint,
