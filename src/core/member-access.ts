@@ -38,6 +38,7 @@ interface NodeParts {
   readonly forest: MerkleForest;
   readonly requests: ClientRequests;
   readonly follower: Follower;
+  readonly copies: { readonly isWhole: boolean };
   readonly followRelay: FollowRelay;
 }
 
@@ -93,7 +94,7 @@ export class MemberAccess {
       changed: () => this.sessions.onListChanged(),
     });
     this.#follows = new GuestFollows(env, parts.followRelay, denied);
-    this.users = new LinkedUsers(env, parts.follower);
+    this.users = new LinkedUsers(env, parts.follower, () => parts.copies.isWhole);
     this.sessions = new GuestSessions(env, this.lists, this.users, detector, {
       // Refusing a guest can be undone, so grants expire by the latest time that may be true.
       wall: () => host.wall() + host.doubtMs(),

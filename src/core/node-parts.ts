@@ -14,6 +14,7 @@ import type { PartitionReader } from "./extensions/backup/partition-reader.ts";
 import { ChannelRouter } from "./extensions/channels/channel-router.ts";
 import { Copies } from "./extensions/copies/copies.ts";
 import { CopyBudget } from "./extensions/copies/copy-budget.ts";
+import { CopyPull, type PullEnded } from "./extensions/copies/copy-pull.ts";
 import { Witness } from "./extensions/copies/witness.ts";
 import { Announcements } from "./extensions/follow/announcements.ts";
 import { FollowRelay } from "./extensions/follow/follow-relay.ts";
@@ -517,7 +518,8 @@ export class NodeParts {
       save: () => this.membership.save(),
       wake: () => this.copies.wake(),
     });
-    this.copies = new Copies(env, this.forest, this.replica, budget, {
+    const newPull = (ended: PullEnded) => new CopyPull(env, this.forest, this.replica, ended);
+    this.copies = new Copies(env, this.forest, this.replica, budget, newPull, {
       isStarted: () => host.phase() !== "starting",
       isSettled: () => host.phase() === "member",
       released: () => this.release.onStarted(),

@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import type { Prng } from "../base/prng.ts";
+import { Prng } from "../base/prng.ts";
 import { BucketWorkload } from "./bucket-workload.ts";
 import { TABLES as GUEST_TABLES } from "./guests/classroom.ts";
 import { sampleGuestSeed } from "./guests/guest-plan.ts";
@@ -30,6 +30,8 @@ export interface AnySeedOptions extends SeedOptions {
 }
 
 /** The shared plan, and the plans of the workloads that run. */
+const BUDGETS = 0xc0_91e5;
+
 interface Plans {
   readonly plan: SeedPlan;
   readonly buckets?: BucketPlan | undefined;
@@ -66,6 +68,11 @@ export function runAnySeed(seed: number, options: AnySeedOptions = {}): SeedOutc
 /** The workload with the most particular needs chooses the cluster and its faults, and the others run in it. */
 function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], options: AnySeedOptions): Plans {
   const has = (name: WorkloadName): boolean => names.includes(name);
+  if (has("copies")) {
+    const others = names.filter((name) => name !== "copies");
+    const without = [...(options.without ?? []), "reaping"];
+    return withCopies(seed, samplePlans(seed, prng, others, { ...options, without }));
+  }
   if (names.join() === "lines") return { plan: sampleLineSeed(prng, options) };
   const { without = [], hasFastClocks = false } = options;
   // The bank has no model of two groups that were each bootstrapped as the first.
@@ -86,4 +93,11 @@ function samplePlans(seed: number, prng: Prng, names: readonly WorkloadName[], o
   if (!has("buckets")) return { ...own, tables };
   const requests = sampleRequests(prng.fork(), own.plan.cluster, options, true);
   return { ...own, plan: { ...own.plan, restMs: REST_MS }, buckets: { requests }, tables };
+}
+
+/** Some budgets are so small that the data outgrows them during the run. */
+function withCopies(seed: number, plans: Plans): Plans {
+  const { cluster } = plans.plan;
+  const copyBytesMax = Prng.fromNumber(seed ^ BUDGETS).pick([2_000, 8_000, 2 ** 26, 2 ** 26])!;
+  return { ...plans, plan: { ...plans.plan, cluster: { ...cluster, config: { ...cluster.config, copyBytesMax } } } };
 }

@@ -170,6 +170,7 @@ export function describePlan({ cluster, lights, batchMs }: SeedPlan): string[] {
     [`${lights.opens.length} light clients`]: lights.opens.length > 0,
     eager: cluster.config.isEager,
     "partial reads": cluster.config.fullReadsPerSecond < Infinity,
+    [`copies=${cluster.config.copyBytesMax}`]: cluster.config.copyBytesMax > 0,
     batches: batchMs !== undefined,
     [`dormancy=${dormantAfterMs}`]: dormantAfterMs !== undefined,
   });

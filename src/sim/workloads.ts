@@ -6,7 +6,8 @@ import { Prng } from "../base/prng.ts";
  * The last six run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
- * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone.
+ * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone. "copies" is a variant of
+ * the simulator's own workloads, in which members keep copies of all records.
  */
 export const WORKLOADS = [
   "buckets",
@@ -14,6 +15,7 @@ export const WORKLOADS = [
   "guests",
   "splits",
   "lines",
+  "copies",
   "servers",
   "restores",
   "application",
@@ -67,6 +69,8 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
   for (const variant of ["members", "busy"])
     if (names.includes(variant) && !names.includes("edits"))
       throw new Error(`"${variant}" is a variant of "edits"; use --workload edits,${variant}`);
+  if (names.includes("copies") && names.every((name) => name === "copies"))
+    throw new Error('"copies" is a variant of other workloads; use --workload buckets,copies');
   if (names.includes("servers") && names.some((name) => name !== "servers"))
     throw new Error('"servers" has a cluster of its own, and cannot be combined with another workload');
   const variants = new Set(names.filter((name) => name !== "application"));

@@ -146,7 +146,8 @@ describe("the cache", () => {
     await cluster.pass(20_000);
     const entries = await cluster.during(notes(tab).list());
     expect(valuesOf(entries)).toEqual(keys);
-    expect(new Set(entries.map(({ local }) => local))).toEqual(new Set([true, undefined]));
+    // The member's copies have become the ring's records.
+    expect(new Set(entries.map(({ local }) => local))).toEqual(new Set([undefined]));
   });
 });
 

@@ -78,7 +78,7 @@ test("beyond the budget each record has only its three copies, also after a rest
   await close(3);
   await open(3, 7);
   await cluster.clock.pass(60_000);
-  const disks = [];
+  const disks: unknown[][] = [];
   for (const n of numbers(7)) disks.push(await stored(n));
   expect(KEYS.map((_, i) => disks.filter((values) => values[i] !== undefined).length)).toEqual(KEYS.map(() => 3));
   expect(numbers(7).map((n) => copies(n).isWhole)).not.toContain(true);

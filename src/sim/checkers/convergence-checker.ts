@@ -68,8 +68,9 @@ export class ConvergenceChecker {
       if (view?.ringDigest !== ring.digest) return `${world.nameOf(light)}, a light client, sees another ring`;
       if (view.requests > 0) return `${world.nameOf(light)} has ${view.requests} requests under way`;
     }
+    const whole = world.running.filter((node) => world.inspect(node)?.copies?.isWhole === true);
     for (const key of this.#history.keys.keys()) {
-      const different = this.#different(ring, key) ?? this.#unreaped(ring, key);
+      const different = this.#different(ring, key, whole) ?? this.#unreaped(ring, key);
       if (different !== undefined) return different;
     }
     return undefined;
@@ -90,12 +91,13 @@ export class ConvergenceChecker {
     return { sinceMs: world.now - (this.#restSince ?? world.now), missing };
   }
 
-  #different(ring: Ring, key: Key): string | undefined {
+  /** `whole` are the members that keep copies, which must equal the owners' records. */
+  #different(ring: Ring, key: Key, whole: readonly NodeId[]): string | undefined {
     const world = this.#world;
     const address = recordAddress(key, positionFor(key));
     let first: DvvSet | undefined;
     let firstOwner: NodeId | undefined;
-    for (const owner of this.#livingOwners(ring, key)) {
+    for (const owner of new Set([...this.#livingOwners(ring, key), ...whole])) {
       const set = world.diskOf(owner).get("records", address)?.set ?? { clock: [], siblings: [] };
       if (firstOwner === undefined) {
         first = set;

@@ -193,6 +193,7 @@ export class CopyChecker {
       const hints = this.#world.diskOf(node).count("hints");
       const owed = this.#world.inspect(node)?.hintsOwed ?? hints;
       if (hints > owed) return `${this.#world.nameOf(node)} has ${hints} hints on its disk and knows of ${owed}`;
+      if (this.#world.inspect(node)?.copies?.isWhole === true) continue;
       for (const address of this.#world.diskOf(node).addresses("records", "", END)) {
         const key = keyOfRecord(address);
         const { owners } = ring.listOf(key);

@@ -40,13 +40,15 @@ type Source = Pick<Follower, "start" | "more" | "onAbandoned">;
 export class LinkedUsers {
   readonly #env: Environment;
   readonly #follower: Source;
+  readonly #isWhole: () => boolean;
   readonly #entries = new Map<Person, Entry>();
   readonly #byRequest = new Map<RequestId, Entry>();
   readonly #changed = new Set<Person>();
   /** The entries that the next tick looks at: those that are not read yet, and those that have lost a link. */
   readonly #unsettled = new Set<Entry>();
 
-  constructor(env: Environment, follower: Source) {
+  constructor(env: Environment, follower: Source, isWhole: () => boolean) {
+    this.#isWhole = isWhole;
     this.#env = env;
     this.#follower = follower;
   }
@@ -123,6 +125,7 @@ export class LinkedUsers {
     const holders = env.listOf(userKey(person))?.counted ?? [];
     const hasReplied = (node: NodeId) => (followed?.unreached ? !followed.unreached.includes(node) : node === env.self);
     const hasHolder = followed?.answered === true && holders.some(hasReplied);
-    return hasHolder || record !== NO_RECORD ? "read" : "unavailable";
+    // Otherwise a record is from a recent hint, unless this node keeps copies, which may predate a revocation.
+    return hasHolder || (record !== NO_RECORD && !this.#isWhole()) ? "read" : "unavailable";
   }
 }

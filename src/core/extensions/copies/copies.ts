@@ -27,7 +27,7 @@ import { recordBytes } from "../../dynamo/replica/record-size.ts";
 import type { Replica } from "../../dynamo/replica/replica.ts";
 import type { KeyedRecord } from "../follow/followed.ts";
 import type { CopyBudget } from "./copy-budget.ts";
-import { CopyPull } from "./copy-pull.ts";
+import type { CopyPull, PullEnded } from "./copy-pull.ts";
 
 const TICK_MS: Millis = 500;
 /** Writes in flight make roots differ, so a round waits for this long a pause in them, but no longer than the second. */
@@ -95,6 +95,7 @@ export class Copies {
     forest: MerkleForest,
     replica: Pick<Replica, "merge">,
     budget: CopyBudget,
+    newPull: (ended: PullEnded) => CopyPull,
     actions: CopiesActions,
   ) {
     this.#env = env;
@@ -102,7 +103,7 @@ export class Copies {
     this.#replica = replica;
     this.budget = budget;
     this.#node = actions;
-    this.pull = new CopyPull(env, forest, replica, (...end) => this.#onPulled(...end));
+    this.pull = newPull((...end) => this.#onPulled(...end));
   }
 
   get size(): number {
