@@ -1,6 +1,6 @@
 /**
  * Publishes measurements: `bench/results.json` and `bench/results.md` get all of them, and `docs/performance.md` gets
- * charts and two tables. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
+ * charts and a few tables. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
  */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { librariesOf } from "./manual-tables.ts";
 import { type Measurement, fromFile, merged, toFile } from "./measurements.ts";
 import { PARTS } from "./plan.ts";
 import { conditionsOf, summaryOf } from "./summary.ts";
-import { serviceLevelsOf, tablesOf } from "./tables.ts";
+import { everydayOf, serviceLevelsOf, tablesOf } from "./tables.ts";
 
 export const FILES = {
   data: new URL("results.json", import.meta.url),
@@ -46,7 +46,13 @@ export function withSection(page: string, title: string, text: string): string {
 }
 
 export function filledManual(page: string, all: readonly Measurement[]): string {
-  return withSection(withSection(page, "Libraries", librariesOf(all)), "Service level", serviceLevelsOf(all));
+  const sections = {
+    "One browser": everydayOf(all, "browser"),
+    "Three devices": everydayOf(all, "devices"),
+    Libraries: librariesOf(all),
+    "Service level": serviceLevelsOf(all),
+  };
+  return Object.entries(sections).reduce((filled, [title, text]) => withSection(filled, title, text), page);
 }
 
 /** Parts that were not measured again keep their published results. */

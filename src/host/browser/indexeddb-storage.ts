@@ -445,9 +445,16 @@ export class IndexedDbStorage implements RowStorage {
     return this.#write(pages ? [...STORE_NAMES, "pages"] : STORE_NAMES, writes, durability, undefined, pages);
   }
 
-  readPages(): Promise<[string, Uint8Array][]> {
+  listPages(): Promise<string[]> {
     return this.#perform("reading", { stores: ["pages"], mode: "readonly" }, async (transaction) => {
-      const [source, range] = [transaction.objectStore("pages"), IDBKeyRange.lowerBound("")];
+      const request = transaction.objectStore("pages").getAllKeys(IDBKeyRange.lowerBound(""));
+      return (await resultsOf<[string[]]>(transaction, [request]))[0];
+    });
+  }
+
+  readPages(first?: string): Promise<[string, Uint8Array][]> {
+    return this.#perform("reading", { stores: ["pages"], mode: "readonly" }, async (transaction) => {
+      const [source, range] = [transaction.objectStore("pages"), first ?? IDBKeyRange.lowerBound("")];
       const requests = [source.getAllKeys(range), source.getAll(range)];
       const [keys, pages] = await resultsOf<[string[], Uint8Array[]]>(transaction, requests);
       return keys.map((key, i): [string, Uint8Array] => [key, pages[i]!]);

@@ -37,7 +37,7 @@ async function viewOf(storage: IndexedDbStorage): Promise<ReplicaView | undefine
   const index = new JournalIndex(packed);
   // A checkpoint moves records from the journal into pages, so the journal is read first.
   const rows = await storage.readRows(1, Infinity);
-  await packed.load();
+  await packed.open();
   for (const [number, head] of rows) for (const entry of decodeRow(number, head).entries) index.add(entry);
   return {
     listKeys: async (range) => ((await index.listKeys(range)) ?? []) as Key[],

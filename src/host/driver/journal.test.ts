@@ -239,7 +239,7 @@ describe("large journal entries", () => {
     expect(calls.splice(0).at(-1)).toBe("readBodies");
     disk.crash();
     const next = await opened(LIMITS, disk);
-    expect(calls).toEqual(["readRows", "readPages"]);
+    expect(calls).toEqual(["readRows", "listPages"]);
     expect(Object.keys(await next.state())).toHaveLength(40);
     await next.checkpoint();
     expect([disk.bodies.size, disk.behind.stores.records.get("k7")]).toEqual([0, large(7).value]);

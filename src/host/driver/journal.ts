@@ -138,7 +138,7 @@ export class Journal implements Storage {
     if (this.#isActive) return;
     this.#isActive = true;
     try {
-      const [rows] = await Promise.all([this.#storage.readRows(RESERVE + 1, Infinity), this.#packed.load()]);
+      const [rows] = await Promise.all([this.#storage.readRows(RESERVE + 1, Infinity), this.#packed.open()]);
       // Checkpoint these entries soon, so that they do not accumulate over many short page visits.
       for (const [number, head] of rows) this.#add(decodeRow(number, head), CHECKPOINT_AGAIN_MS);
     } catch (error) {
@@ -226,7 +226,7 @@ export class Journal implements Storage {
     const isDirect = (write: StorageWrite): boolean =>
       this.#known === this.#begun &&
       !this.#isPacking &&
-      !this.#packed.has(write) &&
+      !this.#packed.mayHave(write) &&
       (write.value === null ? !this.#index.get(write) : this.#isFull && this.#weight === 0);
     if (packed.every(isDirect)) return await this.#storage.append(writes, durability);
     const number = ++this.#begun;
@@ -353,7 +353,8 @@ export class Journal implements Storage {
         const entry = this.#index.get(write);
         if (entry?.part.number !== row.body.number || found.has(entry)) continue;
         found.add(entry);
-        const isPacked = entry.length === REMOVED ? this.#packed.has(entry) : this.#packed.takes(entry, entry.length);
+        const isPacked =
+          entry.length === REMOVED ? this.#packed.mayHave(entry) : this.#packed.takes(entry, entry.length);
         writes += isPacked ? PACKED_SHARE : 1;
       }
     }

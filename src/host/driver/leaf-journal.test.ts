@@ -237,7 +237,7 @@ describe("LeafJournal", () => {
     journal.checkpointIfDue();
     await journal.idle();
     expect(rows.length).toBeGreaterThan(3);
-    expect((await journal.load()).map(({ leaf, digest }) => [leaf, digest])).toEqual(sumsOf(rows));
+    expect((await new LeafJournal(storage).load()).map(({ leaf, digest }) => [leaf, digest])).toEqual(sumsOf(rows));
   });
 
   test("a stretch whose sums are all 0 is removed", async () => {

@@ -50,15 +50,18 @@ export class LeafJournal {
   async load(): Promise<{ leaf: Leaf; digest: Digest }[]> {
     const sums: Sums = new Map();
     const { rows, stretches } = await this.#read();
-    for (const { bytes } of stretches) apply(sums, decoded(bytes));
     this.#changes = 0;
-    for (const changes of rows.map(({ bytes }) => decoded(bytes))) {
-      apply(sums, changes);
-      this.#changes += changes.length;
-    }
     const last = rows.at(-1);
     if (last !== undefined) this.#next = Math.max(this.#next, numberOf(last.key) + 1);
     this.#rows = rows.length;
+    // A page can show its first list meanwhile.
+    const pauseAfter = this.#pacer();
+    for (const [i, { bytes }] of [...stretches, ...rows].entries()) {
+      const changes = decoded(bytes);
+      apply(sums, changes);
+      if (i >= stretches.length) this.#changes += changes.length;
+      await pauseAfter(changes.length);
+    }
     const leaves: { leaf: Leaf; digest: Digest }[] = [];
     for (const [stretch, digests] of sums) eachSum(stretch, digests, (leaf, digest) => leaves.push({ leaf, digest }));
     return leaves;
@@ -94,13 +97,7 @@ export class LeafJournal {
     const { rows: found, stretches } = await this.#read();
     const rows = found.filter(({ key }) => key < end);
     const stored = new Map(stretches.map(({ key, bytes }) => [numberOf(key), bytes]));
-    // A large store has over 100,000 sums, which would hold the thread for too long.
-    let work = 0;
-    const pauseAfter = async (count: number): Promise<void> => {
-      if ((work += count) < CHANGES_PER_TASK) return;
-      work = 0;
-      await this.#clock?.nextTask?.();
-    };
+    const pauseAfter = this.#pacer();
     const changed = new Map<number, LeafChange[]>();
     for (const { bytes } of rows) {
       const changes = decoded(bytes);
@@ -126,6 +123,16 @@ export class LeafJournal {
     }
     for (const { key } of rows) writes.push({ store: "leaves", key, value: null });
     await this.#storage.commit(writes, "relaxed");
+  }
+
+  /** A large store has over 100,000 sums, which would hold the thread for too long. */
+  #pacer(): (count: number) => Promise<void> {
+    let work = 0;
+    return async (count) => {
+      if ((work += count) < CHANGES_PER_TASK) return;
+      work = 0;
+      await this.#clock?.nextTask?.();
+    };
   }
 
   /** Reads the journal entries, in numerical order, and the stretches. */

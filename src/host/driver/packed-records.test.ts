@@ -64,6 +64,23 @@ test("after a checkpoint, small records are listed and read without a read of th
   expect([journal.peekRecord("k0007"), journal.peekRecord("large")]).toEqual([utf8Encode("k0007"), undefined]);
 });
 
+test("after a start, a get and a short list read only their own pages", async () => {
+  const disk = new CrashingDisk(Prng.fromNumber(1));
+  const first = await opened(disk);
+  await first.journal.commit(
+    keysUpTo(500).map((key) => write(key, key)),
+    "relaxed",
+  );
+  await first.checkpoint();
+  disk.crash();
+  const { journal } = await opened(disk);
+  expect(await journal.read([write("k0300")])).toEqual([utf8Encode("k0300")]);
+  expect(await journal.listKeys({ ...ALL_KEYS, countMax: 10 })).toEqual(keysUpTo(10));
+  expect(keysUpTo(500).filter((key) => journal.peekRecord(key) !== undefined).length).toBeLessThan(25);
+  await journal.commit([write("k0400")], "relaxed");
+  expect(await journal.read([write("k0400")])).toEqual([undefined]);
+});
+
 test("beyond the budget, new small records get rows, and the packed ones stay in their pages", async () => {
   const disk = new CrashingDisk(Prng.fromNumber(1));
   const { journal, state, checkpoint } = await opened(disk, { ...SMALL, packedBytesMax: 1 });
@@ -167,7 +184,7 @@ test("pages and rows match a simple model after any failures, full disks, checkp
       }
 
       const { journal } = now;
-      const some = keys.filter(() => prng.chance(0.5));
+      const some = keys.filter(() => prng.chance(0.2));
       const values = await journal.read(some.map((key) => write(key)));
       expect(
         values.map((value) => value && utf8Decode(value)),
@@ -177,15 +194,17 @@ test("pages and rows match a simple model after any failures, full disks, checkp
         const peeked = journal.peekRecord(key);
         if (peeked !== undefined) expect(utf8Decode(peeked), where).toBe(model.get(key));
       }
+      const keyRange = { from: prng.pick(keys)!, before: prng.pick(keys)!, reverse: prng.chance(0.5), countMax: 5 };
+      const listed = (await journal.listKeys(keyRange))!;
+      // A listing may have the keys of removed records, but must not skip a key.
+      expect(listed, where).toEqual(keysIn(keyRange, [...listed, ...model.keys()]));
+      // A scan reads all pages, so some rounds leave it out.
+      if (prng.chance(0.5)) continue;
       const table = new SortedBytes();
       for (const [key, text] of model) table.set(addressOf(key), utf8Encode(text));
       const [after, before] = [prng.pick(["", "4", addressOf("k0003")])!, prng.pick(["g", "c"])!];
       const range = { after, before, countMax: prng.between(1, 30), bytesMax: prng.below(300) };
       expect(await journal.scan("records", range), where).toEqual(table.scan(range));
-      const keyRange = { from: prng.pick(keys)!, before: prng.pick(keys)!, reverse: prng.chance(0.5), countMax: 5 };
-      const listed = (await journal.listKeys(keyRange))!;
-      // A listing may have the keys of removed records, but must not skip a key.
-      expect(listed, where).toEqual(keysIn(keyRange, [...listed, ...model.keys()]));
     }
   }
 });

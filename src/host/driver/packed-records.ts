@@ -1,7 +1,8 @@
 /**
  * The stores behind a journal, with the small records packed into pages in key order. IndexedDB charges for each row,
  * so a list of a thousand small records costs about as much as a dozen pages. A page has the format of a journal
- * entry's header (`journal-row.ts`), and is stored under its first key. All pages are read at startup.
+ * entry's header (`journal-row.ts`), and is stored under its first key. Startup reads only those keys. A get or a short list
+ * then reads its own pages, and anything else reads all of them. A page that has been read stays in memory.
  *
  * A record is either in a page or in a row of `records`, and one transaction moves it. Large records have rows, and so
  * do small ones beyond the budget, or from a release without pages. A small record that is read from a row is packed
@@ -23,14 +24,17 @@ export const PACKING_LIMITS = {
   /** A change rewrites its whole page, which pays off only for records that cost less than their rows. */
   packedRecordBytesMax: 768,
   pageBytes: 16_384,
-  /** The size of all pages, which bounds their memory and their time at startup. */
+  /** The size of all pages, which bounds their memory and the time to read them. */
   packedBytesMax: 16 * 1_048_576,
 };
 const LOOSE_MAX = 65_536;
 const LOOSE_PER_COMMIT = 1_024;
 
-/** Only the pages that are used are decoded. */
-type Page = [first: string, bytes: Uint8Array, entries?: readonly Entry[]];
+/** A call that needs more pages or keys than this reads all pages with one request. */
+const FEW = { pages: 4, keys: 256 };
+
+/** A page is read and decoded when it is first needed. */
+type Page = [first: string, bytes?: Uint8Array, entries?: readonly Entry[]];
 
 /** The writes that concern one page, and what they change on the disk. */
 interface Step {
@@ -38,7 +42,8 @@ interface Step {
   readonly pages: readonly PageWrite[];
 }
 
-const entriesOf = (page: Page): readonly Entry[] => (page[2] ??= decodeRow(0, page[1]).entries);
+const isUnread = (page: Page | undefined): page is Page => page !== undefined && page[1] === undefined;
+const entriesOf = (page: Page): readonly Entry[] => (page[1] ? (page[2] ??= decodeRow(0, page[1]).entries) : []);
 const valueOf = ({ part, at, length }: Entry): Uint8Array => part.bytes!.subarray(at, at + length);
 /** A page has its directory twice. */
 const bytesOf = ({ key, value }: StorageWrite): number => 2 * (key.length + 9) + value!.length;
@@ -53,8 +58,11 @@ export class PackedRecords {
   #addresses: SortedList<string> | undefined;
   /** The addresses of small records that were read from rows. */
   readonly #loose = new Set<string>();
-  /** A commit has failed, so the disk may have other pages than the memory. */
-  #isUncertain = false;
+  /** "uncertain": a commit has failed, so the disk may have other pages than the memory. */
+  #state: "listed" | "loaded" | "uncertain" = "listed";
+  #loading: Promise<void> | undefined;
+  /** The result of the last search. A list asks for one key after another. */
+  #last: { readonly entries: readonly Entry[]; at: number } | undefined;
 
   /** `onLoose` is called when `hasLoose` becomes true. */
   constructor(storage: RowStorage, limits: typeof PACKING_LIMITS, onLoose: () => void) {
@@ -63,28 +71,46 @@ export class PackedRecords {
     this.#onLoose = onLoose;
   }
 
-  async load(): Promise<void> {
-    const stored = await this.#storage.readPages();
-    this.#pages = new SortedList();
-    this.#bytes = 0;
-    this.#addresses = undefined;
-    for (const [first, bytes] of stored) this.#add([first, bytes]);
-    this.#isUncertain = false;
+  async open(): Promise<void> {
+    for (const first of await this.#storage.listPages()) this.#pages.set([first]);
+    if (this.#pages.size === 0) this.#state = "loaded";
+  }
+
+  /** One read at a time, or the result of a second could replace pages that a commit has changed meanwhile. */
+  #load(): Promise<void> {
+    return (this.#loading ??= this.#storage
+      .readPages()
+      .then((stored) => {
+        this.#pages = new SortedList();
+        this.#bytes = 0;
+        this.#addresses = this.#last = undefined;
+        for (const [first, bytes] of stored) this.#add([first, bytes]);
+        this.#state = "loaded";
+      })
+      .finally(() => (this.#loading = undefined)));
+  }
+
+  async #readPage(page: Page): Promise<void> {
+    const [found] = await this.#storage.readPages(page[0]);
+    // If this storage is only read, the tab that owns it may have replaced the page.
+    if (found !== undefined) page[1] ??= found[1];
+    else if (this.#state === "listed") await this.#load();
   }
 
   get hasLoose(): boolean {
     return this.#loose.size > 0;
   }
 
-  has(read: StorageRead): boolean {
-    return this.#entryAt(read) !== undefined;
+  /** Also true if the page that would have the record has not been read. */
+  mayHave(read: StorageRead): boolean {
+    return this.#entryAt(read) !== undefined || isUnread(this.#pageAt(read));
   }
 
   /** Whether a value of this length would probably go into a page. */
   takes({ store, key }: StorageRead, length: number): boolean {
     const { packedRecordBytesMax, packedBytesMax } = this.#limits;
     const isSmall = store === "records" && length <= packedRecordBytesMax && keyOfRecord(key) !== "";
-    return isSmall && (this.#bytes < packedBytesMax || this.has({ store, key }));
+    return isSmall && (this.#bytes < packedBytesMax || this.mayHave({ store, key }));
   }
 
   /** See `Storage.peekRecord`. */
@@ -96,6 +122,11 @@ export class PackedRecords {
   readBodies: RowStorage["readBodies"] = (spans) => this.#storage.readBodies(spans);
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {
+    if (this.#state === "listed") {
+      const pages = [...new Set(reads.map((read) => this.#pageAt(read)))].filter(isUnread);
+      if (pages.length > FEW.pages) await this.#load();
+      else if (pages.length > 0) await Promise.all(pages.map((page) => this.#readPage(page)));
+    }
     const entries = reads.map((read) => this.#entryAt(read));
     const others = reads.filter((_, i) => entries[i] === undefined);
     const rows = others.length === 0 ? [] : await this.#storage.read(others);
@@ -105,12 +136,19 @@ export class PackedRecords {
   }
 
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
-    const here = this.#keysIn(range);
-    const rows = await this.#storage.listKeys?.(range);
-    return rows && (rows.length === 0 ? here : keysIn(range, [...here, ...rows]));
+    for (;;) {
+      const { keys, unread } = this.#keysIn(range);
+      if (unread === undefined) {
+        const rows = await this.#storage.listKeys?.(range);
+        return rows && (rows.length === 0 ? keys : keysIn(range, [...keys, ...rows]));
+      }
+      // A short list with a high limit needs only one page too.
+      await (range.countMax > FEW.keys && keys.length > 0 ? this.#load() : this.#readPage(unread));
+    }
   }
 
   async scan(store: StoreName, range: ScanRange): Promise<ScanPage> {
+    if (store === "records" && this.#state === "listed") await this.#load();
     // Both sources are asked in the same turn, so that no commit can move a record in between.
     const here = store === "records" ? this.#scanPages(range) : undefined;
     const rows = await this.#storage.scan(store, range);
@@ -132,11 +170,12 @@ export class PackedRecords {
    * packed records, and one transaction for each page, because it needs room for all that a transaction rewrites.
    */
   async commit(writes: readonly StorageWrite[], isFull: boolean): Promise<void> {
-    if (this.#isUncertain) await this.load();
+    if (this.#state !== "loaded" && writes.some(({ store }) => store === "records")) await this.#load();
     const rows: StorageWrite[] = [];
     const byPage = new Map<Page | undefined, StorageWrite[]>();
     for (const write of writes) {
-      const isPacked = this.has(write) || (!isFull && write.value !== null && this.takes(write, write.value.length));
+      const isPacked =
+        this.mayHave(write) || (!isFull && write.value !== null && this.takes(write, write.value.length));
       const page = isPacked ? this.#pageOf(keyOfRecord(write.key)) : undefined;
       (isPacked ? (byPage.get(page) ?? byPage.set(page, []).get(page)!) : rows).push(write);
     }
@@ -171,7 +210,7 @@ export class PackedRecords {
     try {
       await (pages.length === 0 ? this.#storage.commit(rows, "strict") : this.#storage.commit(rows, "strict", pages));
     } catch (error) {
-      this.#isUncertain ||= pages.length > 0;
+      if (pages.length > 0) this.#state = "uncertain";
       throw error;
     }
   }
@@ -199,9 +238,10 @@ export class PackedRecords {
       }
     }
     const pages: PageWrite[] = [];
+    this.#last = undefined;
     if (page !== undefined) {
       this.#pages.delete(page[0]);
-      this.#bytes -= page[1].length;
+      this.#bytes -= page[1]!.length;
       pages.push([page[0], null]);
     }
     for (const part of this.#split([...records.keys()].sort().map((key) => records.get(key)!))) {
@@ -228,17 +268,24 @@ export class PackedRecords {
 
   #add(page: Page): void {
     this.#pages.set(page);
-    this.#bytes += page[1].length;
+    this.#bytes += page[1]!.length;
   }
 
   #pageOf(key: string): Page | undefined {
     return this.#pages.atOrBefore(key) ?? this.#pages.first;
   }
 
+  #pageAt({ store, key }: StorageRead): Page | undefined {
+    return store === "records" ? this.#pages.atOrBefore(keyOfRecord(key)) : undefined;
+  }
+
   #entryOf(key: string): Entry | undefined {
+    const next = this.#last?.entries[++this.#last.at];
+    if (next !== undefined && keyOfRecord(next.key) === key) return next;
     const page = this.#pages.atOrBefore(key);
     const entries = page === undefined ? [] : entriesOf(page);
-    const entry = entries[lowerBound(entries, (each) => keyOfRecord(each.key) < key)];
+    this.#last = { entries, at: lowerBound(entries, (each) => keyOfRecord(each.key) < key) };
+    const entry = entries[this.#last.at];
     return entry !== undefined && keyOfRecord(entry.key) === key ? entry : undefined;
   }
 
@@ -247,15 +294,18 @@ export class PackedRecords {
     return entry?.key === key ? entry : undefined;
   }
 
-  #keysIn({ from, before, reverse, countMax }: KeyRange): string[] {
+  /** Stops at the first page that has not been read. */
+  #keysIn({ from, before, reverse, countMax }: KeyRange): { keys: string[]; unread?: Page } {
     const keys: string[] = [];
-    for (const page of this.#pages.between(this.#pageOf(from)?.[0] ?? from, before, reverse))
+    for (const page of this.#pages.between(this.#pageOf(from)?.[0] ?? from, before, reverse)) {
+      if (keys.length < countMax && page[1] === undefined) return { keys, unread: page };
       for (const entry of reverse ? entriesOf(page).toReversed() : entriesOf(page)) {
-        if (keys.length >= countMax) return keys;
         const key = keyOfRecord(entry.key);
-        if (key >= from && key < before) keys.push(key);
+        if (keys.length < countMax && key >= from && key < before) keys.push(key);
       }
-    return keys;
+      if (keys.length >= countMax) break;
+    }
+    return { keys };
   }
 
   #scanPages({ after, before, countMax, bytesMax }: ScanRange): ScanPage {

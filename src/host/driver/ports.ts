@@ -127,7 +127,10 @@ export type PageWrite = readonly [first: string, bytes: Uint8Array | null];
 export interface RowStorage extends Storage {
   /** Writes the pages in the same transaction. */
   commit(writes: readonly StorageWrite[], durability: Durability, pages?: readonly PageWrite[]): Promise<void>;
-  readPages(): Promise<[first: string, bytes: Uint8Array][]>;
+  /** Returns the first keys of all pages. */
+  listPages(): Promise<string[]>;
+  /** Returns all pages, or only this one. */
+  readPages(first?: string): Promise<[first: string, bytes: Uint8Array][]>;
   /** Like `commit`, but also adds a journal entry in the same transaction. Appends take effect in call order. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
   /** Returns the entries in order, without payloads. Both bounds are inclusive, here and in `removeRows`. */

@@ -12,7 +12,16 @@ import { keysInRange } from "../keys-in-range.ts";
 import { MemoryDisk } from "../memory-storage.ts";
 import type { Durability, NumberedRow, PageWrite, RowStorage, StorageWrite } from "../ports.ts";
 
-export type DiskCall = "append" | "commit" | "removeRows" | "readRows" | "readPages" | "readBodies" | "read" | "scan";
+export type DiskCall =
+  | "append"
+  | "commit"
+  | "removeRows"
+  | "readRows"
+  | "listPages"
+  | "readPages"
+  | "readBodies"
+  | "read"
+  | "scan";
 /** A failed call either had no effect ("lost") or took effect ("kept"). The caller cannot tell which. */
 export type Fate = "done" | "lost" | "kept";
 
@@ -71,7 +80,9 @@ export class CrashingDisk {
       listKeys: (range) => call("scan", "stores", () => keysInRange(this.behind.recordKeys, range)),
       commit: (writes, durability, pages) =>
         call("commit", "stores", () => this.#write(writes, undefined, pages), durability),
-      readPages: () => call("readPages", "stores", () => [...this.pages].sort(([a], [b]) => (a < b ? -1 : 1))),
+      listPages: () => call("listPages", "stores", () => [...this.pages.keys()].sort()),
+      readPages: (only) =>
+        call("readPages", "stores", () => [...this.pages].filter(([first]) => first === (only ?? first))),
       append: (writes, durability, row) => call("append", "rows", () => this.#write(writes, row), durability),
       readRows: (first, last) => call("readRows", "rows", () => this.#rowsBetween(first, last)),
       readBodies: (spans) =>
