@@ -299,7 +299,7 @@ export class PackedRecords {
     const keys: string[] = [];
     for (const page of this.#pages.between(this.#pageOf(from)?.[0] ?? from, before, reverse)) {
       if (keys.length < countMax && page[1] === undefined) return { keys, unread: page };
-      for (const entry of reverse ? entriesOf(page).toReversed() : entriesOf(page)) {
+      for (const entry of reverse ? [...entriesOf(page)].reverse() : entriesOf(page)) {
         const key = keyOfRecord(entry.key);
         if (keys.length < countMax && key >= from && key < before) keys.push(key);
       }
