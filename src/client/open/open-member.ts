@@ -84,6 +84,8 @@ export async function memberOpening(
     const { history, deleteEnded } = await storedHistory(storage, options.history, Date.now());
     // A tab must also open on a full disk. The next start with this option tries again.
     await deleteEnded().catch(() => undefined);
+    // No data may cross a simulated partition, and the other tab could be on its far side.
+    const mayShowNeighbour = identity.origin === "new" && cutKeeperOf(options)?.mayClaim(identity.node, true) !== false;
     const parts: StoreParts = {
       ...options,
       node: identity.node,
@@ -91,7 +93,7 @@ export async function memberOpening(
       ...cacheLimits(),
       history,
       storage,
-      neighbour: identity.origin === "new" ? () => openNeighbour(namespace, identity.slot) : undefined,
+      neighbour: mayShowNeighbour ? () => openNeighbour(namespace, identity.slot) : undefined,
       persistent: persistence(options.persist !== false),
       device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
       transport: transportOf(identity.node, options, secret, identity.nodeKey),
