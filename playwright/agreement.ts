@@ -88,7 +88,7 @@ async function leafSumsOf(sample: Sample): Promise<Map<number, number>> {
   return new Map((await journal.load()).map(({ leaf, digest }) => [leaf, digest]));
 }
 
-/** Compares each partition among the members that hold it. */
+/** Compares each partition among the members that hold it or keep a copy of it. */
 export async function replicaDifferences(samples: readonly Sample[]): Promise<string[]> {
   const members = samples.filter(isMember);
   const sums = new Map(await Promise.all(members.map(async (each) => [each, await leafSumsOf(each)] as const)));

@@ -44,7 +44,10 @@ export function probeOf(store: Store): StoreProbe {
         outbox: store.unspread.current,
         pending: (view?.requests ?? 0) + (view?.sizes["stores"] ?? 0),
         ringDigest: String(view?.ringDigest),
-        held: ring.owners.flatMap((_, partition) => (ring.holds(status.node, partition) ? [partition] : [])),
+        // A member that keeps copies must have every partition.
+        held: [...ring.owners.keys()].filter(
+          (partition) => view?.copies?.isWhole || ring.holds(status.node, partition),
+        ),
         tables: tables && `entry ${tables.lastIndex} of term ${tables.terms.at(-1) ?? 0} in era ${tables.era}`,
       };
     },

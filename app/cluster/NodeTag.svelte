@@ -19,6 +19,12 @@
   [data-tag="sibling"] {
     border-style: dashed;
   }
+  [data-tag="extra"] {
+    border-color: color-mix(in srgb, var(--soft) 45%, transparent);
+    color: var(--soft);
+    font-style: italic;
+    font-weight: 400;
+  }
   [data-tag="plain"],
   [data-tag="unknown"] {
     border-style: dotted;

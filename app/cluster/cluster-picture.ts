@@ -3,7 +3,8 @@
 import type { HTMLAttributes, SVGAttributes } from "svelte/elements";
 
 export interface Tag {
-  readonly kind: "copy" | "sibling" | "hint" | "seat" | "fault" | "note" | "plain" | "unknown";
+  /** "copy" is an owner's replica. "extra" is a record at any other node, which counts in no quorum. */
+  readonly kind: "copy" | "extra" | "sibling" | "hint" | "seat" | "fault" | "note" | "plain" | "unknown";
   readonly words: string;
   /** Replaces the colour of the kind. */
   readonly colour?: string | undefined;

@@ -27,6 +27,14 @@ const REAP_WORDS: Readonly<Record<Extract<Note, { what: "reap-blocked" }>["why"]
   unknown: "wrote a deleted value, but is not a known member",
 };
 
+const MERGE_WORDS: Readonly<Record<Extract<Note, { what: "merged" }>["purpose"], string>> = {
+  write: "a put",
+  repair: "a repair",
+  hint: "a hint",
+  transfer: "a transfer",
+  copy: "the exchange of extra copies",
+};
+
 const TABLE_WORDS: Readonly<Record<Extract<Note, { what: "table" }>["change"], string>> = {
   founded: "Has created the first table, and keeps the tables for now",
   elected: "Was elected to lead the tables, and waits until the last leader’s lease is over",
@@ -48,7 +56,7 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
     `Wrote a new version of ${key} (number ${counter}${fresh ? ", as a fresh writer" : ""}).`,
   merged: ({ changed, key, purpose, siblings }) =>
     changed
-      ? `Received ${key} through a ${purpose === "write" ? "put" : purpose}` +
+      ? `Received ${key} through ${MERGE_WORDS[purpose]}` +
         `${siblings > 1 ? `; it has ${siblings} versions now` : ""}.`
       : `Received ${key} again, with nothing new.`,
   "read-repair": ({ key, to }) => `Repaired ${key} at ${tab(to)}, whose copy was out of date.`,
@@ -126,7 +134,7 @@ const SENTENCES: { readonly [What in Note["what"]]: (note: Note & { what: What }
   "tombstone-reaped": ({ key }) => `Forgot that ${key} was deleted: no old copy is left anywhere that could come back.`,
   "clock-shortened": ({ spare, key }) =>
     `Forgot ${spare.length} earlier writers of ${key}: all that they wrote was replaced everywhere.`,
-  copies: ({ isWhole }) => (isWhole ? "Keeps a copy of all data, beside its share." : "Keeps only its share."),
+  copies: ({ isWhole }) => (isWhole ? "Keeps extra copies of all data, beside its share." : "Keeps only its share."),
   heard: () => "A member has gone, and those that remain have all its writes.",
   "in-step": () => "Has everything that a member had when the two met.",
   "cluster-state": () => "The state that all members share has changed.",

@@ -102,7 +102,7 @@ function missing(tab: Tab, keys: readonly (readonly [string, string])[]): Promis
   }, keys);
 }
 
-/** Inspects the databases of the given nodes, and returns the keys that are not stored on exactly their owners. */
+/** Inspects the databases of the given nodes, and returns the keys that are not on all of them. The data fits the budget. */
 function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]): Promise<string[]> {
   return tab.page.evaluate(
     async ({ keys, nodes }) => {
@@ -138,18 +138,14 @@ function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]):
           holders.set(key, [...(holders.get(key) ?? []), node]);
         }
       }
-      return keys.filter((key) => {
-        const owners = store.preferenceList(key).filter((entry) => entry.role === "owner");
-        const expected = owners.map((entry) => String(entry.node)).sort();
-        return (holders.get(key) ?? []).sort().join() !== expected.join();
-      });
+      return keys.filter((key) => holders.get(key)?.length !== nodes.length);
     },
     { keys, nodes },
   );
 }
 
 // Paper: D12, D36.
-test("while members change under load, no read fails, no write is lost, and keys end on their owners", async () => {
+test("while members change under load, no read fails, no write is lost, and keys end on every member", async () => {
   // Partition transfers yield to client requests, and slow down to a fiftieth of their speed if the disk is slow. They
   // can therefore take minutes without anything being wrong.
   test.setTimeout(1_080_000);
@@ -221,7 +217,7 @@ test("while members change under load, no read fails, no write is lost, and keys
       astray = await misplaced(first, names, members);
       return astray.length === 0;
     },
-    { what: "every key is on exactly its owners", timeoutMs: 60_000 },
+    { what: "every key is on its owners, and as a copy on the others", timeoutMs: 60_000 },
   );
   console.log(
     `${keys.length} keys, ${loads.reduce((sum, load) => sum + load.reads, 0)} reads and ` +

@@ -59,7 +59,7 @@ function drawn({ page }: Tab) {
         const text = (selector: string) => node.querySelector(selector)?.textContent;
         const state = text("[data-tag=unknown]")
           ? "unknown"
-          : [text("[data-tag=copy]"), text("[data-tag=hint]")].join();
+          : [text("[data-tag=copy], [data-tag=extra]"), text("[data-tag=hint]")].join();
         return `${text(".badge")}. ${text(".body")} ${text(".owner") ? "owner" : "fallback"} ${state}`;
       });
   });
@@ -70,11 +70,13 @@ async function stored(isHeard: (tab: Tab) => boolean): Promise<string[]> {
   const ids = await Promise.all(cluster.tabs.map((tab) => tab.node()));
   const nameOf = (actor: string) => letterOf(cluster.tabs[ids.findIndex((id) => actor.startsWith(id))]!);
   const lines = (await preferenceList()).map(async (tab, i) => {
-    const { record, hints } = await tab.page.evaluate((name) => window.tabring!.store.inspector.recordsOf(name), key);
+    const disk = await tab.page.evaluate((name) => window.tabring!.store.inspector.recordsOf(name), key);
+    const { record, hints } = disk;
     const writes = record?.set.clock.flatMap(({ actor, counter }) => Array(counter).fill(nameOf(actor)) as string[]);
     const entries = [...new Set(writes)].sort().map((name) => `${name}:${writes!.filter((it) => it === name).length}`);
     const targets = hints.map(({ target }) => nameOf(target)).sort();
-    const state = [record && `[${entries.join(" ")}]`, targets[0] && `hint for ${targets.join(", ")}`].join();
+    const clock = record && `${disk.isCopy ? "extra " : ""}[${entries.join(" ")}]`;
+    const state = [clock, targets[0] && `hint for ${targets.join(", ")}`].join();
     return `${i + 1}. ${letterOf(tab)} ${i < 3 ? "owner" : "fallback"} ${isHeard(tab) ? state : "unknown"}`;
   });
   return Promise.all(lines);
@@ -101,6 +103,7 @@ function compareWith(count: number, tag = ""): void {
     await expect(sentence(writer)).toContainText("confirmed it at acknowledgement 2 of 2");
     await expect(writer.page.getByTestId("ring").getByText("ack 2 = W")).toBeVisible();
     await expect(writer.page.locator("[data-testid=ring-message][data-kind=copy]")).toHaveCount(Math.min(count, 3) - 1);
+    await expect(writer.page.locator("[data-tag=extra]")).toHaveCount(Math.max(0, count - 3));
     for (const tab of cluster.tabs) await expectTrue(tab);
     await portray(writer, `ring-${count}-write`);
 

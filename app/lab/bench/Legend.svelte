@@ -10,6 +10,7 @@
 
   const TAGS = [
     ["copy", "book", "Its copy of the key’s value (replica)."],
+    ["extra", "extra", "An extra copy at a node that does not own the key. No quorum counts it."],
     ["sibling", "book", "One of several versions that wait for a merge (siblings)."],
     ["hint", "hint", "A write that it keeps for a node that is away (hint)."],
     ["seat", "1 vote", "It is a voter of the tables, or believes that it is their leader."],

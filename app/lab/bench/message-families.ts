@@ -4,7 +4,18 @@
 
 import type { Flight } from "../model/worlds/world.ts";
 
-export type Family = "request" | "write" | "read" | "hint" | "repair" | "tree" | "copy" | "table" | "gossip" | "ping";
+export type Family =
+  | "request"
+  | "write"
+  | "read"
+  | "hint"
+  | "repair"
+  | "tree"
+  | "copy"
+  | "extra"
+  | "table"
+  | "gossip"
+  | "ping";
 
 export interface FamilyLook {
   readonly word: string;
@@ -47,8 +58,13 @@ export const FAMILIES: Readonly<Record<Family, FamilyLook>> = {
   },
   copy: {
     word: "copy",
-    meaning: "partitions, parts of the data, copied to their new owners",
+    meaning: "partitions, parts of the data, copied to their new owners or fetched as extra copies",
     outline: "M-6.5 -3.5H6.5V3.5H-6.5Z",
+  },
+  extra: {
+    word: "extra copy",
+    meaning: "a write passed to a node that does not own its key, or a comparison of all data; not in the paper",
+    outline: "M-6 -6H2V-2H6V6H-2V2H-6Z",
   },
   table: {
     word: "table",
@@ -78,7 +94,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   reap: "tree",
   purge: "gossip",
   transfer: "copy",
-  copy: "copy",
+  copy: "extra",
   release: "copy",
   known: "copy",
   sizes: "copy",

@@ -2,6 +2,7 @@
 
 import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
 import { textOf } from "../model/trace/tracer.ts";
+import { keepsExtraCopy } from "../model/views/key-copies.ts";
 import type { LabNode, LabWorld } from "../model/worlds/world.ts";
 import type { Tag } from "../../cluster/cluster-picture.ts";
 import { nodeLabel } from "../node-label.ts";
@@ -47,6 +48,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   const { note, valueWords = shortValue } = drawing;
   const values = (record?.siblings ?? []).map(({ value }) => (value === null ? "deleted" : valueWords(textOf(value)!)));
   const targets = hints.map(({ target }) => nodeLabel(world.nodes.find(({ id }) => id === target)?.name ?? "?"));
+  const isExtra = values.length > 0 && keepsExtraCopy(world, node.id, key as Key);
   const faults = [
     node.state === "frozen" && "frozen",
     damaged && "damaged",
@@ -61,7 +63,7 @@ export function tagsOf(node: LabNode, world: LabWorld, key: string, drawing: Dra
   return [
     ...tag("note", node.isServer && "server"),
     ...(values.length > 2 || new Set(values).size < values.length ? [`${values.length} versions`] : values).flatMap(
-      (words) => tag(values.length > 1 ? "sibling" : "copy", words),
+      (words) => (isExtra ? tag("extra", `extra: ${words}`) : tag(values.length > 1 ? "sibling" : "copy", words)),
     ),
     ...tag("hint", targets.length > 0 && `hint for ${targets.join(", ")}`),
     ...tag("seat", drawing.without !== "ring" && seatWords(node, world)),

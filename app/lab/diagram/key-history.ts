@@ -50,7 +50,13 @@ export interface Fault {
 export type Step = { readonly at: Millis } & (
   | { readonly is: "asked" | "answered"; readonly request: Request }
   | { readonly is: "sent" | "received"; readonly message: Message }
-  | { readonly is: "stored"; readonly node: NodeId; readonly versions: readonly string[]; readonly hintFor?: string }
+  | {
+      readonly is: "stored";
+      readonly node: NodeId;
+      readonly versions: readonly string[];
+      readonly hintFor?: string;
+      readonly isExtra?: true;
+    }
   | ({ readonly is: "fault" } & Fault)
 );
 
@@ -73,7 +79,7 @@ export function stepWords(step: Step, labelOf: (node: NodeId) => string): string
     return `A message from ${labelOf(step.message.from)} to ${labelOf(step.message.to)} is lost.`;
   if (step.is !== "stored") return undefined;
   const asHint = step.hintFor === undefined ? "" : ` as a hint for ${step.hintFor}`;
-  return `${labelOf(step.node)} stores ${listed(step.versions) || "no version"}${asHint}.`;
+  return `${labelOf(step.node)} stores ${listed(step.versions) || "no version"}${step.isExtra ? " as an extra copy" : asHint}.`;
 }
 
 class HistoryReader {
@@ -175,13 +181,13 @@ class HistoryReader {
     return { at, is: "sent", message };
   }
 
-  #store(at: Millis, node: NodeId, { set, target }: Of<"stored">): Step | undefined {
+  #store(at: Millis, node: NodeId, { set, target, isExtra }: Of<"stored">): Step | undefined {
     const siblings = set?.siblings ?? [];
     const versions = inOrder(siblings.map(({ operation, value }) => this.#version(operation, textOf(value)).name));
     const place = `${node} ${target}`;
     if (this.#stored.get(place) === versions.join()) return undefined;
     this.#stored.set(place, versions.join());
-    if (target === undefined) return { at, is: "stored", node, versions };
+    if (target === undefined) return { at, is: "stored", node, versions, ...(isExtra && { isExtra }) };
     return set && { at, is: "stored", node, versions, hintFor: this.#label(target) };
   }
 

@@ -206,10 +206,11 @@ class Layout implements Diagram {
     if (arrow !== undefined) arrow.receivedY = this.#place(to, arrow.sentY + SLOPE);
   }
 
-  #store({ node, versions, hintFor }: Extract<Step, { is: "stored" }>): void {
+  #store({ node, versions, hintFor, isExtra }: Extract<Step, { is: "stored" }>): void {
     const lane = this.lanes.indexOf(node);
     const names = versions.length > CHIP_LINES_MAX ? [versions.at(-1)!, `+${versions.length - 1}`] : versions;
-    const lines = [...(names.length > 0 ? names : ["none"]), ...(hintFor === undefined ? [] : [`for ${hintFor}`])];
+    const remark = hintFor !== undefined ? [`for ${hintFor}`] : isExtra ? ["extra"] : [];
+    const lines = [...(names.length > 0 ? names : ["none"]), ...remark];
     const y = this.#place(lane, 0, lines.length * LINE_HEIGHT + STEP_GAP);
     this.chips.push({ lane, y, lines, is: hintFor ? "hint" : versions.length > 1 ? "siblings" : "record" });
   }

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { Key } from "../../../src/core/dynamo/protocol/identifiers.ts";
   import { textOf } from "../model/trace/tracer.ts";
+  import { keepsExtraCopy } from "../model/views/key-copies.ts";
   import type { PutContext } from "../model/worlds/actions.ts";
   import type { LabNode } from "../model/worlds/world.ts";
   import { count } from "../../shared/words.ts";
@@ -108,7 +109,7 @@
   <Table label="The walk of the key" columns={["Place", "Node", "Versions on its disk"]} data-testid="lab-walk">
     {#snippet caption()}
       The walk of <code>{session.key}</code> around the ring, as node {nodeLabel(seenBy?.name ?? "")}
-      sees it: first the nodes that keep a copy (owners), then the fallbacks
+      sees it: first the nodes that must keep a copy (owners), then the fallbacks
     {/snippet}
     {#each rows as row (row.node)}
       <tr class={{ fallback: row.role === "fallback" }}>
@@ -121,6 +122,7 @@
             <span class="soft">{row.isUnknown ? "not reported" : "none"}</span>
           {:else}
             {count(row.record.siblings.length, "version")}
+            {#if keepsExtraCopy(scene.world, row.node, session.key as Key)}<em>as an extra copy</em>{/if}
           {/if}
           {#each row.record?.siblings ?? [] as sibling (sibling.operation)}
             {const titles = $derived(session.live?.titlesIn(textOf(sibling.value) ?? ""))}

@@ -74,6 +74,7 @@
       {@render fact("Requests under way", view.requests)}
       {@render fact("Hints kept for others", view.hintsOwed)}
       {@render fact("Partitions still to copy", view.owed)}
+      {@render fact("Extra copies", view.copies?.isWhole ? "of all other keys" : "none")}
       {@render fact("Hears", `${heard.length} of ${view.peers.length}`)}
       {@render fact("Background work", `${Math.round(view.background.share * 100)}% of full speed`)}
     </dl>

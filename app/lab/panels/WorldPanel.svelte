@@ -1,6 +1,7 @@
 <!-- World-wide controls: a link to this run, network partitions, message loss, the server, load, and a new cluster. -->
 <script lang="ts">
   import { untrack } from "svelte";
+  import { storeDefaults } from "../../../src/core/dynamo/protocol/config.ts";
   import { fragmentOfPlace } from "../place.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
@@ -22,6 +23,7 @@
   let loss = $state(0);
   let latency = $state(0);
   let server = $state(given.nodes.some(({ capacity }) => capacity === 0));
+  let keepsCopies = $state(given.copyBytesMax !== undefined);
   let sideA = $state<readonly string[]>([]);
   let copied = $state("");
 
@@ -45,7 +47,9 @@
     // The server comes last, so that the ring is the same without it.
     if (server) nodes.push({ name: "srv", capacity: 0, zone: "srv" });
     const tokensPerNode = placement === 3 ? 0 : Math.max(1, Math.round(partitions / size));
-    session.begin({ ...session.options, seed, nodes, parameters: { n, r, w, partitions, placement, tokensPerNode } });
+    const parameters = { n, r, w, partitions, placement, tokensPerNode };
+    const copyBytesMax = keepsCopies ? (given.copyBytesMax ?? storeDefaults.copyBytesMax) : undefined;
+    session.begin({ ...session.options, seed, nodes, parameters, copyBytesMax });
   }
   function toggle(name: string): void {
     sideA = sideA.includes(name) ? sideA.filter((each) => each !== name) : [...sideA, name];
@@ -235,6 +239,10 @@
     <label class="row">
       <input type="checkbox" bind:checked={server} data-testid="lab-with-server" />
       with a server outside of the ring, which introduces nodes and keeps no data
+    </label>
+    <label class="row">
+      <input type="checkbox" bind:checked={keepsCopies} data-testid="lab-with-copies" />
+      with extra copies of all keys on every node, as real tabs keep while the data is small; not in the paper
     </label>
     <button class="primary" data-testid="lab-begin">Start this cluster</button>
     <p class="small soft">

@@ -67,7 +67,7 @@
         ? [{ kind: "unknown", words: "copy unknown" }]
         : [
             { kind: "plain", words: "last seen" },
-            { kind: "unknown", words: clock },
+            { kind: "unknown", words: role === "fallback" ? `extra ${clock}` : clock },
           ];
     const siblings = copy?.versions.map(({ operation }) => watch.reports!.clockOf(operation)) ?? [];
     const tags: Tag[] = [];
@@ -77,6 +77,7 @@
         kind: "plain",
         words: role === "fallback" ? "fallback" : role === "joining" ? "copying" : "no cart",
       });
+    else if (role === "fallback") tags.push({ kind: "extra", words: `extra ${clock}` });
     else if (siblings.length === 2 && !siblings.includes(undefined))
       tags.push(...siblings.map((each): Tag => ({ kind: "sibling", words: clockText(each!, labelOf) })));
     else {

@@ -31,7 +31,8 @@
   <details>
     <summary>Select a node to cut or heal it. What do I see?</summary>
     <p><b>1, 2, 3</b> is the preference list: the nodes clockwise from the key.</p>
-    <p>The first N keep a copy, and the others are fallbacks. Servers and separate devices are preferred.</p>
+    <p>The first N own the cart, and the others are fallbacks. Servers and separate devices are preferred.</p>
+    <p>While the shop is small and no server keeps it, a fallback has an <b>extra</b> copy, which no quorum counts.</p>
     <p>Of the {ring.firsts.length} partitions, those after the key are drawn larger.</p>
     <p><b>[A:2 B:1]</b> is a copy’s vector clock: it has seen two writes from A and one from B.</p>
     <p>Two dashed clocks are siblings. A dotted label is what this tab cannot know now.</p>

@@ -23,9 +23,11 @@ export interface StoreInspector {
   /** The node's metrics since it was opened. */
   readonly statistics: StatisticsSnapshot | undefined;
   /**
-   * Reads what this node's disk holds for a key, whether or not this node owns the key. Rejects with a `StorageError`
-   * if the disk does not respond or the store is closed, and with a `NotReadyError` if the code for this method cannot
-   * be loaded.
+   * Reads what this node's disk holds for a key, whether or not this node owns the key. `isCopy` is set if the node has
+   * a record although it is only a fallback of the key. Such a record counts in no quorum.
+   *
+   * Rejects with a `StorageError` if the disk does not respond or the store is closed, and with a `NotReadyError` if
+   * the code for this method cannot be loaded.
    */
-  recordsOf(key: string | Uint8Array): Promise<DiskRecords>;
+  recordsOf(key: string | Uint8Array): Promise<DiskRecords & { readonly isCopy?: true }>;
 }

@@ -7,7 +7,7 @@ import type { BucketListing, Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { badge, button, disclosure, element, facts, form, hint, labelled, named } from "./elements.ts";
 import { preview, textInput, timeOf, valueBlock } from "./elements.ts";
-import { pageOf, unreachedGap } from "./inspected-store.ts";
+import { internalsOf, pageOf, shortId, unreachedGap } from "./inspected-store.ts";
 import { type KeyEntry, readKeys } from "./key-pages.ts";
 import { PagedList, type View } from "./paged-list.ts";
 import { type ValueReader, counted } from "./stored-values.ts";
@@ -83,8 +83,9 @@ export function bucketView(store: Store, values: ValueReader, closed: AbortSigna
             siblings.some(({ isPending }) => isPending) && badge("in outbox"),
             newest ? preview(newest.start ?? newest.text) : badge(absence(siblings[0]!)),
           ],
-          () =>
-            siblings.map((sibling, i) =>
+          () => [
+            store.status.role === "member" ? facts(placeOf(store, key)) : undefined,
+            ...siblings.map((sibling, i) =>
               element(
                 "div",
                 { class: "sibling", role: "group", "aria-label": `Sibling ${i + 1} of ${siblings.length}` },
@@ -98,6 +99,7 @@ export function bucketView(store: Store, values: ValueReader, closed: AbortSigna
                 shown[i] ? valueBlock(shown[i].text) : undefined,
               ),
             ),
+          ],
         );
       },
     },
@@ -129,5 +131,16 @@ export function bucketView(store: Store, values: ValueReader, closed: AbortSigna
       buckets.reload();
       if (prefix !== undefined) keys.reload();
     },
+  };
+}
+
+/** The owners of a key, and what this member is to it. */
+function placeOf(store: Store, key: Key): Record<string, string> {
+  const list = store.preferenceList(key);
+  const role = list.find(({ node }) => node === store.status.node)?.role ?? "fallback";
+  const isCopy = role === "fallback" && internalsOf(store)[0].driver().inspect()?.copies?.isWhole === true;
+  return {
+    Owners: list.flatMap((entry) => (entry.role === "owner" ? shortId(entry.node) : [])).join(", "),
+    "This node": isCopy ? "fallback, with an extra copy" : role,
   };
 }

@@ -2,8 +2,10 @@
 
 import type { GuestInfo, NodeInfo, Store } from "../api.ts";
 import { badge, disclosure, element, facts, hint, named, setText, timeOf } from "./elements.ts";
-import { pageOf, shortId } from "./inspected-store.ts";
+import { internalsOf, pageOf, shortId } from "./inspected-store.ts";
 import { PagedList, type View } from "./paged-list.ts";
+
+const WHOLE = " This node also keeps an extra copy of every key that it does not own, which counts in no quorum.";
 
 export function memberView(store: Store, closed: AbortSignal): View {
   const summary = hint();
@@ -20,7 +22,8 @@ export function memberView(store: Store, closed: AbortSignal): View {
   const poll = (): void => {
     const { members, reachable, dormant, parameters } = store.status;
     const quorums = parameters ? ` N = ${parameters.n}, R = ${parameters.r}, W = ${parameters.w}.` : "";
-    setText(summary, `Members with data: ${members}, of which ${reachable} reachable. Dormant: ${dormant}.${quorums}`);
+    const counts = `Members with data: ${members}, of which ${reachable} reachable. Dormant: ${dormant}.`;
+    setText(summary, counts + quorums + (internalsOf(store)[0].driver().inspect()?.copies?.isWhole ? WHOLE : ""));
     list.reload();
   };
   const limits = hint("Light clients are not listed. A member also lists the guests that are connected to it.");

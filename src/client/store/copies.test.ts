@@ -43,6 +43,8 @@ test("every member of six has every write at once, but only its three owners ack
     .filter(({ role }) => role === "owner");
   const { report } = await run(at(1).put("cards/k0", new Uint8Array(1), { w: 3 }));
   expect(report.answered.toSorted()).toEqual(owners.map(({ node }) => node).sort());
+  const disks = await run(Promise.all(numbers(6).map((n) => at(n).inspector.recordsOf("cards/k0"))));
+  expect(disks.flatMap(({ isCopy }, i) => (isCopy ? [] : nodeId(i + 1)))).toEqual(report.answered.toSorted());
 });
 
 test("two members that meet alone become equal, with deletes and large values, before anybody is dormant", async () => {

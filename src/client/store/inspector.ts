@@ -2,6 +2,7 @@
 
 import type { NodeObserver, StoreInspector } from "../api.ts";
 import { plainCopy } from "../../base/plain-copy.ts";
+import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import { OBJECT, parseArgument } from "../../host/driver/arguments.ts";
 import type { Driver } from "../../host/driver/driver.ts";
 import { parseKey } from "../../host/driver/request.ts";
@@ -22,6 +23,11 @@ export function inspectorOf(driver: Driver): StoreInspector {
     get statistics() {
       return plainCopy(driver.statistics);
     },
-    recordsOf: async (key) => driver.recordsOf(parseKey(key)),
+    async recordsOf(given) {
+      const key = parseKey(given);
+      const found = await driver.recordsOf(key);
+      const { id, view } = (found.record && driver.inspect()) ?? {};
+      return view && ringOf(view).listOf(key).fallbacks.includes(id!) ? { ...found, isCopy: true } : found;
+    },
   };
 }

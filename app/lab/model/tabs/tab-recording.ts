@@ -431,7 +431,8 @@ export class TabRecording implements Recording {
     const { moments } = this.#stateOf(node, key);
     const before = moments.at(-1)?.what ?? { record: undefined, damaged: false, hints: new Map<NodeId, DvvSet>() };
     const was = hint === undefined ? before.record : before.hints.get(hint.target);
-    this.#tracer.stored(node, store, address, was, set);
+    const known = this.#tabs.get(node)?.snapshots.at(-1)?.what.view;
+    this.#tracer.stored(node, store, address, was, set, known?.copies?.isWhole ? known.view : undefined);
     if (hint === undefined) return this.#keep(moments, { ...before, record: set, damaged: false });
     const hints = new Map(before.hints);
     if (set === undefined) hints.delete(hint.target);

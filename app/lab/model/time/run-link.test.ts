@@ -51,6 +51,11 @@ function refusal(text: string): string | undefined {
 }
 
 describe("a run as text", () => {
+  test("keeps the budget for extra copies", () => {
+    const link = { run: { options: { ...defaultLabOptions, copyBytesMax: 5_000 }, acts: [] }, position: 0 };
+    expect(decodeRun(encodeRun(link))).toEqual(link);
+  });
+
   test("can be read back unchanged, and uses only characters that a fragment may contain", async () => {
     await fc.assert(
       fc.property(runs, fc.nat(1_000_000), (run, ticks) => {

@@ -27,6 +27,7 @@ import {
 } from "../../../../src/host/wire/fields.ts";
 import {
   type Decoder,
+  bytesLeft,
   finishDecoding,
   finishEncoding,
   readBoolean,
@@ -142,6 +143,8 @@ export function encodeRun({ run, position }: RunLink): string {
   const acts = run.acts.map(({ at, act }, i) => ({ ticks: (at - (run.acts[i - 1]?.at ?? 0)) * TICKS_PER_MS, act }));
   const encoder = startEncoding();
   content.write(encoder, { options: run.options, acts, ticks: Math.floor(position * TICKS_PER_MS) }, undefined);
+  // Most runs have no copies, and their links end here.
+  if (run.options.copyBytesMax !== undefined) writeUint(encoder, run.options.copyBytesMax);
   const body = finishEncoding(encoder);
   const sealed = startEncoding();
   writeRaw(sealed, body);
@@ -171,7 +174,8 @@ export function decodeRun(link: string): RunLink {
 }
 
 function readLink(decoder: Decoder): RunLink {
-  const { options, acts, ticks } = content.read(decoder, undefined);
+  const { options: usual, acts, ticks } = content.read(decoder, undefined);
+  const options = bytesLeft(decoder) === 0 ? usual : { ...usual, copyBytesMax: readUint(decoder, "a budget", 1) };
   finishDecoding(decoder);
   let at = 0;
   const run = { options, acts: acts.map((each) => ({ at: (at += each.ticks / TICKS_PER_MS), act: each.act })) };
@@ -202,7 +206,7 @@ const zone: Field<string, StartingNode> = {
     return given === "" ? node.name : given;
   },
 };
-const options = struct<LabOptions>({
+const options = struct<Omit<LabOptions, "copyBytesMax">>({
   seed: whole,
   nodes: list("nodes", NAMES_MAX, 3, struct<StartingNode>({ name, capacity: whole, zone })),
   parameters: struct<ClusterParameters>({

@@ -6,6 +6,7 @@
 import { utf8Decode } from "../../../../src/base/bytes.ts";
 import { keyOfRecord, parseHintAddress } from "../../../../src/core/dynamo/ring/address.ts";
 import type { DvvSet } from "../../../../src/core/dynamo/replica/dvvset.ts";
+import type { View } from "../../../../src/core/dynamo/membership/membership.ts";
 import type { Note } from "../../../../src/core/dynamo/protocol/note.ts";
 import type { Key, NodeId, RequestId, Millis } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import type { ClientResult, Message, TableTopic } from "../../../../src/core/dynamo/protocol/message.ts";
@@ -13,6 +14,7 @@ import type { PreferenceList } from "../../../../src/core/dynamo/ring/ring.ts";
 import { type Names, formatNote, formatResult, formatSet, formatMessage } from "../../../../src/sim/transcript.ts";
 import { answerTo, requestIdOf, RequestTracing } from "./request-tracing.ts";
 import type { TraceRecorder } from "./trace-recorder.ts";
+import { listIn } from "../worlds/rings.ts";
 import type { Flight, Role, TraceEvent, Letter } from "../worlds/world.ts";
 import { boundedNames } from "./actor-names.ts";
 import type { NodeEvent } from "../../../../src/core/protocol/event.ts";
@@ -92,14 +94,27 @@ export class Tracer {
     this.#recorder.record(node, { label: `* ${formatNote(note, this.#names)}`, key: keyOf(note), request, event });
   }
 
-  /** Records that a record or hint on the node's disk changed from `before` to `set` (undefined if it was deleted). */
-  stored(node: NodeId, store: "records" | "hints", address: string, before?: DvvSet, set?: DvvSet): void {
+  /**
+   * Records that a record or hint on the node's disk changed from `before` to `set` (undefined if it was deleted).
+   * `copying` is the node's view if it keeps extra copies.
+   */
+  stored(
+    node: NodeId,
+    store: "records" | "hints",
+    address: string,
+    before?: DvvSet,
+    set?: DvvSet,
+    copying?: View,
+  ): void {
     const { key, target } =
       store === "records" ? { key: keyOfRecord(address), target: undefined } : parseHintAddress(address);
-    const what = target === undefined ? "" : ` as a hint for ${this.#names.node(target)}`;
+    const isExtra = target === undefined && listIn(copying, key)?.fallbacks.includes(node) === true;
+    const what =
+      target !== undefined ? ` as a hint for ${this.#names.node(target)}` : isExtra ? " as an extra copy" : "";
     const label = `stored ${key}${what} ${set === undefined ? "no more" : formatSet(set, this.#names)}`;
     const request = this.threads.ofStored(before, set);
-    this.#recorder.record(node, { label, key, request, event: { what: "stored", store, target, set } });
+    const event = { what: "stored", store, target, set, ...(isExtra && { isExtra }) } as const;
+    this.#recorder.record(node, { label, key, request, event });
   }
 }
 

@@ -80,7 +80,7 @@ export function storyOf(trace: readonly TraceRecord[], request: RequestId): Requ
   /** One commit may contain several writes. For each disk, use the first trace record that contains this write. */
   const isOn = new Set<string>();
   const stores = ({ event, key, node }: TraceRecord): boolean => {
-    if (event.what !== "stored" || operation === undefined || key !== asked.key) return false;
+    if (event.what !== "stored" || event.isExtra || operation === undefined || key !== asked.key) return false;
     const place = `${node ?? ""} ${event.target ?? ""}`;
     if (isOn.has(place) || event.set?.siblings.some((sibling) => sibling.operation === operation) !== true)
       return false;

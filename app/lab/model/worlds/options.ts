@@ -29,6 +29,8 @@ export interface LabOptions {
   readonly removeAfterMs: Millis | undefined;
   /** Tombstones are garbage-collected after this long. Undefined keeps them forever. */
   readonly reapAfterMs: Millis | undefined;
+  /** Up to this size of the data, every node keeps extra copies of all of it. The paper's nodes keep none. */
+  readonly copyBytesMax?: number | undefined;
 }
 
 export const STARTING_NODES_MAX = 128;
@@ -71,5 +73,7 @@ export function validateOptions(options: LabOptions): string | undefined {
       return "removeAfterMs and reapAfterMs must be whole numbers from 5000 to 10^9";
   if (removeAfterMs !== undefined && reapAfterMs !== undefined)
     return "a cluster that removes silent nodes cannot reap tombstones";
+  const { copyBytesMax = 1 } = options;
+  if (copyBytesMax < 1 || !isWhole(copyBytesMax, 10 ** 9)) return "copyBytesMax must be a whole number from 1 to 10^9";
   return parametersFault(parameters);
 }

@@ -107,6 +107,7 @@ export class SimulatedWorld extends WatchedWorld {
       linksMax: 2 * MEMBERS_MAX,
       removeAfterMs: options.removeAfterMs ?? Infinity,
       reapAfterMs: options.reapAfterMs ?? Infinity,
+      copyBytesMax: options.copyBytesMax ?? 0,
     };
     const abilities = new Set<LabAction["do"]>(ABILITIES);
     if (options.nodes.some(isServer)) abilities.add("server");

@@ -23,10 +23,14 @@ import type { NodeState } from "./world.ts";
 const REQUESTS_MAX = 10_000;
 
 export class SimulationObserver {
+  /** The nodes that keep extra copies. */
+  readonly #whole = new Set<NodeId>();
   readonly observer: Observer = {
     stepped: (node, event, effects) => this.#stepped(node, event, effects),
     applied: (node, store, address, before, after) => {
-      if (store !== "history" && this.recorder.isOn) this.#tracer.stored(node, store, address, before?.set, after?.set);
+      if (store === "history" || !this.recorder.isOn) return;
+      const copying = this.#whole.has(node) ? this.#simulator?.viewOf(node) : undefined;
+      this.#tracer.stored(node, store, address, before?.set, after?.set, copying);
     },
     ended: (node) => this.#ended(node),
     told: (what) => this.recordWorldEvent(what),
@@ -131,6 +135,8 @@ export class SimulationObserver {
     if (event.kind === "client-abandoned") this.#recordResponse(event.request, undefined, "the caller waits no more");
     if (event.kind === "message-received") this.#tracer.received(node, event.from, event.message);
     for (const effect of effects) {
+      if (effect.kind === "note" && effect.note.what === "copies")
+        this.#whole[effect.note.isWhole ? "add" : "delete"](node);
       if (effect.kind === "departed") this.#gone.add(node);
       else if (effect.kind === "answer" && effect.what.kind === "reply")
         this.#recordResponse(effect.request, effect.what.result);

@@ -290,6 +290,8 @@ export type TraceEvent =
       readonly store: "records" | "hints";
       readonly target: NodeId | undefined;
       readonly set: DvvSet | undefined;
+      /** The record is an extra copy, which counts in no quorum. */
+      readonly isExtra?: true;
     }
   | /** A call began. `call` is its sequence number in this world. */ {
       readonly what: "called";
