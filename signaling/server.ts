@@ -29,9 +29,11 @@ import {
 } from "../src/host/wire/signaling.ts";
 import type { IceServer } from "../src/host/wire/signaling-news.ts";
 import { type FormerSecrets, NO_SUCCESSION, successionProver } from "../src/host/wire/secret-succession.ts";
+import { VisitLog } from "../src/host/wire/visit-log.ts";
 import { FRAME_BYTES_MAX, type SignalingLimits } from "./limits.ts";
 import { Admission, type AdmissionOptions, type JoinRequest, type OwnCluster } from "./rooms/admission.ts";
 import { type Place, Rooms, type RoomSend, type SocketId } from "./rooms/room.ts";
+import { RoomVisits } from "./rooms/room-visits.ts";
 import type { SeedListeners, SeedRoom } from "./seed/seed-room.ts";
 import { onWebSocketUpgrade } from "./upgrades.ts";
 
@@ -152,7 +154,8 @@ class Signaling {
   readonly #onFull: (notice: string) => void;
   readonly #onOtherProtocol: (notice: string) => void;
   readonly #protocolNotices = new Set<string>();
-  readonly #rooms = new Rooms();
+  readonly #visits = new VisitLog(() => Date.now());
+  readonly #rooms = new Rooms(new RoomVisits(this.#visits, (socket) => this.#silentMs(socket)));
   readonly #admission: Admission;
   readonly #connections = new Map<SocketId, Connection>();
   /** The connections that are not in a room yet, or not any more. Oldest first. */
@@ -202,7 +205,7 @@ class Signaling {
     });
     // The close code already tells the client what was wrong with its frame, so just end the connection.
     socket.on("error", () => socket.terminate());
-    socket.on("close", () => this.#onClose(connection));
+    socket.on("close", (code) => this.#onClose(connection, code));
   }
 
   attachSeed(cluster: string, seed: NodeId, secret?: Uint8Array, { former, guestRefusal }: SeedOptions = {}): SeedRoom {
@@ -225,6 +228,7 @@ class Signaling {
         this.#send(connection, encodeRelay(seed, payload), () => this.#seeds.get(cluster)?.drained(to));
         return true;
       },
+      visits: () => this.#visits.report(cluster),
       bufferedBytes: (to) => connectionOf(to)?.socket.bufferedAmount ?? 0,
       proved: (node) => {
         const place = this.#rooms.holderOf(cluster, node);
@@ -482,11 +486,18 @@ class Signaling {
     }
   }
 
-  #onClose(connection: Connection): void {
+  #silentMs(socket: SocketId): number {
+    const now = performance.now();
+    return now - (this.#connections.get(socket)?.heardAt ?? now);
+  }
+
+  #onClose(connection: Connection, code: number): void {
+    // Every code but 1006 comes from a close frame, which is a sign of life.
+    if (code !== 1006) connection.heardAt = performance.now();
     clearTimeout(connection.joinTimer);
     clearTimeout(connection.pauseTimer);
-    this.#connections.delete(connection.id);
     this.#outside.delete(connection);
     this.#leave(connection);
+    this.#connections.delete(connection.id);
   }
 }

@@ -54,6 +54,12 @@ export interface Place {
 /** The session reported in `undeliverable` for a relay envelope, whose real session the server does not read. */
 export const RELAY_SESSION = "relay";
 
+/** Learns of the places that have proved themselves, or need not. `others` returns the room's other such places. */
+export interface RoomWatcher {
+  onTrusted(place: Place, others: () => readonly Place[]): RoomSend[];
+  onLeft(place: Place, others: () => readonly Place[]): RoomSend[];
+}
+
 interface Room {
   readonly cluster: string;
   readonly members: Map<NodeId, SocketId>;
@@ -69,6 +75,11 @@ export class Rooms {
   readonly #places = new Map<SocketId, Place>();
   /** The sockets that each guest has addressed, unless they knew of it already. */
   readonly #addressed = new WeakMap<Place, WeakSet<Place>>();
+  readonly #watcher: RoomWatcher | undefined;
+
+  constructor(watcher?: RoomWatcher) {
+    this.#watcher = watcher;
+  }
 
   get size(): number {
     return this.#rooms.size;
@@ -111,6 +122,8 @@ export class Rooms {
     if (mayBeMember(node)) room.replicas.add(place);
     this.setRank(place, place.rank);
     this.#places.set(socket, place);
+    // This precedes `joined`, after which a page may found the cluster anew and take it for empty.
+    if (room.seed === undefined) sends.push(...this.#tellWatcher("onTrusted", place));
     sends.push(...this.#joined(room, node, socket));
     for (const other of this.#watchersOf(place)) sends.push(present(other, place));
     return sends;
@@ -122,6 +135,7 @@ export class Rooms {
     this.setRank(place, rank);
     place.isListed = true;
     return [
+      ...this.#tellWatcher("onTrusted", place),
       ...this.#watchersOf(place).flatMap((other) => (watchers.has(other) ? [] : present(other, place))),
       ...this.#knownTo(place).flatMap((other) => (known.has(other) ? [] : present(place, other))),
     ];
@@ -172,7 +186,8 @@ export class Rooms {
     room.replicas.delete(place);
     room.strangers.delete(place);
     if (room.members.size === 0 && room.seed === undefined) this.#rooms.delete(room.cluster);
-    const sends = this.#watchersOf(place).map((other) => messageTo(other.socket, { type: "absent", node }));
+    const sends = this.#tellWatcher("onLeft", place);
+    for (const other of this.#watchersOf(place)) sends.push(messageTo(other.socket, { type: "absent", node }));
     if (room.seed !== undefined) sends.push({ kind: "seed-absent", cluster: room.cluster, node });
     return sends;
   }
@@ -202,6 +217,12 @@ export class Rooms {
     const holder = this.holderOf(cluster, node);
     const message = "Another connection joined with the same node id and replaces this one.";
     return holder === undefined ? [] : this.evict(holder, "duplicate-node", message);
+  }
+
+  #tellWatcher(event: keyof RoomWatcher, place: Place): RoomSend[] {
+    const isTrusted = ({ rank }: Place) => rank !== "stranger" || this.seedOf(place.cluster) === undefined;
+    const others = () => this.placesIn(place.cluster).filter((other) => other !== place && isTrusted(other));
+    return this.#watcher?.[event](place, others) ?? [];
   }
 
   #make(cluster: string): Room {

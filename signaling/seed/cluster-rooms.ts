@@ -64,6 +64,10 @@ export class ClusterRooms implements SeedRoom {
     return [...this.#visits.values()].some(({ nodes }) => nodes !== undefined) ? "connected" : "connecting";
   }
 
+  visits(): ReturnType<NonNullable<SeedRoom["visits"]>> {
+    return this.#own?.visits?.();
+  }
+
   listen(listeners: SeedListeners): void {
     this.#listeners = listeners;
     this.#own = this.#attach();

@@ -1,6 +1,7 @@
 /** What the server's own node, the seed, and its cluster's room know of each other. */
 
 import type { NodeId } from "../../src/core/dynamo/protocol/identifiers.ts";
+import type { VisitNews } from "../../src/host/wire/visit-log.ts";
 
 export interface SeedListeners {
   /** The node has just been told that it is in this server's room. */
@@ -21,6 +22,8 @@ export interface SeedRoom {
   /** Whether this node is currently a visitor in the room of the server whose node is `seed`. */
   isVisited?(seed: NodeId): boolean;
   readonly otherServers?: "none" | "connecting" | "connected";
+  /** When the cluster's members were in this server's room. */
+  visits?(): VisitNews | undefined;
   /** Returns false if the target node is not in the room. */
   send(to: NodeId, payload: Uint8Array): boolean;
   bufferedBytes(to: NodeId): number;

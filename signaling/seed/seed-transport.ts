@@ -116,6 +116,10 @@ export class SeedTransport implements StoreTransport {
     return this.#options.room.otherServers ?? "none";
   }
 
+  get visits(): StoreTransport["visits"] {
+    return this.#options.room.visits?.();
+  }
+
   /** Sends this list of ICE servers to all linked nodes, and to nodes that link later. */
   handOut(iceServers: readonly IceServer[]): void {
     this.#iceServers = iceServers;

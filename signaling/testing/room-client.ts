@@ -24,13 +24,17 @@ export class Client {
     | { type: "relay"; from: NodeId; bytes: number[] }
     | { type: "closed"; code: number }
   )[] = [];
+  /** The messages about visits, which `next` leaves out. */
+  readonly visits: (ServerMessage & { type: "visits" })[] = [];
   #wake: () => void = () => {};
 
   private constructor(socket: WebSocket) {
     this.socket = socket;
     socket.binaryType = "nodebuffer";
     socket.on("message", (data: Buffer, isBinary) => {
-      if (!isBinary) this.#came.push(parseServerMessage(data.toString()));
+      const message = isBinary ? undefined : parseServerMessage(data.toString());
+      if (message?.type === "visits") this.visits.push(message);
+      else if (message !== undefined) this.#came.push(message);
       else {
         const { node, bytes } = decodeRelay(data);
         this.#came.push({ type: "relay", from: node, bytes: [...bytes] });

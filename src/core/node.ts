@@ -447,7 +447,7 @@ export class MemberNode {
       this.#parts.dormancy.onOutdated();
       this.#parts.autoRemoval?.onOutdated();
     },
-    "signaling-time": ({ time }) => this.#parts.witness.onSignalingTime(time),
+    "signaling-time": ({ time, heard }) => this.#parts.witness.onSignalingTime(time, heard),
     "client-copy": ({ request, records }) => this.#parts.copies.onGiven(request, records),
     "check-links": () => this.#parts.detector.pace.stir(),
     visibility: ({ hidden }) => {

@@ -21,6 +21,7 @@ import { Guest } from "../client/store/access/guest.ts";
 import { MemoryKeyring } from "../client/store/access/keyring.ts";
 import type { StoreParts, StoreTransport } from "../client/store/parts.ts";
 import { TabringStore } from "../client/store/store.ts";
+import { MemoryRoom } from "./memory-room.ts";
 
 type Random = (count: number) => Uint8Array;
 
@@ -65,6 +66,12 @@ export abstract class MemoryNodes {
   readonly #members = new Map<NodeId, number>();
   readonly #keyrings = new Map<number, MemoryKeyring>();
   readonly #browserDevices = new Map<string, MemoryDevice>();
+  #room: MemoryRoom | undefined;
+
+  /** Created at its first use, because only a subclass has the clock. */
+  get room(): MemoryRoom {
+    return (this.#room ??= new MemoryRoom(this.clock));
+  }
 
   async close(): Promise<void> {
     await Promise.all(this.stores.map((store) => store.close()));
@@ -98,6 +105,8 @@ export abstract class MemoryNodes {
     if (parts.light !== true) this.#members.set(link.self, n);
     const running = () => [...this.#members.keys()].filter((member) => this.hub.transports.has(member));
     Object.defineProperty(transport, "running", { get: running });
+    const overrides = this.partsOf?.(n);
+    this.room.attach(transport, (overrides?.light ?? parts.light) === true ? undefined : link.self);
     const disk = entryOf(this.disks, n, MemoryDisk);
     const device = entryOf(this.devices, n, MemoryDevice);
     const store = new TabringStore({
@@ -116,7 +125,7 @@ export abstract class MemoryNodes {
       // A test that cuts the network expects its nodes to notice within seconds, however long they were idle.
       quietAfterMs: Infinity,
       ...parts,
-      ...this.partsOf?.(n),
+      ...overrides,
     });
     return { id: link.self, store, transport };
   }

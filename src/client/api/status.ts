@@ -81,6 +81,13 @@ export interface StoreStatus {
   readonly members: number;
   /** The number of known dormant members. Writes that only they have cannot be read until they return. */
   readonly dormant: number;
+  /**
+   * The members on other devices that may have data which the reachable ones lack, because they were online after their
+   * last contact. Absent if there are none, and with a keeping server. Meanwhile reads have `reached: false`, lists are
+   * not complete, and live values are "offline". Writes go on. A member is awaited until it returns, has not been
+   * online for a week, or is passed to {@link Store.goOnWithout}.
+   */
+  readonly awaited?: readonly NodeId[];
   /** How many of the `members` are reachable, including this node if it is one of them. 0 when the store is closed. */
   readonly reachable: number;
   /**

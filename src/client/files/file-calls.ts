@@ -101,9 +101,10 @@ export function fileCalls(bucket: FileBucket, autoCollect: boolean): Files {
           void dropCopies(bucket, name, (id) => !current.versions.some(({ manifest }) => needs(manifest, id)));
         if (infos[at] === undefined) {
           // Undefined says that there is no such file, and an application would put one in its place. A device whose
-          // partners have all closed has nobody else to ask, so there the answer stands.
+          // partners have all closed, and have left it their writes, has nobody else to ask, so its answer stands.
           const { contact } = bucket.host.files().device;
-          const isAnswered = current.reached || (contact.isIsolated && !contact.links.missesDevices);
+          const isAlone = contact.isIsolated && !contact.links.missesDevices && !contact.doubt.exists;
+          const isAnswered = current.reached || isAlone;
           if (isAnswered || (current.siblings.length > 0 && options.version === undefined)) return undefined;
           throw new MissingChunkError(name);
         }

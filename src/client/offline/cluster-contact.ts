@@ -21,10 +21,12 @@ import { getQuorum, writersOf } from "../../core/dynamo/requests/request-quorum.
 import { ringOf } from "../../core/dynamo/ring/ring.ts";
 import type { Contact } from "./departure.ts";
 import { DeviceLinks } from "./device-links.ts";
+import { Doubt } from "./doubt.ts";
 import type { NodeHost } from "./node-host.ts";
 
 export class ClusterContact {
   readonly links: DeviceLinks;
+  readonly doubt: Doubt;
   readonly #store: Pick<Store, "preferenceList">;
   readonly #host: NodeHost;
   #dots: { readonly node: NodeId; readonly chooser: OperationDots } | undefined;
@@ -33,6 +35,7 @@ export class ClusterContact {
     this.#store = store;
     this.#host = host;
     this.links = new DeviceLinks(store, host);
+    this.doubt = new Doubt(host, this.links);
   }
 
   get state(): Contact {

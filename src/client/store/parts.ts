@@ -14,6 +14,8 @@ import type { Driver, DriverOptions } from "../../host/driver/driver.ts";
 import type { ClosedTab, HandIn } from "../../host/driver/hand-in.ts";
 import type { Clock, ReplicaView, Storage, Transport } from "../../host/driver/ports.ts";
 import type { ArchivePort } from "../../host/driver/tables-watch.ts";
+import type { Visits } from "../../host/wire/known-visits.ts";
+import type { Doubt } from "../offline/doubt.ts";
 import type { Credentials } from "./access/credentials.ts";
 import type { ExpiryClock } from "./expiry-clock.ts";
 import type { GuestHost } from "./access/guest-host.ts";
@@ -40,6 +42,8 @@ export interface StoreTransport extends Transport {
   readonly present?: readonly NodeId[];
   /** In a cluster without a signaling server, such as one in memory: the members that are open, reachable or not. */
   readonly running?: readonly NodeId[];
+  /** When the cluster's members were online. Undefined without a signaling server. `seedChanged` reports a change. */
+  readonly visits?: Visits | "unknown" | undefined;
   /** The server's own node. */
   readonly seedNode?: NodeId | undefined;
 }
@@ -215,6 +219,7 @@ export interface StoreHost {
   /** The wall clock of the node. */
   readonly wall: () => Millis;
   readonly expiry: () => ExpiryClock;
+  readonly doubt: () => Doubt;
   /** Replicas of each key. */
   readonly n: () => number;
   readonly ringOf: (view: View | undefined) => Ring | undefined;

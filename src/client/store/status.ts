@@ -281,6 +281,14 @@ export function statusOf(
   };
 }
 
+/** Adds the members that may have data which the reachable ones lack. */
+export function withAwaited(status: StoreStatus, awaited: readonly NodeId[]): StoreStatus {
+  if (awaited.length === 0) return status;
+  // The other states already say that something is missing.
+  const notice = status.state === "online" ? " Another device may have changes that have not arrived here." : "";
+  return { ...status, awaited, reason: status.reason + notice };
+}
+
 /** Adds what the store knows about other releases. `notice` describes a peer of another protocol. */
 export function withReleases(status: StoreStatus, isSuperseded: boolean, notice: string | undefined): StoreStatus {
   if (isSuperseded) return { ...status, reason: `${OUTDATED} ${status.reason}` };

@@ -72,7 +72,7 @@ import { StoreMembership } from "./membership/membership.ts";
 import { type Spares, type StoreHost, type StoreParts, configOf } from "./parts.ts";
 import { type Validator, validatorIn } from "./schema.ts";
 import { ExpectedLinks } from "./expected-links.ts";
-import { type Closure, changesStatus, nodesOf, statusOf, warningOf, withReleases } from "./status.ts";
+import { type Closure, changesStatus, nodesOf, statusOf, warningOf, withAwaited, withReleases } from "./status.ts";
 import { StoreTables } from "./tables/store-tables.ts";
 
 const loadBucketNames = onDemand("listBuckets", () => import("./buckets/bucket-names.ts"));
@@ -113,6 +113,7 @@ export class TabringStore implements Store {
     random: () => this.#random,
     wall: () => this.faults.clock.wall(),
     expiry: () => this.#expiry,
+    doubt: () => this.#buckets.device.contact.doubt,
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
@@ -395,7 +396,8 @@ export class TabringStore implements Store {
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
     const ofRole = this.#parts.guest?.status(status, backlog, closure?.why) ?? status;
-    const own = withReleases(ofRole, this.#isSuperseded, this.#refusals.otherVersionNotice);
+    const told = withAwaited(ofRole, closure === undefined ? this.#host.doubt().awaited : []);
+    const own = withReleases(told, this.#isSuperseded, this.#refusals.otherVersionNotice);
     return plainCopy({ ...own, ...this.#outdated, persistent: this.#parts.persistent?.(this.#host.statusChanged) });
   }
 
@@ -557,6 +559,7 @@ export class TabringStore implements Store {
       this.#canary?.stop();
       this.#handIn?.close();
       this.#expectedLinks.stop();
+      this.#host.doubt().stop();
       this.#detachCut?.();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
@@ -653,12 +656,14 @@ export class TabringStore implements Store {
   }
 
   #queueStatus(): void {
+    this.#host.doubt().onChange();
     if (this.#statusQueued) return;
     this.#statusQueued = true;
     // Each guest that joins or leaves a server's crowd asks for a new status.
     this.#parts.clock.after(STATUS_MS * (1 + Math.floor(this.#driver.linkCount / 128)), () => {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
+      if (this.#closing === undefined) this.#host.doubt().onStatus();
       this.#parts.guest?.onStatus();
       if (this.#closing === undefined) this.#buckets.onStatus();
       // This also preloads the code for tables, because the web server may be unreachable by the first call.

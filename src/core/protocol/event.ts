@@ -1,5 +1,6 @@
 /** The inputs of a node. The host delivers one event at a time, and `at` never decreases. */
 
+import type { ClusterState } from "../dynamo/membership/cluster-state.ts";
 import type { AccessChange, GuestPass } from "../extensions/access/guest-protocol.ts";
 import type { BucketProperties } from "../dynamo/membership/buckets.ts";
 import type { ClusterParameters } from "../dynamo/protocol/config.ts";
@@ -141,8 +142,11 @@ export type NodeEvent = {
       }
     /** A deadline given by `wakeAt` has passed. Harmless at any other time. */
     | { readonly kind: "wake" }
-    /** The time at the signaling server, which dates what `extensions/copies/witness.ts` records. */
-    | { readonly kind: "signaling-time"; readonly time: Millis }
+    /**
+     * The time at the signaling server, which dates what `extensions/copies/witness.ts` records. `heard` is
+     * recorded too: the host knows from that server that these members have not been online in between.
+     */
+    | { readonly kind: "signaling-time"; readonly time: Millis; readonly heard?: ClusterState["heard"] }
     /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */
     | { readonly kind: "client-copy"; readonly request: RequestId; readonly records: readonly KeyedRecord[] }
     /** The peer is running behind a simulated partition, or is no longer known to be. */

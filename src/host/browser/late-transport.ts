@@ -133,6 +133,10 @@ export class LateTransport implements Transport {
     return this.#real?.permissionAdvice;
   }
 
+  get visits(): WebRtcTransport["visits"] {
+    return this.#real?.visits ?? (this.seedState === "connecting" ? "unknown" : undefined);
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#real?.rtcRefusal;
   }

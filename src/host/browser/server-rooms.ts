@@ -8,6 +8,7 @@
  */
 
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Visits } from "../wire/known-visits.ts";
 import { SERVERS_MAX, type ServerNews } from "../wire/signaling-news.ts";
 import { mayBeMember } from "./light-ids.ts";
 import { dialable } from "./server-addresses.ts";
@@ -65,6 +66,12 @@ export class ServerRooms implements Signaling {
   get permissionAdvice(): string | undefined {
     if (this.#joined().length > 0) return undefined;
     return [...this.#rooms.values()].map(({ client }) => client.permissionAdvice).find(Boolean);
+  }
+
+  /** A member joins every server, so the longest memory among those that answer has all that is known. */
+  get visits(): Visits | "unknown" {
+    const known = [...this.#rooms.values()].map(({ client }) => client.visits).filter((each) => each !== "unknown");
+    return known.sort((a, b) => Number(a.isLost) - Number(b.isLost) || a.since - b.since)[0] ?? "unknown";
   }
 
   get bufferedBytes(): number {

@@ -18,6 +18,7 @@ import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Clock } from "../driver/ports.ts";
 import { checkIceServers } from "../wire/ice-list.ts";
 import { joinMessage } from "../wire/join-ticket.ts";
+import { KnownVisits, type Visits } from "../wire/known-visits.ts";
 import { ANSWER_MS_MAX, LOW_WATER_BYTES } from "../wire/link.ts";
 import {
   decodeRelay,
@@ -82,6 +83,7 @@ export class SignalingClient implements Signaling {
   readonly #options: SignalingClientOptions;
   readonly #address: string;
   readonly #nodeKey: string;
+  readonly #visits = new KnownVisits(() => this.#options.clock.now());
   refusal: TabringError | undefined;
   /** Whether the address may lead to another server each time. */
   isBalanced = false;
@@ -115,6 +117,10 @@ export class SignalingClient implements Signaling {
     const bytes = this.#socket?.bufferedAmount ?? 0;
     if (bytes > LOW_WATER_BYTES) this.#pollBuffer();
     return bytes;
+  }
+
+  get visits(): Visits | "unknown" {
+    return this.#visits.current;
   }
 
   get isDialing(): boolean {
@@ -237,6 +243,7 @@ export class SignalingClient implements Signaling {
   #onMessage(data: unknown): void {
     this.#hasReceived = true;
     this.#heardAt = this.#options.clock.now();
+    this.#visits.onHeard();
     try {
       if (typeof data === "string") this.#onText(data);
       else if (data instanceof ArrayBuffer) {
@@ -265,6 +272,9 @@ export class SignalingClient implements Signaling {
         return this.#handlers?.present(message.node);
       case "absent":
         return this.#handlers?.absent(message.node);
+      case "visits":
+        this.#visits.onNews(message);
+        return this.#handlers?.advised?.();
       case "signal":
         return this.#handlers?.signal(message.from, message.session, message.payload);
       case "undeliverable":
@@ -337,6 +347,7 @@ export class SignalingClient implements Signaling {
     this.#socket = undefined;
     this.#isOpen = this.#joined = false;
     this.#isWaiting = false;
+    this.#visits.onLost();
     try {
       socket?.close();
     } catch {

@@ -2,6 +2,7 @@
 
 import { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Visits } from "../wire/known-visits.ts";
 import type { IceServer, ServerNews } from "../wire/signaling-news.ts";
 import type { ServerChoice } from "./server-choice.ts";
 
@@ -31,7 +32,7 @@ export interface SignalingHandlers {
   down(): void;
   /** An attempt to join has failed, or the connection was lost. Another attempt follows. */
   failed?(): void;
-  /** `Signaling.permissionAdvice` may have changed. */
+  /** `Signaling.permissionAdvice` or `Signaling.visits` may have changed. */
   advised?(): void;
   /** `Signaling.choice` may allow other links now. */
   chosen?(): void;
@@ -53,6 +54,8 @@ export interface Signaling {
   readonly isDialing?: boolean;
   /** What the user must allow before the browser connects to the server. Undefined while in a room. */
   readonly permissionAdvice?: string | undefined;
+  /** When the cluster's members were online. Undefined without a server. */
+  readonly visits?: Visits | "unknown";
   /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
   /** Additionally connects to the servers that the server `from` has announced. */

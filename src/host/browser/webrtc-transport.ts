@@ -293,6 +293,10 @@ export class WebRtcTransport implements Transport {
     return this.#signaling?.permissionAdvice;
   }
 
+  get visits(): Signaling["visits"] {
+    return this.#signaling?.visits;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#ice.refusal;
   }

@@ -277,8 +277,8 @@ export class Driver {
   }
 
   /** See the event `signaling-time`. */
-  setSignalingTime(time: Millis): void {
-    this.#step({ kind: "signaling-time", time });
+  setSignalingTime(time: Millis, heard?: NonNullable<View["state"]>["heard"]): void {
+    this.#step({ kind: "signaling-time", time, heard });
   }
 
   /** Merges records as copies. Resolves with false if this node keeps no copies, or could not store them all. */

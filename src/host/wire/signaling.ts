@@ -38,6 +38,7 @@ import {
   validate,
 } from "./room-messages.ts";
 import { NODE_BYTES, nodeId } from "./values.ts";
+import { VISITORS_MAX } from "./visit-log.ts";
 
 export {
   PAYLOAD_CHARACTERS_MAX,
@@ -82,6 +83,8 @@ const clientMessage = variant(
   "refused",
 );
 
+const time = integer(0);
+const visitor = object({ node, arrivedAt: or(null, time), leftAt: or(null, time) });
 const serverMessage = variant(
   {
     joined: {
@@ -93,6 +96,8 @@ const serverMessage = variant(
     },
     present: { node },
     absent: { node },
+    /** When members were online; see `visit-log.ts`. The first lists them all, and later ones the changes. */
+    visits: { time, since: time, visitors: list(VISITORS_MAX, visitor) },
     signal: { from: node, session, payload },
     undeliverable: { to: node, session },
     "probe-reply": {},

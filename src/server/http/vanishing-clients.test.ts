@@ -89,7 +89,9 @@ const SAID: readonly (readonly [string, string | Uint8Array])[] = [
 async function assertServing({ address, signalAddress }: RunningServer): Promise<void> {
   expect(await (await fetch(address)).text()).toBe(PAGE);
   const socket = new WebSocket(signalAddress);
-  const answer = new Promise((resolve, reject) => socket.once("message", resolve).once("error", reject));
+  const answer = new Promise((resolve, reject) =>
+    socket.on("message", (data: Buffer) => data.includes('"visits"') || resolve(data)).once("error", reject),
+  );
   socket.once("open", () => socket.send(JSON.stringify(joinMessage("shop", "a".repeat(32) as NodeId, "0".repeat(32)))));
   expect(String(await answer)).toContain('"joined"');
   socket.terminate();

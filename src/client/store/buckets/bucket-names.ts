@@ -20,7 +20,7 @@ import type { GuestHost } from "../access/guest-host.ts";
 import { assertAdmitted } from "../access/store-access.ts";
 import { isLiveAt } from "../../values/expiry.ts";
 import type { StoreInternals } from "../internals.ts";
-import { pause } from "../../offline/kept-requests.ts";
+import { pause, pauseWhile } from "../../offline/kept-requests.ts";
 import { isKey } from "./key-forms.ts";
 import { SILENCE_MS, readWindow } from "./key-window.ts";
 
@@ -85,7 +85,12 @@ class BucketSearch {
 
   async run(): Promise<void> {
     const guest = this.#host.guest();
+    const doubt = this.#host.doubt();
+    await pauseWhile(this.#host.parts().clock, () => doubt.waitMs > 0, doubt.waitMs, this.#signal);
+    const { awaited, exists } = doubt;
     await (guest === undefined ? this.#scan("") : this.#probe(guest));
+    for (const node of [...awaited, ...doubt.awaited]) this.unreached.add(node);
+    if (exists || doubt.exists) this.isComplete = false;
     const { cache, outbox } = this.#device;
     if (!this.isComplete) await this.#device.loading("", false);
     for (const key of this.isComplete ? outbox.keys() : this.#device.keys("")) {

@@ -25,7 +25,7 @@ import { plaintextError, sealOf } from "./bucket-seal.ts";
 import { BucketWrite, addressOf } from "./bucket-writes.ts";
 import { bulkCalls } from "./bulk-calls.ts";
 import { Creation } from "./creation.ts";
-import { REQUEST_MS, endOf } from "../../offline/kept-requests.ts";
+import { REQUEST_MS, endOf, pauseWhile } from "../../offline/kept-requests.ts";
 import { type KeyForms, formsOf } from "./key-forms.ts";
 import { pendingClearsOf } from "./pending-clears.ts";
 import { Put } from "./put.ts";
@@ -144,9 +144,24 @@ export function makeBucket<Value>(
     return got;
   };
 
+  /** A read for a caller, who must learn that an absent member may have more. The write path needs only the quorum. */
+  const lookForCaller = async (address: Key, asked: Read, mayWait = true): Promise<Looked> => {
+    const { doubt } = host.device.contact;
+    // A doubt that ends during the read may do so after the nodes have replied.
+    const wasInDoubt = doubt.exists;
+    const got = await look(address, asked);
+    if (!wasInDoubt && !doubt.exists) return got;
+    // A false "not found" is worse than a delay.
+    if (!mayWait || !got.reached || got.siblings.length > 0 || (doubt.exists && doubt.waitMs === 0))
+      return { ...got, reached: false };
+    const isPassing = () => doubt.waitMs > 0 && !host.closed.aborted;
+    await pauseWhile(host, isPassing, (asked.endsAt?.leftMs ?? Infinity) / 2, asked.signal);
+    return lookForCaller(address, asked, false);
+  };
+
   const read = async (address: Key, asked: Read, onFound?: OnFound): Promise<BucketGetResult<Value>> => {
     // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
-    const { expiresAt: _all, ...got } = await look(address, asked);
+    const { expiresAt: _all, ...got } = await lookForCaller(address, asked);
     onFound?.(got.siblings);
     let shown: ReturnType<typeof versions.read> | undefined;
     try {

@@ -3,7 +3,7 @@
 import { type AccessError, FollowLimitError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { type WantedKeys, nameOf } from "../../../core/extensions/follow/followed.ts";
-import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { Key, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { reportAside } from "../../values/live.ts";
 import { type FollowHost, FollowedKeys, type Shown, type Stored } from "./followed-keys.ts";
 import type { KeyForms } from "./key-forms.ts";
@@ -73,6 +73,11 @@ export class FollowedPrefixes {
     this.#all.set(name, keys);
     if (!wanted.isOneKey) this.#lists.set(keys, wanted.after === undefined && wanted.limit === undefined);
     return keys;
+  }
+
+  /** The members that may have keys which no window shows. */
+  get awaited(): readonly NodeId[] {
+    return this.#host.device.contact.doubt.awaited;
   }
 
   onStatus(): void {

@@ -21,6 +21,7 @@ export function listOrder(bucket: string, reverse: boolean | undefined): (a: str
 
 export class ListedKeys {
   readonly watched: Watched;
+  readonly #followed: FollowedPrefixes;
   /** Negative if the first address comes first in the list. */
   readonly #compare: (a: Key, b: Key) => number;
 
@@ -47,6 +48,7 @@ export class ListedKeys {
         ...(after === undefined && limit === undefined ? {} : { after, reverse, limit }),
       };
     });
+    this.#followed = followed;
     this.#compare = listOrder(bucket, reverse);
     this.watched = followed.watch(reverse ? windows.reverse() : windows, changed);
   }
@@ -66,7 +68,7 @@ export class ListedKeys {
   }
 
   get unreached(): NodeId[] {
-    return [...new Set(this.windows.flatMap(({ unreached }) => unreached))].sort();
+    return [...new Set([...this.windows.flatMap(({ unreached }) => unreached), ...this.#followed.awaited])].sort();
   }
 
   /** The first window that may have more keys beyond its end. */

@@ -2,7 +2,7 @@
  * The state that lists and live values show for a window of keys. The follower counts nodes, so it reports a complete
  * result when the tabs of one browser form a quorum, or when the ring has continued without all other devices. Such a
  * result lacks whatever the others have written, so it is shown as "live" only once another device has contributed, or
- * no other device is running.
+ * no other device is running. Nor is it "live" while an absent member may have more (`offline/doubt.ts`).
  *
  * A window that waits for a first link stays "loading", because a false "nothing there" is worse than a delay.
  */
@@ -44,7 +44,10 @@ export class ShownState {
     const { missesDevices } = device.contact.links;
     // A live window stays live while one source replaces another.
     const awaitsDevice = state === "live" && !missesDevices && this.value !== "live" && this.#awaitsDevice(report);
-    if (state === "live" && !missesDevices && !awaitsDevice) return void (this.value = state);
+    if (state === "live" && !missesDevices && !awaitsDevice) {
+      const { exists, waitMs } = device.contact.doubt;
+      return void (this.value = !exists ? state : this.value === "loading" && waitMs > 0 ? "loading" : "offline");
+    }
     if (missesDevices) this.#wasEmpty ??= isEmpty;
     const hasMissedLinks = this.#wasEmpty !== undefined;
     const mayComplete =

@@ -7,7 +7,7 @@ import { FORCING, TIMED, isNotShared, operatorChange } from "../call-options.ts"
 import type { MembershipChange } from "../../../core/dynamo/membership/membership-change.ts";
 import { NEWCOMER } from "../../../core/dynamo/membership/newcomer.ts";
 import { parametersFrom } from "../../../core/dynamo/protocol/config.ts";
-import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { OBJECT, TEXTS, parseArgument, parseOptions } from "../../../host/driver/arguments.ts";
 import type { Driver } from "../../../host/driver/driver.ts";
 import { onDemand } from "../../../host/driver/on-demand.ts";
@@ -77,7 +77,9 @@ export class StoreMembership {
     }
     const up = node?.peers.find((peer) => nodes.includes(peer.node) && peer.reachability === "up");
     if (up !== undefined) throw new MembershipChangeError({ code: "still-reachable", node: up.node });
-    for (const gone of nodes) await this.#change(nodeChange({ kind: "remove", node: gone }, undefined, true));
+    for (const gone of nodes)
+      if (!this.#host.doubt().dismiss(gone as NodeId))
+        await this.#change(nodeChange({ kind: "remove", node: gone }, undefined, true));
   }
 
   #assertSeesCluster(): void {

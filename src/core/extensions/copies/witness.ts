@@ -9,6 +9,7 @@
  */
 
 import type { ClusterMerge } from "../../dynamo/membership/cluster-merge.ts";
+import type { ClusterState } from "../../dynamo/membership/cluster-state.ts";
 import type { LocalMembership } from "../../dynamo/membership/local-membership.ts";
 import {
   type Member,
@@ -60,8 +61,9 @@ export class Witness {
     return [...this.#links.keys()].filter((node) => this.#isInStep(node));
   }
 
-  onSignalingTime(at: Millis): void {
+  onSignalingTime(at: Millis, heard?: ClusterState["heard"]): void {
     this.#offsetMs = at - this.#env.now;
+    if (heard !== undefined && this.#env.ring !== undefined) this.#membership.setState({ heard });
   }
 
   onPeerUp(node: NodeId): void {

@@ -175,11 +175,11 @@ export class Browser {
     if (visit.end !== undefined) return;
     const link = guest?.newNode(random);
     const node = link?.self ?? member?.node ?? world.newNode();
-    page.transport = new VirtualTransport(world.network, {
-      self: node,
-      line: this.line,
-      grant: link?.guest.grant,
-    });
+    page.transport = new VirtualTransport(
+      world.network,
+      { self: node, line: this.line, grant: link?.guest.grant },
+      !member,
+    );
     const storage = new MemoryStorage(member && { disk: member.disk });
     if (member) world.reportCommits(storage, this.plan.name, node);
     const store = (page.store = new TabringStore({

@@ -12,6 +12,7 @@ import type { Clock, TransportHandlers } from "../../../host/driver/ports.ts";
 import { Lines, OVERHEAD_BYTES, Pipe, type Rate } from "../../world/lines.ts";
 import type { StoreTransport } from "../../../client/store/parts.ts";
 import { type GrantIssuer, passOf } from "../../../host/wire/grant.ts";
+import { KnownVisits } from "../../../host/wire/known-visits.ts";
 import { ANSWER_MS_MAX, PING_AFTER_MS, SILENT_AFTER_MS } from "../../../host/wire/link.ts";
 import type { SignalingRoom } from "./signaling-room.ts";
 
@@ -242,16 +243,19 @@ export class VirtualTransport implements StoreTransport, Endpoint {
   readonly self: NodeId;
   readonly line: Line;
   readonly grant: Endpoint["grant"];
+  readonly isLight: boolean;
   readonly ends = new Map<NodeId, End>();
   handlers: TransportHandlers | undefined;
   receivedBytes = 0;
+  readonly knownVisits = new KnownVisits(() => this.#network.clock.now());
   readonly #network: Network;
   /** The peers to dial as soon as the room lists them. */
   readonly #wanted = new Set<NodeId>();
   #inRoom: readonly NodeId[] | undefined;
   #leaveRoom: (() => void) | undefined;
 
-  constructor(network: Network, { self, line, grant }: Endpoint) {
+  constructor(network: Network, { self, line, grant }: Endpoint, isLight = false) {
+    this.isLight = isLight;
     this.#network = network;
     this.self = self;
     this.line = line;
@@ -276,6 +280,14 @@ export class VirtualTransport implements StoreTransport, Endpoint {
     return [...this.ends.get(seedNode)!.other.owner.ends.keys()].filter(
       (node) => node !== this.self && !isGuestId(node),
     );
+  }
+
+  get visits(): StoreTransport["visits"] {
+    return this.#network.room && this.knownVisits.current;
+  }
+
+  onVisits(): void {
+    this.handlers?.seedChanged?.();
   }
 
   onRoom(present: readonly NodeId[] | undefined): void {

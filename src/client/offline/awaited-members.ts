@@ -1,0 +1,122 @@
+/**
+ * Names the members that may have data which the reachable ones lack, in a cluster without a keeping server. Any device
+ * may have been online alone and have written. The signaling server knows when each was last online, and the view knows
+ * up to when the ring has had its writes (`core/extensions/copies/witness.ts`). A member is **awaited** if its visit is
+ * the later of the two. Writes that a device has made without any connection are unknown to all.
+ *
+ * The functions are pure, and `doubt.ts` gathers their facts. All times are the signaling server's.
+ */
+
+import type { Heard } from "../../core/dynamo/membership/cluster-state.ts";
+import {
+  type Member,
+  type View,
+  isDormant,
+  memberOf,
+  presentMembers,
+  remainingMembers,
+} from "../../core/dynamo/membership/membership.ts";
+import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Visits } from "../../host/wire/known-visits.ts";
+import type { Visitor } from "../../host/wire/visit-log.ts";
+import { LEFT_MS } from "./device-links.ts";
+
+/** A closing tab's link and its socket end at slightly different times. */
+const SLACK_MS: Millis = 2_000;
+/** How long a member that has entered the room may take to link and to compare its records. */
+const ARRIVING_MS: Millis = 10_000;
+/** How long the server goes on listing a dead socket, and how long the news of a departure may take to spread. */
+const LEAVING_MS: Millis = 60_000;
+
+export interface DoubtFacts {
+  readonly self: NodeId;
+  readonly view: View;
+  readonly visits: Visits | "unknown";
+  /** The reachable members. One is "routed" if it has no link to this node, so that only others can compare with it. */
+  readonly reached: ReadonlyMap<NodeId, "in-step" | "linked" | "routed">;
+  /** The members that this node has seen dormant, or has awaited in their absence, and is not in step with since. */
+  readonly apart: ReadonlySet<NodeId>;
+  /** Whether the node is on this device, or has shown that it has no data of this cluster. */
+  readonly isIgnored: (node: NodeId) => boolean;
+}
+
+export interface Awaited {
+  /** Sorted. */
+  readonly nodes: readonly NodeId[];
+  /** The time after which the same facts may give another result. */
+  readonly validMs: Millis;
+}
+
+export function awaitedOf(facts: DoubtFacts): Awaited {
+  const { self, view, reached, apart, isIgnored } = facts;
+  const partners = remainingMembers(view).filter(
+    ({ node, capacity }) => capacity > 0 && node !== self && !isIgnored(node),
+  );
+  // Whoever comes online links to the others, so a group learns of visitors even while the server is down.
+  const isBlind =
+    facts.visits === "unknown" || (facts.visits.isLost && !partners.some(({ node }) => reached.has(node)));
+  const visits = isBlind ? undefined : (facts.visits as Visits);
+  const visitors = new Map(visits?.visitors.map((visitor) => [visitor.node, visitor]));
+  const ownArrival = visitors.get(self)?.arrivedAt ?? -Infinity;
+  const hasReplica = (memberOf(view, self)?.capacity ?? 0) > 0;
+  const isRingWhole = presentMembers(view).every(
+    ({ node, capacity }) => !capacity || node === self || reached.has(node),
+  );
+  let validMs = Infinity;
+
+  const isBefore = (at: Millis): boolean => {
+    if (at > visits!.time) validMs = Math.min(validMs, at - visits!.time);
+    return at > visits!.time;
+  };
+
+  /** Whether a quorum's reply includes whatever the member has. */
+  const takesPart = (member: Member): boolean => {
+    const { node } = member;
+    if (reached.get(node) === "in-step") return true;
+    if (isDormant(member)) return false;
+    if (hasReplica) return reached.get(node) === "routed" || (isRingWhole && !apart.has(node));
+    // A node without a replica compares nothing, and gets the view late.
+    const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
+    return visits === undefined || arrivedAt !== null || isBefore((leftAt ?? visits.since) + LEAVING_MS);
+  };
+
+  const mayHaveMore = (node: NodeId, member?: Member): boolean => {
+    if (visits === undefined) return true;
+    const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
+    const heard = view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity;
+    const isUnheard = (leftAt ?? visits.since) > heard + SLACK_MS;
+    if (arrivedAt === null) {
+      // A server that restarts daily would otherwise never let the week pass.
+      const lastContact = member !== undefined && isDormant(member) ? member.departure!.at : Infinity;
+      return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
+    }
+    if (heard > arrivedAt + SLACK_MS) return !isBefore(heard + LEAVING_MS);
+    // A member that has come after this node has had no time alone, so only its earlier visits count.
+    const isArriving = arrivedAt >= ownArrival && isBefore(arrivedAt + ARRIVING_MS);
+    return !isArriving || (isUnheard && (leftAt !== null || apart.has(node)));
+  };
+
+  // A page may have founded the cluster anew, because all who have it were away. In an older cluster, an unknown
+  // visitor has joined through a member, which is then awaited itself.
+  const mayBeOlder = ({ arrivedAt, leftAt }: Visitor): boolean =>
+    partners.length === 0 || (view.state?.heard === undefined && arrivedAt === null && leftAt! < ownArrival);
+  const unknown = [...visitors.values()].filter(
+    (visitor) => visitor.node !== self && !memberOf(view, visitor.node) && mayBeOlder(visitor),
+  );
+  const nodes = [
+    ...partners.filter((member) => !takesPart(member) && mayHaveMore(member.node, member)),
+    ...unknown.filter(({ node }) => !isIgnored(node) && mayHaveMore(node)),
+  ];
+  return { nodes: nodes.map(({ node }) => node).sort(), validMs };
+}
+
+/**
+ * The records with which a node passes on what it remembers from before a restart of the server. Without them, every
+ * absent member would be awaited by the pages that open later.
+ */
+export function bridgedHeard(view: View, { since, serverSince = since, visitors }: Visits): Heard[] {
+  return (view.state?.heard ?? []).flatMap(({ node, until }) => {
+    const leftAt = visitors.find((visitor) => visitor.node === node)?.leftAt ?? since;
+    return leftAt <= until + SLACK_MS && until + SLACK_MS < serverSince ? { node, until: serverSince } : [];
+  });
+}

@@ -1,0 +1,132 @@
+/** Reads say so while an absent member may have data that the present ones lack. */
+
+import { expect, onTestFinished, test } from "vitest";
+import * as Y from "yjs";
+import { files } from "../../files.ts";
+import { nodeId } from "../../testing/memory-cluster.ts";
+import { TabringProvider } from "../../yjs.ts";
+import { readKey } from "../bindings/adapted-bucket.ts";
+import { LEFT_MS } from "../offline/device-links.ts";
+import { DORMANT_MS, closingDevices } from "../testing/closing-devices.ts";
+
+async function nextMorning(size = 3) {
+  const devices = await closingDevices(size);
+  const { at, run, afterLoneVisit } = devices;
+  await run(at(1).bucket("cards").put("old", 1));
+  const store = await afterLoneVisit(() => at(2).bucket("cards").put("new", 2));
+  return { ...devices, store, cards: store.bucket<number>("cards") };
+}
+
+test("every kind of read says that a member which was online alone may have more, until it returns", async () => {
+  const { run, pass, open, store, cards } = await nextMorning();
+  const [list, value] = [cards.live({}), cards.live("new")];
+  for (const live of [list, value]) onTestFinished(live.subscribe(() => {}));
+  const provider = new TabringProvider(store, "notes", new Y.Doc());
+  await pass(1_000);
+  const doubtful = { complete: false, unreached: [nodeId(2)] };
+  const verdictOf = ({ complete, unreached }: Partial<Record<keyof typeof doubtful, unknown>>) => ({
+    complete,
+    unreached,
+  });
+  expect(store.status.awaited).toEqual([nodeId(2)]);
+  expect(await run(cards.get("new"))).toMatchObject({ value: undefined, reached: false });
+  expect(await run(cards.get("old"))).toMatchObject({ value: 1, reached: false });
+  expect(verdictOf(await run(cards.list()))).toEqual(doubtful);
+  expect(verdictOf(await run(store.listBuckets()))).toEqual(doubtful);
+  expect(verdictOf(await run(files(store, "files").list()))).toEqual(doubtful);
+  await expect(run(files(store, "files").get("photo"))).rejects.toMatchObject({ mayNotExist: true });
+  await expect(run(readKey(cards, "new"))).rejects.toMatchObject({ code: "incomplete-list" });
+  await expect(run(cards.clear())).rejects.toMatchObject({ code: "incomplete-list", unreached: [nodeId(2)] });
+  await run(cards.update("old", (old) => old! + 1));
+  expect([list.state, value.state, provider.isSynced]).toEqual(["offline", "offline", false]);
+  expect(list.current.map((entry) => entry.value)).toEqual([2]);
+
+  await open(2, { passMs: 20_000 });
+  expect(store.status.awaited).toBeUndefined();
+  expect([list.state, value.state, provider.isSynced, value.current]).toEqual(["live", "live", true, 2]);
+  expect(await run(cards.get("none"))).toMatchObject({ value: undefined, reached: true });
+});
+
+test("the member that has closed last has no doubt, and neither has one that it has met since", async () => {
+  const { run, close, open, at } = await nextMorning(6);
+  await close(1);
+  // Member 1 has been online alone too.
+  expect((await open(2)).status.awaited).toEqual([nodeId(1)]);
+  await open(1, { passMs: 20_000 });
+  await close(1, 2);
+  expect((await open(2)).status.awaited).toBeUndefined();
+  await open(5, { passMs: 20_000 });
+  await close(2);
+  expect(at(5).status.awaited).toBeUndefined();
+  expect(await run(at(5).bucket("cards").get("new"))).toMatchObject({ value: 2 });
+});
+
+test("members that come and go cause no doubt among those that stay", async () => {
+  const { at, close, open } = await closingDevices(3, { copyBytesMax: 1 });
+  const awaited: unknown[] = [];
+  at(1).on("status", (status) => awaited.push(...(status.awaited ?? [])));
+  await open(4, { passMs: 30_000 });
+  await close(4);
+  await open(4, { passMs: 30_000 });
+  expect(awaited).toEqual([]);
+});
+
+test("a light client has the same doubt", async () => {
+  const { run, open } = await nextMorning();
+  const light = await open(100, { light: true, passMs: 5_000 });
+  expect(light.status.awaited).toEqual([nodeId(2)]);
+  expect((await run(light.bucket("cards").list())).complete).toBe(false);
+});
+
+test.each(["a week", "goOnWithout"])("%s ends the doubt", async (how) => {
+  const { cluster, run, pass, close, open, store } = await nextMorning();
+  if (how === "goOnWithout") await run(store.goOnWithout(store.status.awaited!));
+  await close(1);
+  if (how === "a week") cluster.clock.time += LEFT_MS - 3 * DORMANT_MS;
+  const later = await open(1);
+  const list = later.bucket("cards").live({});
+  onTestFinished(list.subscribe(() => {}));
+  await pass(1_000);
+  expect(list.state).toBe(how === "a week" ? "offline" : "live");
+  await pass(2 * DORMANT_MS);
+  expect(list.state).toBe("live");
+});
+
+test("a page that founds the cluster anew while all members are away does not call it empty", async () => {
+  const { cluster, run, close, open, pass } = await closingDevices(2);
+  await close(1, 2);
+  const store = await open(3, { passMs: 0 });
+  await run(store.goOnWithout([]));
+  await pass(10_000);
+  expect(store.status.awaited).toEqual([nodeId(1), nodeId(2)]);
+  expect((await run(store.bucket("cards").list())).complete).toBe(false);
+  await run(store.goOnWithout(store.status.awaited!));
+  await cluster.clock.pass(1_000);
+  expect((await run(store.bucket("cards").list())).complete).toBe(true);
+});
+
+test.each([
+  [10_000, undefined],
+  [600_000, [nodeId(3)]],
+])("after an outage of the signaling server of %i ms, a later page awaits %s", async (ms, awaited) => {
+  const { cluster, at, pass, close, open } = await closingDevices(3);
+  await close(3);
+  await pass(DORMANT_MS);
+  cluster.room.stop();
+  await pass(ms);
+  expect(at(1).status.awaited).toBeUndefined();
+  cluster.room.start();
+  await pass(5_000);
+  expect(at(1).status.awaited).toEqual(awaited);
+  await close(1);
+  expect((await open(1, { passMs: 20_000 })).status.awaited).toEqual(awaited);
+});
+
+test("a member that is online but unreachable is awaited once its socket cannot be a dead one", async () => {
+  const { cluster, at, pass } = await closingDevices(3);
+  for (const n of [1, 2]) cluster.hub.cut(nodeId(n), nodeId(3));
+  await pass(50_000);
+  expect(at(1).status.awaited).toBeUndefined();
+  await pass(50_000);
+  expect(at(1).status.awaited).toEqual([nodeId(3)]);
+});
