@@ -188,7 +188,7 @@ test("a tab whose database was deleted says that its copies are gone, and starts
   expect(nodes).not.toContain(await tab.node());
 });
 
-test("the next day a lone tab names the missing ones and continues without them @long", async () => {
+test("the next day a lone tab has its browser's data, and names a device that goes missing @long", async () => {
   const knowsAll = async (tab: Tab): Promise<boolean> => (await tab.status())?.members === members;
   const members = Math.max(...(await Promise.all(cluster.tabs.map(async (tab) => (await tab.status())!.members))));
   for (const tab of cluster.tabs) await waitUntil(() => knowsAll(tab), { what: "all know the same members" });
@@ -200,34 +200,35 @@ test("the next day a lone tab names the missing ones and continues without them 
 
   const tab = await cluster.openTab();
   const { page } = tab;
-  await page.getByTestId("missing-tabs").waitFor();
-  const missing = (await tab.nodes()).filter(({ self, capacity }) => !self && capacity > 0).map(({ node }) => node);
-  expect(missing).toHaveLength(members - 1);
-  await expect(page.getByTestId("missing-tabs")).toHaveAttribute("data-nodes", missing.join(" "), PATIENT);
-  await expect(page.getByTestId("missing-tabs")).toContainText("refills its shelves", PATIENT);
+  await expect(page.getByTestId("status-nodes")).toHaveAttribute("data-members", "1");
+  await tab.stocked();
+  await openCart(tab, "overnight");
+  await expect(page.getByTestId("cart-item")).toHaveAttribute("data-quantity", "1");
+  await expect(page.getByTestId("missing-tabs")).toHaveCount(0);
+
+  const visitAndClose = async (): Promise<string> => {
+    const device = await openDevice(tabring);
+    const node = await device.tabs[0]!.node();
+    // A tab that closes before it holds any data becomes dormant promptly, and the shop would not miss it.
+    const holdsData = async () => (await tab.nodes()).some((one) => one.node === node && one.partitionsHeld > 0);
+    await waitUntil(holdsData, { what: "the other device holds partitions" });
+    await device.closeTab(device.tabs[0]!);
+    return node;
+  };
+  await expect(page.getByTestId("missing-tabs")).toHaveAttribute("data-nodes", await visitAndClose(), PATIENT);
   await portray(tab, "missing");
   await click(tab, "Continue with what is here");
   await expect(page.getByTestId("status-nodes")).toHaveAttribute("data-members", "1", PATIENT);
-  await tab.stocked();
   await expect(page.getByTestId("check-out")).toBeEnabled(PATIENT);
   await expect(page.getByTestId("missing-tabs")).toHaveCount(0);
 
   expect(tab.uncaught).toEqual([]);
   if (!FULL) return;
 
-  const back = await cluster.openTab();
-  await expect(page.getByTestId("status-nodes")).toHaveAttribute("data-members", "2", PATIENT);
-  await expect(back.page.getByTestId("cart-item")).toHaveAttribute("data-quantity", "1", PATIENT);
-  await expect(back.page.getByTestId("node-closed")).toHaveCount(0);
-
-  // A tab that closes before it holds any data becomes dormant promptly, and the shop would not miss it.
-  const holdsData = async (): Promise<boolean> =>
-    (await tab.nodes()).some(({ self, partitionsHeld }) => !self && partitionsHeld > 0);
-  await waitUntil(holdsData, { what: "the second tab holds partitions" });
-  await cluster.closeTab(back);
+  await visitAndClose();
   await expect(page.getByTestId("missing-tabs")).toBeVisible(PATIENT);
   await click(tab, "Start over");
   await expect(page.getByTestId("cart-empty")).toBeVisible(PATIENT);
   expect(parseInvite(page.url())!.cluster).not.toBe(tabring.server.invite.cluster);
-  expect([...tab.uncaught, ...back.uncaught]).toEqual([]);
+  expect(tab.uncaught).toEqual([]);
 });

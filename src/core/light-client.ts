@@ -385,6 +385,7 @@ export class LightClient {
     "link-progress": ({ peer, progress }) => this.#progress.onLinkProgress(peer, progress),
     "peer-lost": ({ peer }) => this.#detector.onLost(peer),
     wake: () => undefined,
+    "peers-merged": () => undefined,
     "peer-cut": () => undefined,
     "signaling-time": () => undefined,
     "client-copy": ({ request }) => this.#answer(request, { kind: "copied", isStored: false }),

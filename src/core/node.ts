@@ -441,6 +441,7 @@ export class MemberNode {
       this.#maybeReady();
     },
     wake: () => undefined,
+    "peers-merged": ({ peers }) => this.#parts.dormancy.onMerged(peers),
     "peer-cut": ({ peer, isCut }) => this.#parts.dormancy.onPeerCut(peer, isCut),
     outdated: () => {
       this.#isOutdated = true;

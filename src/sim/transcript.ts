@@ -373,6 +373,7 @@ const events: Formats<NodeEvent, "kind"> = {
   closing: () => "closing",
   "signaling-time": (event) => `signaling-time ${event.time}`,
   "client-copy": (event) => `client-copy #${event.request} records=${event.records.length}`,
+  "peers-merged": (event) => `peers-merged ${event.peers.length}`,
   "peer-cut": (event) => `peer-cut ${event.isCut ? "on" : "off"}`,
   outdated: () => "outdated",
   "check-links": () => "check-links",

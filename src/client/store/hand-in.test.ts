@@ -50,6 +50,18 @@ test.each([3, 5])("a tab that opens on a stale disk of %i is ready once it has t
   expect(await stored(1)).toBe(KEYS.length);
 });
 
+test("a lone tab has a quorum soon after it has merged the other tabs, and they can return", async () => {
+  const { cluster, at, run, close, write, stored } = await browser(3);
+  await write(2);
+  await close(1, 2, 3);
+  await cluster.start(1);
+  await cluster.clock.pass(1_000);
+  expect(at(1).status.dormant).toBe(2);
+  expect(await run(at(1).bucket("notes").get("today"))).toMatchObject({ reached: true });
+  await cluster.open(2);
+  expect([at(1).status.dormant, await stored(2)]).toEqual([1, KEYS.length]);
+});
+
 test("a tab merges the disk of one that closes with writes that it has not passed on", async () => {
   const { cluster, handIn, close, write, stored } = await browser(2);
   cluster.hub.cut(nodeId(1), nodeId(2));

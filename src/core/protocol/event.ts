@@ -149,6 +149,8 @@ export type NodeEvent = {
     | { readonly kind: "signaling-time"; readonly time: Millis; readonly heard?: ClusterState["heard"] }
     /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */
     | { readonly kind: "client-copy"; readonly request: RequestId; readonly records: readonly KeyedRecord[] }
+    /** These members are closed tabs of this device, and this node has all their records, so it need not wait. */
+    | { readonly kind: "peers-merged"; readonly peers: readonly NodeId[] }
     /** The peer is running behind a simulated partition, or is no longer known to be. */
     | { readonly kind: "peer-cut"; readonly peer: NodeId; readonly isCut: boolean }
     /**

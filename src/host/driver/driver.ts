@@ -286,6 +286,11 @@ export class Driver {
     return this.#submit({ kind: "client-copy", records }, ({ isStored }: AnswerOf<"copied">) => isStored);
   }
 
+  /** See the event `peers-merged`. */
+  setMerged(peers: readonly NodeId[]): void {
+    this.#step({ kind: "peers-merged", peers });
+  }
+
   /** See the event `outdated`. */
   setOutdated(): void {
     this.#step({ kind: "outdated" });

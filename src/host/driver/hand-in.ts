@@ -82,10 +82,11 @@ export class HandIn {
     return this.#merged.has(node);
   }
 
-  /** Whether all other members of the ring are such tabs, so that there is nobody to wait for. */
+  /** Whether all other members of the ring that store data are such tabs, so that there is nobody to wait for. */
   get hasAll(): boolean {
     const { driver, node } = this.#host;
-    return driver.view?.members.every((one) => one.node === node || isGone(one) || this.has(one.node)) === true;
+    const others = driver.view?.members.filter((one) => one.node !== node && one.capacity > 0 && !isGone(one));
+    return others?.every((one) => this.has(one.node)) === true;
   }
 
   onNote(note: Note): void {
@@ -166,6 +167,8 @@ export class HandIn {
       // Buffered copies could be lost while the mark survives. Without a mark, the disk is only compared again.
       if (!tab.isFrozen && durability !== "buffered") await storage.commit([markOf(tab)], "relaxed").catch(() => {});
     }
+    // Until they are dormant, this node alone is no quorum. The voters of tables are reopened instead (`spare-seats.ts`).
+    if (tabs.length > 0 && this.hasAll && !driver.wantsTables && !driver.tables) driver.setMerged([...this.#merged]);
     const up = driver.inspect()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
     return !isAllowed || (!this.isPending && this.#others.every(({ node }) => this.has(node) || up.includes(node)));
   }

@@ -32,6 +32,8 @@ export const USUAL_MS: Millis = 45_000;
 export const BLOCKING_MS: Millis = 15_000;
 /** The wait if nothing is at risk: the member holds no data, or a server has the data and waiting saves no copying. */
 export const PROMPT_MS: Millis = 2_000;
+/** The wait for a tab of this device that has closed, once this node has merged its disk. */
+const CLOSED_MS: Millis = 4_000;
 /** In larger rings the short waits do not apply: new links take longer, and one absent member blocks little. */
 const SMALL_RING = 32;
 /** The additional wait for a member that has closed behind a simulated partition, and may only be reloading. */
@@ -62,6 +64,8 @@ interface Absence {
   readonly since: Millis;
   /** This node has reached the member since it started. */
   readonly wasReached: boolean;
+  /** The member is a closed tab of this device, and this node has all its records. */
+  isMerged?: true;
 }
 
 /** A round of probes. `missing` holds the witnesses that have not yet replied that they do not hear the member. */
@@ -123,6 +127,22 @@ export class Dormancy {
     if (this.#present?.has(node) !== true) return;
     this.#absences.set(node, { silentMs: 0, since: this.#env.now, wasReached: true });
     this.#arm();
+  }
+
+  /** See the event `peers-merged`. */
+  onMerged(nodes: readonly NodeId[]): void {
+    const { now, timers } = this.#env;
+    if (!this.#isOn) return;
+    for (const node of nodes.filter((each) => this.#present?.has(each)))
+      this.#absences.set(node, {
+        silentMs: 0,
+        since: now,
+        wasReached: false,
+        ...this.#absences.get(node),
+        isMerged: true,
+      });
+    this.#arm();
+    timers.set("dormancy", now);
   }
 
   onPeerCut(node: NodeId, isCut: boolean): void {
@@ -217,10 +237,12 @@ export class Dormancy {
   /** A shorter wait that applies to this member, or undefined for the usual wait. */
   #shortWaitMs(
     member: Member,
-    { since, wasReached }: Absence,
+    { since, wasReached, isMerged }: Absence,
     reached: readonly Member[],
     blockers: ReadonlySet<NodeId>,
   ): Millis | undefined {
+    // A tab that has just closed may only be reloading.
+    if (isMerged) return wasReached ? CLOSED_MS : 0;
     if (member.holders.every((bits) => bits === 0)) return PROMPT_MS;
     const keepers = reached.filter(isKeeper);
     if (blockers.has(member.node)) return keepers.length > 0 ? PROMPT_MS : BLOCKING_MS;
