@@ -321,6 +321,16 @@ describe("when a source fails, another one continues", () => {
     expect(newcomer.askedOne().to).toBe(refusing[0]);
   });
 
+  test("the only reachable source is retried by the timer, although the others have not been tried", () => {
+    const newcomer = new Newcomer([0]);
+    newcomer.env.down.add(nodeNamed(2)).add(nodeNamed(3));
+    newcomer.transfer.onRing();
+    const only = newcomer.askedOne();
+    newcomer.transfer.onPage(only.to, newcomer.refusal(only));
+    newcomer.pass(TIMEOUT_MS / 2);
+    expect(newcomer.askedOne().to).toBe(only.to);
+  });
+
   test("a source that reconnects is retried immediately, even if it had failed", () => {
     const newcomer = new Newcomer([0]);
     newcomer.env.down.add(nodeNamed(2)).add(nodeNamed(3));

@@ -156,8 +156,9 @@ export class Transfer {
       if (copy.state === "reading" && silentMs(this.#env, copy.source!, copy.askedAt) >= config.transferTimeoutMs)
         this.#failed(copy);
       if (copy.state !== "idle") continue;
-      // All sources were tried, so start again with the first one.
-      if (this.#sources(copy.partition).every((node) => copy.tried.has(node))) copy.tried.clear();
+      // All reachable sources were tried, so start again with the first one.
+      const isLeft = (node: NodeId) => !copy.tried.has(node) && this.#env.reachable(node);
+      if (!this.#sources(copy.partition).some(isLeft)) copy.tried.clear();
       this.#tryNextSource(copy);
     }
     this.#begin();
