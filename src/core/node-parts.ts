@@ -743,6 +743,7 @@ export class NodeParts {
     this.scrub.correct(leaf, digest);
     this.recentWrites.forget(partitionOfLeaf(leaf));
     this.replica.reread(leaf);
+    if (this.copies.isWhole) this.copies.wake();
   }
 
   #reachableSeeds(): NodeId[] {

@@ -119,3 +119,18 @@ test.each([undefined, 20_000])("members record whose writes they have when it go
   if (budget === undefined) expect(heard).toHaveLength(5);
   else expect(heard.length).toBeLessThan(5);
 });
+
+test("a member with a full disk causes no endless rounds, and catches up when it has room", async () => {
+  const { cluster, at, write, stored } = await ring(5);
+  await write(1, KEYS, "a");
+  at(5).faults.fillDisk(true);
+  await write(1, KEYS, "b");
+  await cluster.clock.pass(60_000);
+  let pulls = 0;
+  at(1).on("trace", ({ note }) => void (pulls += Number(note.what === "exchanged" && note.peer === nodeId(5))));
+  await cluster.clock.pass(20_000);
+  expect(pulls).toBeLessThan(5);
+  at(5).faults.fillDisk(false);
+  await cluster.clock.pass(60_000);
+  expect(await stored(5)).toEqual(KEYS.map(() => "b"));
+});

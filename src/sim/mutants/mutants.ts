@@ -245,8 +245,8 @@ export const mutants = mutantsIn<Mutant>({
       trap: "A power failure loses the last copy of a put.",
       bug: "A delivered hint or transfer is not flushed, although its sender then drops its copy.",
       caughtBy: ["no-lost-write", "durable-before-ack"],
-      find: 'const durability = purpose === "write" ? this.#durabilityFor(asked) : "strict";',
-      replace: 'const durability = purpose === "write" ? this.#durabilityFor(asked) : "relaxed";',
+      find: 'purpose === "copy" ? "relaxed" : "strict";',
+      replace: '"relaxed";',
     },
     "buffer-drops-a-write": {
       trap: "An acknowledged write is lost.",

@@ -16,7 +16,7 @@
  * Limits: one entry for each reachable member.
  */
 
-import { LARGE_BYTES, hasBacklog, silentMs } from "../../dynamo/load/silence.ts";
+import { LARGE_BYTES, hasBacklog, isSlowLink, silentMs } from "../../dynamo/load/silence.ts";
 import { holds, memberOf } from "../../dynamo/membership/membership.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/protocol/identifiers.ts";
@@ -30,11 +30,12 @@ import type { CopyBudget } from "./copy-budget.ts";
 import type { CopyPull, PullEnded } from "./copy-pull.ts";
 
 const TICK_MS: Millis = 500;
-/** Writes in flight make roots differ, so a round waits for this long a pause in them, but no longer than the second. */
+/** Writes in flight make roots differ, so a round waits for a pause of this length, but for BUSY_MS_MAX at most. */
 const QUIET_MS: Millis = 1_000;
 const BUSY_MS_MAX: Millis = 30_000;
 /** For this long after a link has come up, the partitions that both nodes hold are left to hints and anti-entropy. */
 const REPAIR_FIRST_MS: Millis = 2_500;
+const SLOW_REPAIR_FIRST_MS: Millis = 120_000;
 /** The delay after a round that has failed doubles up to this. */
 const AGAIN_MS_MAX: Millis = 30_000;
 
@@ -258,6 +259,10 @@ export class Copies {
     this.review();
   }
 
+  get #hasBacklog(): boolean {
+    return [...this.#peers.keys()].some((node) => hasBacklog(this.#env, node));
+  }
+
   get #roots(): Digest[] {
     return this.#env.ring!.view.claims.map((_, partition) => this.#forest.root(partition));
   }
@@ -319,9 +324,11 @@ export class Copies {
       root === 0 || root === this.#forest.root(partition) || partition >= ring!.view.claims.length ? [] : partition,
     );
     // Fetching what a transfer, a hint or a write is about to bring would send it over the link twice.
+    const isSlow = [...this.#peers.keys()].some((each) => isSlowLink(this.#env, each));
+    const isRepaired = now - peer.linkedAt < (isSlow ? SLOW_REPAIR_FIRST_MS : REPAIR_FIRST_MS) || this.#hasBacklog;
     const isComing = (partition: Partition): boolean =>
       holds(own, partition)
-        ? this.#bothHold(node, partition) && (now - peer.linkedAt < REPAIR_FIRST_MS || hasBacklog(this.#env, node))
+        ? this.#bothHold(node, partition) && isRepaired
         : ring!.owns(self, partition) &&
           ring!.preferenceList(partition).counted.some((holder) => holder !== self && this.#env.reachable(holder));
     const wanted = differing.filter((partition) => !isComing(partition));
@@ -331,12 +338,18 @@ export class Copies {
 
   #onPulled(node: NodeId, isComplete: boolean, records: number): void {
     if (records > 0) this.#env.note({ what: "exchanged", peer: node, records });
-    if (records > 0) this.#onFetched();
     const peer = this.#peers.get(node);
+    // A peer that cannot store anything keeps sending its older records, which must not start another round.
+    if (records > 0 && peer?.offered !== this.#total) this.#onFetched();
     if (peer === undefined) return this.wake();
     if (!isComplete) this.#fail(peer);
     else if (!peer.isPartial) this.#succeed(node, peer, peer.roots.reduce(addDigests, 0));
-    else Object.assign(peer, { state: "idle", roots: [], isAhead: true, nextAt: this.#env.now + TICK_MS });
+    else {
+      // The rest is on its way, and the longer that has taken, the less often it is worth looking.
+      const { now } = this.#env;
+      const waitMs = Math.min(Math.max(TICK_MS, (now - peer.linkedAt) / 8), AGAIN_MS_MAX);
+      Object.assign(peer, { state: "idle", roots: [], isAhead: true, nextAt: now + waitMs });
+    }
     this.wake();
   }
 
