@@ -94,6 +94,11 @@ export class ClusterMerge {
     return this.#others.size + this.#waiting.size;
   }
 
+  /** Whether a reachable member is unfinished. An absent one stays unfinished until it returns. */
+  get isComparing(): boolean {
+    return [...this.#others.keys()].some((node) => this.#env.reachable(node));
+  }
+
   get memory(): unknown {
     const entry = [this.#incarnation, this.#version];
     return [this.#others, this.#waiting, entry, this.#serials, this.#isBehind, this.#hasReturned];

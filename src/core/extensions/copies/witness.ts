@@ -26,11 +26,14 @@ import type { Copies } from "./copies.ts";
 /** Times are rounded up to this, so that the members that see a peer go usually record the same. */
 const ROUNDED_MS: Millis = 1_000;
 
+/** The end of a merge (`cluster-merge.ts`) causes no review, so a member that is not in step is checked this often. */
+const REVIEW_MS: Millis = 2_000;
+
 export class Witness {
   readonly #env: Environment;
   readonly #copies: Pick<Copies, "hasSynced" | "isCurrent" | "isWhole" | "wake">;
   readonly #membership: Pick<LocalMembership, "setState">;
-  readonly #merge: Pick<ClusterMerge, "size">;
+  readonly #merge: Pick<ClusterMerge, "isComparing">;
   /** Since when each member has been reachable, and whether it has handed in what it had before. */
   readonly #links = new Map<NodeId, { readonly since: Millis; isMerged: boolean }>();
   /** The signaling server's time minus this node's. Undefined until the host has reported it. */
@@ -40,7 +43,7 @@ export class Witness {
     env: Environment,
     copies: Pick<Copies, "hasSynced" | "isCurrent" | "isWhole" | "wake">,
     membership: Pick<LocalMembership, "setState">,
-    merge: Pick<ClusterMerge, "size">,
+    merge: Pick<ClusterMerge, "isComparing">,
   ) {
     this.#env = env;
     this.#copies = copies;
@@ -103,10 +106,10 @@ export class Witness {
       const leftMs = link.since + config.antiEntropyMs - now;
       if (this.#copies.isWhole) link.isMerged = this.#copies.isCurrent(node);
       else if (leftMs > 0) this.#copies.wake(leftMs);
-      else if (this.#merge.size === 0 && this.#heldBy(member).every((partition) => ring.owns(node, partition))) {
+      else if (!this.#merge.isComparing && this.#heldBy(member).every((partition) => ring.owns(node, partition))) {
         link.isMerged = true;
         this.#env.note({ what: "in-step", peer: node });
-      }
+      } else this.#copies.wake(REVIEW_MS);
     }
   }
 
