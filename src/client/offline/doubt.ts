@@ -50,6 +50,11 @@ export class Doubt {
     return this.exists ? Math.max(0, (this.#passingUntil ?? 0) - this.#host.parts().clock.now()) : 0;
   }
 
+  /** Whether the doubt is about to end, once this node has merged the closed tabs of its browser. */
+  get awaitsClosedTabs(): boolean {
+    return this.#host.handIn()?.isPending === true && this.waitMs > 0;
+  }
+
   /** Called at once whenever the status may have changed, because a member may be dormant only for a moment. */
   onChange(): void {
     const { view } = this.#host.driver();

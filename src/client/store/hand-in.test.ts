@@ -50,14 +50,14 @@ test.each([3, 5])("a tab that opens on a stale disk of %i is ready once it has t
   expect(await stored(1)).toBe(KEYS.length);
 });
 
-test("a lone tab has a quorum soon after it has merged the other tabs, and they can return", async () => {
+test("the first get of a lone tab is reached, because the merged tabs are dormant until they return", async () => {
   const { cluster, at, run, close, write, stored } = await browser(3);
   await write(2);
+  await run(at(2).bucket("notes").put("today", "tea"));
   await close(1, 2, 3);
   await cluster.start(1);
-  await cluster.clock.pass(1_000);
+  expect(await run(at(1).bucket("notes").get("today"))).toMatchObject({ value: "tea", reached: true });
   expect(at(1).status.dormant).toBe(2);
-  expect(await run(at(1).bucket("notes").get("today"))).toMatchObject({ reached: true });
   await cluster.open(2);
   expect([at(1).status.dormant, await stored(2)]).toEqual([1, KEYS.length]);
 });

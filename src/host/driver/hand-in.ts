@@ -27,6 +27,8 @@ import type { Clock, Storage } from "./ports.ts";
 const SOON_MS: Millis = 125;
 /** A tab that is gone for this long has been closed, and not reloaded. One that still runs by then is only cut off. */
 const RELOAD_MS: Millis = 2_000;
+/** A verdict takes a round trip to the server, and never comes if `dormantAfterMs` is set. */
+const VERDICT_MS: Millis = 1_000;
 const AGAIN_MS_MAX: Millis = 64_000;
 const PAGE = { countMax: 512, bytesMax: 1_048_576 };
 
@@ -66,15 +68,19 @@ export class HandIn {
   readonly #merged = new Set<NodeId>();
   #delayMs = RELOAD_MS;
   #cancelTimer: (() => void) | undefined;
+  #cancelVerdictWait: (() => void) | undefined;
 
   constructor(host: HandInHost) {
     this.#host = host;
     void host.driver.started.then(() => this.#review());
   }
 
-  /** Whether a closed tab of this browser may have writes that this node lacks. */
+  /**
+   * Whether a closed tab of this browser may have writes that this node lacks. At the start of a lone tab, this lasts
+   * until the merged tabs are dormant, because a read would miss its quorum before.
+   */
   get isPending(): boolean {
-    return this.#keepsCopies === undefined || this.#lacking.size > 0;
+    return this.#keepsCopies === undefined || this.#lacking.size > 0 || this.#cancelVerdictWait !== undefined;
   }
 
   /** Whether the member is a closed tab of this browser whose disk has been merged. */
@@ -90,6 +96,7 @@ export class HandIn {
   }
 
   onNote(note: Note): void {
+    if (note.what === "dormant" && this.#cancelVerdictWait !== undefined) this.#endVerdictWait();
     if (note.what === "view" && this.#keepsCopies === undefined && this.#state === "idle") this.#reviewIn(0);
     else if (this.#keepsCopies === false) return note.what === "copies" ? this.#reviewIn(0) : undefined;
     else if (note.what === "peer-up")
@@ -108,6 +115,7 @@ export class HandIn {
   close(): void {
     this.#state = "closed";
     this.#cancelTimer?.();
+    this.#cancelVerdictWait?.();
   }
 
   /** The other members of this device that store data. */
@@ -160,17 +168,34 @@ export class HandIn {
       else if (!this.#heard.has(tab.node)) this.#lacking.add(tab.node);
       return !isMerged;
     });
+    const isFirst = this.#keepsCopies === undefined;
     this.#keepsCopies = isAllowed;
     for (const tab of unread) {
       await this.#merge(tab);
-      this.#onMerged(tab.node);
       // Buffered copies could be lost while the mark survives. Without a mark, the disk is only compared again.
       if (!tab.isFrozen && durability !== "buffered") await storage.commit([markOf(tab)], "relaxed").catch(() => {});
+      this.#onMerged(tab.node);
     }
-    // Until they are dormant, this node alone is no quorum. The voters of tables are reopened instead (`spare-seats.ts`).
-    if (tabs.length > 0 && this.hasAll && !driver.wantsTables && !driver.tables) driver.setMerged([...this.#merged]);
+    this.#goOnAlone(isFirst);
     const up = driver.inspect()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
-    return !isAllowed || (!this.isPending && this.#others.every(({ node }) => this.has(node) || up.includes(node)));
+    return (
+      !isAllowed || (this.#lacking.size === 0 && this.#others.every(({ node }) => this.has(node) || up.includes(node)))
+    );
+  }
+
+  /** Until the merged tabs are dormant, this node alone is no quorum. */
+  #goOnAlone(isStarting: boolean): void {
+    const { driver, clock } = this.#host;
+    // The voters of tables are reopened instead (`spare-seats.ts`).
+    if (!this.hasAll || this.#others.every(isGone) || driver.wantsTables || driver.tables) return;
+    if (isStarting) this.#cancelVerdictWait = clock.after(VERDICT_MS, () => this.#endVerdictWait());
+    driver.setMerged([...this.#merged]);
+  }
+
+  #endVerdictWait(): void {
+    this.#cancelVerdictWait?.();
+    this.#cancelVerdictWait = undefined;
+    this.#host.onChange();
   }
 
   #onMerged(node: NodeId): void {

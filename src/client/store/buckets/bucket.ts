@@ -147,6 +147,9 @@ export function makeBucket<Value>(
   /** A read for a caller, who must learn that an absent member may have more. The write path needs only the quorum. */
   const lookForCaller = async (address: Key, asked: Read, mayWait = true): Promise<Looked> => {
     const { doubt } = host.device.contact;
+    // Every start has this doubt, usually for a few milliseconds.
+    const isMerging = () => doubt.awaitsClosedTabs && !host.closed.aborted;
+    if (mayWait && isMerging()) await pauseWhile(host, isMerging, (asked.endsAt?.leftMs ?? Infinity) / 2, asked.signal);
     // A doubt that ends during the read may do so after the nodes have replied.
     const wasInDoubt = doubt.exists;
     const got = await look(address, asked);
