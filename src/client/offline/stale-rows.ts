@@ -34,7 +34,7 @@ import {
   withNewDot,
 } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
-import { clockWithout, isCommon, isExpiry, newestOf, unseenBy } from "../values/version-order.ts";
+import { clockWithout, guessedAt, isCommon, isExpiry, newestOf, unseenBy } from "../values/version-order.ts";
 
 export const CONFLICTS_MAX = 16;
 const CONFLICT_BYTES_MAX = 2 * 2 ** 20;
@@ -74,12 +74,16 @@ export class StaleRows {
   toConflict(row: Row, stored: DvvSet): Row {
     const { siblings } = stored;
     this.#onConflict(row.key, stored);
-    const operation = isCommon(row) ? row.operation : (this.#host.ids().common(row.operation) as OperationId);
+    const ids = this.#host.ids();
+    // The key's value may itself descend from a guess, and the conflict must rank below it too.
+    const seconds = Math.max(guessedAt(row), siblings.length > 0 ? guessedAt(newestOf(siblings)) : 0);
+    const operation = ids.guessed(isCommon(row) ? row.operation : ids.common(row.operation), seconds) as OperationId;
+    const peers = siblings.filter((one) => isCommon(one) || guessedAt(one) > 0);
     const conflict: Row = {
       ...withNewDot({ ...row, write: { ...row.write!, context: [] } }),
       ...{ operation, guess: "conflict", spared: undefined, clearsUntil: undefined, madeAt: row.madeAt ?? row.at },
       // Among versions with common ids, such as that of a `create`, readers show the latest.
-      at: Math.max(0, Math.min(row.at, ...siblings.filter(isCommon).map(({ at }) => at - 1))),
+      at: Math.max(0, Math.min(row.at, ...peers.map(({ at }) => at - 1))),
     };
     this.#outbox.amend(row, conflict);
     const values = [

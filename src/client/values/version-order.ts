@@ -14,24 +14,55 @@ export function halfId(...facts: readonly unknown[]): string {
   return toHex(md5Of(utf8Encode(JSON.stringify(facts)))).slice(16);
 }
 
-/** The start of a common operation id; see `OperationIds.common`. */
+/**
+ * A member's id ranks by its first 16 digits: a mark, and then the time of `guessedAt` or zeros. This is the start of a
+ * common operation id; see `OperationIds.common`.
+ */
 export const COMMON = "c0aa0a1d00000000";
 /** A guest's ids must start with its person, so its common ids have this marker in their second half. */
 export const GUEST_COMMON = "c0aa0a1d";
 
 export function isCommon({ operation }: Pick<Version, "operation">): boolean {
-  return operation.startsWith(COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
+  return operation.startsWith(GUEST_COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
 }
 
 /** The start of the id of an update that its own device has accepted without reaching another device. */
 export const SOLITARY = "50117a4700000000";
+const SOLITARY_MARK = SOLITARY.slice(0, 8);
 
-export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY);
+export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY_MARK);
+
+/** The mark of a guess that is neither common nor solitary. A guest's id has it in its second half, without a time. */
+export const GUESS = "6e55ed1d";
+const LATEST_GUESS = 2 ** 32 - 1;
+
+/**
+ * If the version descends from a value that was stored while an absent member might have had the key: when that was,
+ * in seconds since 1970. Otherwise 0. See `store/buckets/guesses.ts`.
+ */
+export function guessedAt({ operation }: Pick<Version, "operation">): number {
+  if (operation.startsWith(GUESS, COMMON.length)) return LATEST_GUESS;
+  return markOf(operation) === undefined ? 0 : Number.parseInt(operation.slice(GUESS.length, COMMON.length), 16);
+}
+
+/** A member's id with this `guessedAt`. */
+export function guessId(id: string, seconds: number): string {
+  if (seconds === 0) return id;
+  return (
+    (markOf(id) ?? GUESS) + Math.min(seconds, LATEST_GUESS).toString(16).padStart(8, "0") + id.slice(COMMON.length)
+  );
+}
+
+const MARKS = [GUEST_COMMON, SOLITARY_MARK, GUESS];
+const markOf = (id: string): string | undefined => MARKS.find((mark) => id.startsWith(mark));
 
 /** Undefined if the update already ranks low, or has to outrank one of the versions that it spares. */
 export function solitaryIdOf(id: string, spared: readonly string[] | undefined): OperationId | undefined {
   const isLow = (operation: string) => isCommon({ operation }) || isSolitary({ operation });
-  return isLow(id) || spared?.every(isLow) !== true ? undefined : ((SOLITARY + halfId(id)) as OperationId);
+  const seconds = guessedAt({ operation: id });
+  const staysBelow = (operation: string) => isLow(operation) || guessedAt({ operation }) > seconds;
+  if (isLow(id) || spared?.every(staysBelow) !== true) return undefined;
+  return guessId(SOLITARY + halfId(id), seconds) as OperationId;
 }
 
 /** Whether this is an expired value, or the tombstone that a reader has put in its place. */
@@ -40,12 +71,14 @@ export function isExpiry({ value, expiresAt, operation }: Version): boolean {
 }
 
 /**
- * Orders versions from oldest to newest. Deletes of expired values sort first, then initial values, then solitary
- * updates, then the rest. The rank is part of the operation id, which is a stored format.
+ * Orders versions from oldest to newest. Deletes of expired values sort first, then guesses, from the latest
+ * `guessedAt` to the earliest, and then the real versions. Within each of these, initial values precede solitary
+ * updates, and those the rest. The rank is part of the operation id, which is a stored format.
  */
 export function compareAge(a: Version, b: Version): number {
-  const rank = (one: Version) => (isCommon(one) ? (one.value === null ? 0 : 1) : isSolitary(one) ? 2 : 3);
-  return rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
+  const doubt = (one: Version) => (isCommon(one) && one.value === null ? LATEST_GUESS + 1 : guessedAt(one));
+  const rank = (one: Version) => (isCommon(one) ? 0 : isSolitary(one) ? 1 : 2);
+  return doubt(b) - doubt(a) || rank(a) - rank(b) || a.at - b.at || (a.operation < b.operation ? -1 : 1);
 }
 
 export function newestOf<One extends Version>(versions: readonly One[]): One {

@@ -196,7 +196,7 @@ export function recordBucket(
     };
     const call = views.call(address, pin ?? "now");
     let lastView: View | undefined;
-    const apply = (stored: Fields | undefined): Fields => {
+    const apply = (stored: Fields | undefined, isGuess = false): Fields => {
       const { record, invalid } = shapes.toWrite(address, siblingsOf(stored));
       // A put that runs again after its call has ended replaces only what it had seen by then.
       const view = call.isOver() ? lastView! : (lastView = call.viewBefore(record) ?? viewOf(record));
@@ -206,7 +206,8 @@ export function recordBucket(
         ...new Set((invalid ? [view, viewOf(record)] : [view]).flatMap((each) => namesChanged(each, texts))),
       ];
       // The record may exist although the device does not know it, and a schema's defaults must not hide its fields.
-      const defaults = stored === undefined ? names.filter((name) => fieldOf(value as Fields, name) === undefined) : [];
+      const isUnset = (name: string) => stored === undefined && fieldOf(value as Fields, name) === undefined;
+      const defaults = isGuess ? names : names.filter(isUnset);
       // The caller has not chosen the defaults that it was shown either.
       const implied = names.filter((name) => validator && stored && !view.digests.has(name) && isDefault(name));
       const filled = written(written(record, view, texts, defaults, guessRank()), view, texts, implied, IMPLIED);
@@ -223,6 +224,7 @@ export function recordBucket(
     const traits = {
       [CHANGE_INTENT]: ["put", ...[...texts].flat()],
       [CHANGE_IS_BLIND]: true,
+      [CHANGE_AS_GUESS]: (stored: Fields | undefined) => apply(stored, true),
       [CHANGE_REPLACES_SHOWN]: views.has(address),
     };
     return { key, change: Object.assign(apply, traits), call, onWritten };

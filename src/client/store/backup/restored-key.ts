@@ -2,7 +2,17 @@
 
 import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
-import { COMMON, GUEST_COMMON, SOLITARY, halfId, isCommon, isSolitary, newestOf } from "../../values/version-order.ts";
+import {
+  COMMON,
+  GUESS,
+  GUEST_COMMON,
+  guessedAt,
+  SOLITARY,
+  halfId,
+  isCommon,
+  isSolitary,
+  newestOf,
+} from "../../values/version-order.ts";
 import { type Person, operationPrefix } from "../../../core/dynamo/protocol/person.ts";
 import type { Millis, OperationId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type DvvSet, type Sibling, covers } from "../../../core/dynamo/replica/dvvset.ts";
@@ -105,9 +115,13 @@ function asNewVersions(key: KeyToRestore, versions: readonly Sibling[]): Sibling
   });
 }
 
-/** A guest's value keeps its author's prefix, and an initial value its mark, so that other writes still precede it. */
+/** A guest's value keeps its author's prefix, and an initial value or a guess its mark, and so its rank. */
 function newId({ restoredId }: KeyToRestore, version: Sibling): string {
   const [author, id] = [authorOf(version), restoredId(version)];
+  if (guessedAt(version) > 0)
+    return author === undefined
+      ? version.operation.slice(0, 16) + id.slice(16)
+      : operationPrefix(author) + GUESS + id.slice(24);
   if (isSolitary(version)) return SOLITARY + id.slice(16);
   if (author === undefined) return isCommon(version) ? COMMON + id.slice(16) : id;
   return operationPrefix(author) + (isCommon(version) ? GUEST_COMMON + id.slice(24) : id.slice(16));

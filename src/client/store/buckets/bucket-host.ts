@@ -24,6 +24,7 @@ import { DeferredSteps } from "./deferred-steps.ts";
 import { DirectWindow } from "./direct-window.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
+import { Guesses } from "./guesses.ts";
 import type { GuestBuckets } from "./guest-buckets.ts";
 import type { KeyForms } from "./key-forms.ts";
 import { EARLIER_CALL, type KeyQueues, keyQueues } from "./key-queues.ts";
@@ -37,6 +38,7 @@ import { type MergeRules, VersionReader } from "./versions.ts";
 /** Keys here are full store keys: `bucket/key`. */
 export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   readonly seen: SeenVersions;
+  readonly guesses: Guesses;
   readonly conflicts: Conflicts;
   readonly device: Device;
   /** The reads of buckets with `offline: "keep"`. */
@@ -198,6 +200,7 @@ export function bucketHost(
     expired,
     sealedBuckets: new Set(),
     seen,
+    guesses: new Guesses(wall),
     device,
     drafts,
     kept: new DeviceReads(requests, storeHost, device, drafts),

@@ -28,6 +28,8 @@ export class Creation<Value> implements WriteCall {
   readonly #steps: BucketSteps<Value>;
   readonly #plain: Uint8Array;
   readonly #given: RequestOptions;
+  /** Decided once, so that the same record gives the same write. */
+  #guessedAt: number | undefined;
 
   constructor(steps: BucketSteps<Value>, plain: Uint8Array, given: RequestOptions) {
     this.#steps = steps;
@@ -90,7 +92,7 @@ export class Creation<Value> implements WriteCall {
 
   #optionsForNewKey(
     address: Key,
-    { clock, standing }: Found,
+    { clock, standing, siblings }: Found,
     value: Uint8Array,
     callersId: string | undefined,
   ): Plan["options"] {
@@ -99,8 +101,12 @@ export class Creation<Value> implements WriteCall {
     // one.
     // A very long clock would overflow the stack as a list of arguments.
     const seen = clock.length > ARGUMENTS_MAX ? [clock] : clock;
-    const operation = host.ids().common(...(callersId ? [callersId] : [address, toHex(md5Of(value)), ...seen]));
+    const id = host.ids().common(...(callersId ? [callersId] : [address, toHex(md5Of(value)), ...seen]));
     const guess = versions.showsNewest || versions.lastWriteWins ? "initial" : "initial-merged";
+    const isRanked = guess === "initial" && callersId === undefined;
+    this.#guessedAt ??= isRanked ? host.guesses.after(versions, siblings, host.device.contact.doubt.exists) : 0;
+    host.guesses.remember(address, this.#guessedAt);
+    const operation = host.ids().guessed(id, this.#guessedAt);
     // Force the "siblings" policy: last-write-wins would replace whatever was written since the read.
     return {
       ...this.#given,

@@ -2,7 +2,7 @@
 
 import { type AccessError, FollowLimitError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
-import { type WantedKeys, nameOf } from "../../../core/extensions/follow/followed.ts";
+import { type KeyedRecord, type WantedKeys, nameOf } from "../../../core/extensions/follow/followed.ts";
 import type { Key, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
 import { reportAside } from "../../values/live.ts";
 import { type FollowHost, FollowedKeys, type Shown, type Stored } from "./followed-keys.ts";
@@ -192,6 +192,18 @@ export class FollowedPrefixes {
   recordOf(key: Key): ReturnType<FollowedKeys["recordOf"]> | undefined {
     const windows = this.#windowsOf(key);
     return (windows.find(({ state }) => state === "live") ?? windows[0])?.recordOf(key);
+  }
+
+  /** Whether a list or live value that has loaded shows no value for the key. */
+  showsMissing(key: Key): boolean {
+    const lacksValue = ({ shown }: FollowedKeys) => !shown.get(key)?.versions.some(({ value }) => value !== null);
+    return this.#windowsOf(key).some((keys) => keys.shownState !== "loading" && lacksValue(keys));
+  }
+
+  /** The records behind all lists and live values, without the outbox's entries. */
+  records(): KeyedRecord[] {
+    const shown = [...this.#all.values()].flatMap((keys) => [...keys.shown.values()]);
+    return shown.flatMap(({ address, stored }) => (stored === undefined ? [] : { key: address, set: stored }));
   }
 
   #windowsOf(key: Key): FollowedKeys[] {

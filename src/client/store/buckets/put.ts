@@ -8,7 +8,7 @@ import { ROUNDING_MS, writtenAt } from "../../values/call-order.ts";
 import { clockWithout, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
-import { type BucketSteps, type Found, type Plan, type WriteCall, contextOf } from "./write-call.ts";
+import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, contextOf } from "./write-call.ts";
 
 /** The key of a larger value is read first, because a rejected write has to be sent again. */
 const PRESUMED_BYTES_MAX = 4_096;
@@ -28,6 +28,10 @@ interface Known {
   readonly replacesUnseen: boolean;
   readonly isLive: boolean;
   readonly wasShownMissing: boolean;
+  /** The page has shown the key as missing while an absent member may have had it. */
+  readonly wasMissedInDoubt: boolean;
+  /** See `guesses.ts`. Undefined until the first plan. */
+  guessedAt?: number;
   /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
   readonly isBehind: boolean;
   value?: Uint8Array | null;
@@ -85,7 +89,10 @@ export class Put<Value> implements WriteCall {
     const known = this.#knownAt(address);
     const isAtCall = known.value === undefined;
     const value = (known.value ??= this.#plain && sealed(address, this.#plain));
-    if (asked.context !== undefined) return { value, options: asked };
+    if (asked.context !== undefined) {
+      const operation = this.#operationOf(known, found, () => clockOf(address, asked.context));
+      return { value, options: { ...asked, operation } };
+    }
     host.conflicts.check(versions, address, found.siblings, found.clock);
     // This throws before a value that cannot be unsealed is replaced, or gets a sibling under another key.
     if (versions.seal) versions.unsealed(address, found.siblings);
@@ -115,7 +122,29 @@ export class Put<Value> implements WriteCall {
       this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
     const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
-    return { value, options: { ...asked, context: contextOf(host, address, clock), conditions, ...policy } };
+    const operation = this.#operationOf(known, found, () => clock);
+    return { value, options: { ...asked, operation, context: contextOf(host, address, clock), conditions, ...policy } };
+  }
+
+  /** A write that follows a doubtful miss, or replaces a guess, is a guess too. */
+  #operationOf(known: Known, found: Found, context: () => Clock): string {
+    const { host, versions } = this.#steps;
+    const { operation, isCallersId } = this.#asked;
+    const { address } = known;
+    if (isCallersId === true || !versions.showsNewest) return operation;
+    // A read may show that the write replaces a guess. A new id means a new dot, which would supersede later calls.
+    if (known.guessedAt === undefined || (known.guessedAt === 0 && host.drafts.of(address).length <= 1)) {
+      const followed = found.siblings.length > 0 || host.device.isOpen ? undefined : host.followed.recordOf(address);
+      const siblings: readonly Sibling[] = followed?.set.siblings ?? found.siblings;
+      const unseen = siblings.length === 0 ? [] : unseenBy(context(), siblings);
+      const replaced = siblings.filter((one) => !unseen.includes(one));
+      known.guessedAt =
+        known.guessedAt === undefined
+          ? host.guesses.ofPut(versions, address, replaced, known.wasMissedInDoubt)
+          : host.guesses.after(versions, replaced, false);
+      host.guesses.remember(address, known.guessedAt);
+    }
+    return host.ids().guessed(operation, known.guessedAt);
   }
 
   /** Made at first use, which keeps the random operation id out of the first step of a server's large `putMany`. */
@@ -160,10 +189,21 @@ export class Put<Value> implements WriteCall {
     const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
     const followed = wantsAll ? host.followed.recordOf(address) : undefined;
     const isLive = followed?.isLive === true;
-    const wasShownMissing = followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null);
+    const wasMissedInDoubt =
+      this.#value !== null && host.device.contact.doubt.exists && host.followed.showsMissing(address);
+    const wasShownMissing =
+      wasMissedInDoubt || (followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null));
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
-    return { address, clock, replacesUnseen: wantsAll && !isShown, isLive, wasShownMissing, isBehind };
+    return {
+      address,
+      clock,
+      replacesUnseen: wantsAll && !isShown,
+      isLive,
+      wasShownMissing,
+      wasMissedInDoubt,
+      isBehind,
+    };
   }
 
   /** The clock of a record that was found after the call, without the versions that may have been written since. */

@@ -8,7 +8,7 @@ import type { Dot } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { type Terms, Unrepeatable } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
-import { clockWithout, isCommon, unseenBy } from "../../values/version-order.ts";
+import { clockWithout, guessedAt, isCommon, unseenBy } from "../../values/version-order.ts";
 import type { Era } from "../../../reconcile/actor-ages.ts";
 import { encodeContext } from "../../../host/wire/context.ts";
 import {
@@ -130,7 +130,7 @@ export class Update<Value> implements WriteCall {
       laterThan: Math.max(0, ...spared.map((one) => (isCommon(one) ? 0 : one.at))),
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
-      ...((versions.seal !== undefined || isGuess) && { policy: "siblings" }),
+      ...((versions.seal !== undefined || isGuess || guessedAt({ operation }) > 0) && { policy: "siblings" }),
       conditions: {
         ...(versions.showsNewest && { spared: spared.map((one) => one.operation) }),
         ...(isGuess && { guess: "change", clearsUntil: this.#change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
@@ -173,10 +173,13 @@ export class Update<Value> implements WriteCall {
       loan === undefined && last?.address === address && isSameRecord(last.found, found) && this.#isSameEra(era);
     if (isSame && last.isGuess === isGuess) return last;
     this.#isInDoubt ||= last !== undefined && host.device.stamps.isInDoubt(last.address, last.operation);
+    const seconds = this.#guessedAt(address, found);
+    const runsAsGuess = seconds > 0 || (isGuess && change[CHANGE_IS_BLIND] !== true);
     const asGuess = change[CHANGE_AS_GUESS];
     const isKept = isSame && asGuess === undefined;
     const input = () => versions.read(address, found.siblings).value;
-    const run = (before: Value | undefined) => this.#runs(() => ((isGuess && asGuess) || change)(before), loan, era);
+    const run = (before: Value | undefined) =>
+      this.#runs(() => ((runsAsGuess && asGuess) || change)(before), loan, era);
     const value = isKept ? last.value : this.#repeated(address, input, run);
     const bytes = isKept ? last.bytes : sealed(address, encode(address, value, Infinity), Infinity);
     if (!isKept) assertFits(bytes, value, found.siblings, input);
@@ -185,8 +188,27 @@ export class Update<Value> implements WriteCall {
     const wasBlind = this.isOver && last?.isGuess === true && last.found.siblings.length === 0;
     if (wasBlind && bytesEqual(bytes, last.bytes) && found.siblings.some(isUnseen)) throw new Unrepeatable();
     const guessId = () => (last === undefined && named?.guessId) || host.ids().common(host.newOperation());
-    const operation = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    const id = isGuess ? guessId() : (named?.idOf(found, bytes) ?? host.newOperation());
+    const operation = named === undefined ? host.ids().guessed(id, seconds) : id;
+    host.guesses.remember(address, guessedAt({ operation }));
     return (this.#last = { address, found, isGuess, era, value, bytes, operation });
+  }
+
+  /** See `guesses.ts`. */
+  #guessedAt(address: Key, { siblings }: Found): number {
+    const { host, versions } = this.#steps;
+    const { guesses, followed } = host;
+    const isInDoubt = host.device.contact.doubt.exists;
+    if (versions.showsNewest || versions.lastWriteWins) {
+      // A guest's id has no room for the time, so its result would fall below a later guess that it leaves in place.
+      const hasRivals = host.guest() !== undefined && new Set(siblings.map(guessedAt)).size > 1;
+      return hasRivals ? 0 : guesses.after(versions, siblings, isInDoubt);
+    }
+    // A merged value hides nothing, except in the fields of a record, which ranks them itself.
+    const hasRealValue = siblings.some((one) => one.value !== null && guessedAt(one) === 0);
+    if (!isInDoubt || hasRealValue || this.#change[CHANGE_AS_GUESS] === undefined) return 0;
+    if (this.#change[CHANGE_IS_BLIND] !== true) return guesses.after(versions, siblings, true);
+    return guesses.ofPut(versions, address, siblings, followed.showsMissing(address));
   }
 
   #repeated(address: Key, ...[input, run]: Parameters<Repeated<Value>>): Value {

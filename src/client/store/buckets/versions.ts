@@ -8,7 +8,7 @@ import { CODEC_CONFLICTS, type Conflict, type FieldConflicts } from "../change-t
 import { CODEC, type ChosenOptions } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../../core/dynamo/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../../host/driver/arguments.ts";
-import { type Version, compareAge, halfId, isCommon, newestOf } from "../../values/version-order.ts";
+import { type Version, compareAge, guessedAt, halfId, isCommon, newestOf } from "../../values/version-order.ts";
 import { expiryOf } from "../../values/expiry.ts";
 import { readsJson } from "../json.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
@@ -41,14 +41,18 @@ export function hasGuestValue(versions: readonly Version[]): boolean {
   return versions.some(({ author, value }) => author !== undefined && value !== null);
 }
 
-/** Omits tombstones. Replicas cannot merge a guest's initial value with an equal one, so readers count the two once. */
+/** Omits tombstones. Replicas cannot merge a guess, or a guest's initial value, with an equal one, so readers do. */
 function distinctValues<One extends Version>(versions: readonly One[]): One[] {
   const live = versions.filter(({ value }) => value !== null);
   if (live.length < 2) return live;
   const initial = live.filter(isCommon);
   const repeats = (one: One, newer: One) =>
     one.author !== newer.author && compareAge(one, newer) < 0 && bytesEqual(one.value!, newer.value!);
-  return live.filter((one) => !isCommon(one) || !initial.some((other) => repeats(one, other)));
+  const isRepeatedGuess = (one: One) =>
+    live.some((other) => guessedAt(one) > guessedAt(other) && bytesEqual(one.value!, other.value!));
+  return live.filter(
+    (one) => !isRepeatedGuess(one) && !(isCommon(one) && initial.some((other) => repeats(one, other))),
+  );
 }
 
 /** Whether this is the value of a `create` of a new key, whose id `creation.ts` derives from the key and the value. */
@@ -104,6 +108,9 @@ export class VersionReader<Value> {
     const last = newestOf(versions);
     const lastValue = newestOf(live);
     if (last === lastValue) return [last];
+    // The key had been deleted when this default was stored, so the guess was right.
+    const guessed = guessedAt(lastValue);
+    if (guessed > guessedAt(last) && last.at < Math.min(lastValue.at, (guessed + 1) * 1_000)) return [lastValue];
     // Under last-write-wins, a single coordinator never leaves two versions. If it did, the delete was made under the
     // "siblings" policy and did not cover this value.
     const spared = last.dots?.some(({ actor }) => lastValue.dots?.some((dot) => dot.actor === actor));
