@@ -49,6 +49,12 @@ export function isDataAway({ status }: Store): boolean {
 export const DATA_AWAY =
   "No node that holds data is online. Open a tab that has the data; a server with --keep would not depend on one.";
 
+/** Why a read may lack data although enough nodes have replied. Waiting does not help, so commands end with 7. */
+export function awaitedNote({ status }: Store): string | undefined {
+  const names = status.awaited?.map((node) => node.slice(0, 6)).join(", ");
+  return names && `These members were online after their last contact with the others, and may have more: ${names}.`;
+}
+
 /** Call this after a read, which has brought the store's view up to date. A missing key would be a false answer. */
 export function assertDataOnline(store: Store): void {
   if (isDataAway(store)) throw new CommandFailure("unreachable", `${DATA_AWAY} Nothing was changed.`);

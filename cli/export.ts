@@ -2,7 +2,7 @@
 
 import type { ArchiveManifestInfo, Store } from "../src/client/api.ts";
 import { IncompleteGatheringError } from "../src/base/errors.ts";
-import { verifyArchive } from "../src/client/store/backup/archive.ts";
+import { verdictOf, verifyArchive } from "../src/client/store/backup/archive.ts";
 import { ArchiveDraft } from "./archive-files.ts";
 import { bucketNamed, usageFailure } from "./arguments.ts";
 import { DATA_AWAY, isDataAway, linksSettled } from "./cluster-waits.ts";
@@ -19,8 +19,9 @@ export const exportArchive: Command = {
   summary: "write all buckets and tables to an archive",
   operands: ["FILE"],
   details: `Writes all buckets, tables and roles to FILE, or with "-" to standard output. FILE appears, or replaces an
-earlier archive, only when it is complete and verified. It is not encrypted, and only its owner can read it.
+earlier archive, only when it is whole and verified. It is not encrypted, and only its owner can read it.
 All tables are from one moment. The archive includes the settings of buckets.
+If a closed device may have later changes, the archive is saved, and the exit code is 7.
 
   tabring export ~/backup.tabring
   tabring export - | gzip > ~/backup.tabring.gz`,
@@ -45,12 +46,13 @@ All tables are from one moment. The archive includes the settings of buckets.
       const dormant: number[] = [];
       const chunks = chunksOf(store, call, bucket, dormant);
       const archive = await (draft?.fill(chunks, signal) ?? verifyArchive(() => printed(call, chunks), signal));
-      const ofBuckets = gapsIn(archive, dormant) ?? (isDataAway(store) ? DATA_AWAY : undefined);
+      const ofBuckets = isDataAway(store) ? DATA_AWAY : gapsIn(archive);
       const unread = [...(archive.lacksTables ? ["tables"] : []), ...(archive.lacksRoles ? ["roles"] : [])].join(
         " and ",
       );
       const gaps = unread === "" ? ofBuckets : `The ${unread} could not be read. ${ofBuckets ?? ""}`.trim();
-      if (gaps !== undefined && !("allow-incomplete" in call.flags)) throw noArchive(gaps);
+      // The export has refused every gap that a retry could close. A closed device may stay away for days.
+      if ((isDataAway(store) || unread !== "") && !("allow-incomplete" in call.flags)) throw noArchive(gaps!);
       if (bucket !== undefined && archive.records === 0 && gaps === undefined)
         throw new CommandFailure("notFound", `The bucket ${shownName(bucket)} has no keys. No archive was saved.`);
       signal.throwIfAborted();
@@ -77,7 +79,7 @@ async function* chunksOf(store: Store, call: Call, bucket: string | undefined, d
     yield* store.export({
       ...(bucket !== undefined && { bucket }),
       ...("no-tables" in call.flags && { tables: false }),
-      incomplete: isLenient ? "tell" : "refuse",
+      ...(isLenient && { incomplete: "tell" }),
       partTimeoutMs: isLenient ? Math.min(timeoutMs, HURRIED_MS) : timeoutMs,
       signal,
       onProgress({ partitions, of, records, bytes, dormant: { length } }) {
@@ -107,14 +109,9 @@ async function* printed({ terminal }: Call, chunks: AsyncIterable<Uint8Array>): 
   }
 }
 
-/** Dormant members raise `coversW` too, but they are not gaps: a cluster with visitors always has some. */
-function gapsIn({ parts, parameters }: ArchiveManifestInfo, dormant: readonly number[]): string | undefined {
-  const lacking = parts
-    .slice(0, parameters.partitions)
-    .filter(
-      ({ partition, coversW, unread }) => unread.length > 0 && coversW - (dormant[partition] ?? 0) > parameters.w,
-    );
-  return lacking.length === 0 ? undefined : unanswered([...new Set(lacking.flatMap(({ unread }) => unread))]);
+function gapsIn({ parts, parameters }: ArchiveManifestInfo): string | undefined {
+  const { complete, unreached } = verdictOf(parts.slice(0, parameters.partitions), parameters.w, false);
+  return complete ? undefined : unanswered(unreached);
 }
 
 export function partialKeysNote({ partialKeys = [] }: ArchiveManifestInfo): string | undefined {

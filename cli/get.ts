@@ -5,7 +5,7 @@ import { isSealed } from "../src/client/store/buckets/value-cipher.ts";
 import { soleServerQuorum } from "../src/core/dynamo/membership/sole-server.ts";
 import type { Key } from "../src/core/dynamo/protocol/identifiers.ts";
 import { assertOneOf, countOf, usageFailure } from "./arguments.ts";
-import { assertDataOnline, retrying } from "./cluster-waits.ts";
+import { assertDataOnline, awaitedNote, retrying } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { harmless, shownName, shownTime } from "./printable.ts";
@@ -27,7 +27,8 @@ export const get: Command = {
   summary: "print a key's value or a table's item",
   operands: ["BUCKET/KEY"],
   details: `Prints a JSON value as one text with a final newline, and any other value as its exact bytes.
-Exits with 3 if the key has no value. After a conflict, prints each sibling on a line, newest first, and exits with 4.
+Exits with 3 if the key has no value, or with 7 if a closed device may have one.
+After a conflict, prints each sibling on a line, newest first, and exits with 4.
 If the bucket lacks the key, reads the item TABLE/PARTITION[/SORT] of a table. A terminal gets a record without its
 history; a pipe gets all of it, so that "tabring put" can write it back.
 
@@ -53,6 +54,8 @@ history; a pipe gets all of it, so that "tabring put" can write it back.
       assertDataOnline(store);
       const table = all.length === 0 ? await tableOf(store, call) : undefined;
       if (table !== undefined) return getItem(store, call, table);
+      const note = all.length === 0 ? awaitedNote(store) : undefined;
+      if (note !== undefined) throw new CommandFailure("incomplete", `${shownName(key)} was not found. ${note}`);
       throw notFound(all.length === 0 ? key : `Sibling ${number} of ${key}`);
     }
     if (call.isJson)

@@ -4,7 +4,7 @@ import type { Store } from "../src/client/api.ts";
 import { IncompleteListError } from "../src/base/errors.ts";
 import { countOf, usageFailure } from "./arguments.ts";
 import { splitPath, versionsOfEntry, viewsOf } from "./bucket-entries.ts";
-import { assertDataOnline, retrying } from "./cluster-waits.ts";
+import { assertDataOnline, awaitedNote, retrying } from "./cluster-waits.ts";
 import type { Call, Command } from "./command.ts";
 import { CommandFailure } from "./exit-codes.ts";
 import { counted, shownName, shownTable } from "./printable.ts";
@@ -116,12 +116,15 @@ async function completed<Read extends { readonly isComplete: boolean }>(
       last = await read(AbortSignal.any([signal, limit])).catch((error: unknown) => {
         throw limit.aborted ? new IncompleteListError("the bucket") : error;
       });
-      if (waits && !last.isComplete) throw new IncompleteListError("the bucket");
+      const isAway = store.status.awaited !== undefined && store.status.reachable === store.status.members;
+      if (waits && !last.isComplete && !isAway) throw new IncompleteListError("the bucket");
     });
   } catch (error) {
     if (!(error instanceof IncompleteListError)) throw error;
   }
   assertDataOnline(store);
+  const note = waits && last?.isComplete === false ? awaitedNote(store) : undefined;
+  if (note !== undefined) call.terminal.note(note);
   if (last !== undefined) return last;
   throw new CommandFailure("unreachable", "No node that holds data replied in time. Retry, or use a longer --timeout.");
 }

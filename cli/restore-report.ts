@@ -22,6 +22,7 @@ function summaryOf(archive: ArchiveManifestInfo) {
     bucket,
     records,
     bytes,
+    complete: archive.complete,
     unread,
     tables,
     lacksTables,
@@ -104,6 +105,7 @@ function noteLimits(terminal: Call["terminal"], archive: ArchiveManifestInfo): v
   const { length } = summaryOf(archive).unread;
   if (length > 0)
     terminal.note(`The export could not read ${counted(length, "member")}, and lacks what only they had.`);
+  if (archive.complete === false) terminal.note("The archive may be incomplete.");
   if (archive.lacksTables) terminal.note("The export could not read the cluster's tables, so the archive lacks them.");
   if (archive.lacksRoles) terminal.note("The export could not read the cluster's roles, so the archive lacks them.");
   const ofKeys = partialKeysNote(archive);

@@ -152,6 +152,27 @@ describe.concurrent("export and restore", () => {
     expect((await run("restore", file, "--verify")).errors).toContain("could not read 2 members");
   });
 
+  test("while a closed tab may have more, an export is saved, and reads exit with 7", async (context) => {
+    const { expect } = context;
+    const options = { capacity: 0, dormantAfterMs: 1_000, quorum: { partitions: 8 } };
+    const { store, file, visitor, run } = await cluster(context, options);
+    const first = await visitor();
+    await notes(first.store).put("late", "tea");
+    await first.vanish();
+    const second = await visitor();
+    await notes(second.store).put("today", "milk");
+    const awaited = [first.store.status.node];
+    expect([store.status.awaited, second.store.status.awaited]).toEqual([awaited, awaited]);
+    const results = await Promise.all([run("export", file), run("list", "notes"), run("get", "notes/none")]);
+    const errors = expect.stringContaining(awaited[0]!.slice(0, 6)) as string;
+    expect(results).toMatchObject(results.map(() => ({ code: 7, errors })));
+    const { output } = await run("restore", file, "--verify", "--json");
+    expect(JSON.parse(output)).toMatchObject({ complete: false, unread: awaited });
+    await store.goOnWithout(awaited);
+    await until(() => second.store.status.awaited === undefined);
+    expect((await run("export", file)).code).toBe(0);
+  });
+
   test("archives pass through pipes, and a restore reports what it skips or cannot read", async (context) => {
     const { expect } = context;
     const { store, file, start, run } = await cluster(context);

@@ -19,9 +19,12 @@ export interface ExportOptions {
   readonly w?: number;
   /**
    * What to do when too few members reply for a partition, or when the tables or roles cannot be read.
-   * - "refuse" (default): throw an `IncompleteGatheringError`.
+   * - "refuse": throw an `IncompleteGatheringError`. Passing it also refuses while `status.awaited` names a member.
    * - "tell": export what the other members have, and mark the partition as incomplete in the manifest, or set
    *   its `lacksTables` or `lacksRoles`.
+   *
+   * The default is "refuse". Without a keeping server, and unless `w` is given, a member or a page with a cache instead
+   * exports the buckets as with "tell", so check {@link ArchiveVerdict.complete}.
    *
    * A key that is too large to be read whole stops nothing. "refuse" then throws after the archive's last chunk, with
    * the key in the error's `partialKeys`.
@@ -29,7 +32,8 @@ export interface ExportOptions {
   readonly incomplete?: "refuse" | "tell";
   /**
    * How long each partition and each page of the tables waits without progress, in milliseconds. Defaults to 30,000.
-   * The tables get at least 5,000, so that they can elect a leader.
+   * The tables get at least 5,000, so that they can elect a leader. Without a keeping server, an export that accepts
+   * gaps does not wait for closed members by default.
    */
   readonly partTimeoutMs?: number;
   /** Aborts the export. */
@@ -47,11 +51,19 @@ export interface ExportOptions {
   }) => void;
 }
 
+/** Whether an archive has everything. An export sets both properties after its last chunk, and a manifest always. */
+export interface ArchiveVerdict {
+  /** False if the archive may lack data: that of the members in `unreached`, tables, roles, or a part of a key. */
+  readonly complete?: boolean;
+  /** The members that could not be read, and may have had more. */
+  readonly unreached?: readonly NodeId[];
+}
+
 /** An archive to read. If it is a function, it is called once per pass, and a restore makes two or three. */
 export type ArchiveSource = Blob | Uint8Array | (() => AsyncIterable<Uint8Array>);
 
 /** The manifest of an archive. Times come from the wall clock of the exporting node. */
-export interface ArchiveManifestInfo {
+export interface ArchiveManifestInfo extends ArchiveVerdict {
   /** The version of the archive format: 2 if the archive has tables, and otherwise 1. */
   readonly format: number;
   readonly protocol: number;

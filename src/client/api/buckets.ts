@@ -179,7 +179,7 @@ export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
   readonly value: Value | undefined;
   /** The guest who wrote `value`; see `Entry.author`. Each of `siblings` has its own author. */
   readonly author?: Person;
-  /** False if the read did not reach its quorum, in which case a newer value may exist. */
+  /** False if a newer value may exist: the read did not reach its quorum, or `status.awaited` names a member. */
   readonly reached: boolean;
   /**
    * True if no node replied, or if this device's cache or outbox contributed to the result. If there is no value, this

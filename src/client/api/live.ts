@@ -17,8 +17,8 @@ export interface Live<Value> extends AsyncIterable<Value> {
    * Whether the value is up to date.
    * - "loading": no value is known yet.
    * - "live": changes are being received.
-   * - "offline": too few nodes are reachable, only this device's tabs are, or `error` prevents updates, so changes may
-   *   be missing.
+   * - "offline": too few nodes are reachable, only this device's tabs are, `status.awaited` names a member, or `error`
+   *   prevents updates, so changes may be missing.
    *
    * When a light client or guest connects to another member, or to one that has restarted, that member's result
    * replaces what the page had, so writes that a restored server has lost disappear. A member's page instead gives
@@ -91,11 +91,11 @@ export interface Entry<Value> {
  */
 export interface Listing<Value> extends ReadonlyArray<Entry<Value>> {
   /**
-   * False if too few nodes replied, so keys may be missing or stale. A bucket without `offline: "keep"` rejects with
-   * an `IncompleteListError` instead, unless the tabs of this device are enough for its quorum.
+   * False if too few nodes replied or `status.awaited` names a member, so keys may be missing or stale. A bucket
+   * without `offline: "keep"` rejects with an `IncompleteListError` instead if it lacks its quorum of nodes.
    */
   readonly complete?: boolean;
-  /** The required nodes that did not reply, as far as they are known. Empty if the list is complete. */
+  /** The required nodes that did not reply, as far as known, and the awaited ones. Empty if the list is complete. */
   readonly unreached?: readonly string[];
   /** The keys that are omitted because their values cannot be read; see `BucketOptions.unreadable`. */
   readonly unreadable?: readonly UnreadableEntry[];

@@ -28,6 +28,7 @@ import type {
 import type {
   ArchiveManifestInfo,
   ArchiveSource,
+  ArchiveVerdict,
   ExportOptions,
   RestoreOptions,
   RestoreReport,
@@ -693,7 +694,7 @@ export interface Store extends AsyncDisposable {
    * Forcibly removes members that will not return. Use it when this node is waiting for them, or when reads fail
    * without them. This node continues with the data that is available. Partitions that only the removed members held
    * are lost, unless those members return. `inspector.view.waitsFor` lists the members and the number of such
-   * partitions.
+   * partitions. It also ends the wait for the members in `status.awaited`.
    *
    * With an empty array, a node that has never met its cluster creates the cluster again. If the old cluster still
    * exists, the two merge when they meet. This never happens automatically.
@@ -711,8 +712,11 @@ export interface Store extends AsyncDisposable {
    * contains every write acknowledged before the export of that partition began, or a later write that replaced it. The
    * stream applies backpressure and keeps only a few pages in memory. It includes buckets, tables and roles.
    *
-   * Throws an `IncompleteGatheringError` if too few members reply, a `NotReadyError` or an `OverloadedError`. After an
-   * error, the bytes read so far are an incomplete archive and cannot be restored.
+   * Without a keeping server, it also has everything that this page can show, including unsent writes, even while the
+   * device is alone or offline. After the last chunk, `complete` says whether absent members may have more.
+   *
+   * Throws an `IncompleteGatheringError` as {@link ExportOptions.incomplete} says, a `NotReadyError` or an
+   * `OverloadedError`. After an error, the bytes read so far are an incomplete archive and cannot be restored.
    *
    * A light client's export reads from every member, so it needs a ring of at most 64 members that are not dormant.
    * Reading the tables needs a majority of their votes, and starts again, up to five times, if their leader changes.
@@ -720,10 +724,12 @@ export interface Store extends AsyncDisposable {
    *
    * ```ts
    * const chunks: Uint8Array[] = [];
-   * for await (const chunk of store.export({ bucket: "notes" })) chunks.push(chunk);
+   * const archive = store.export({ bucket: "notes" });
+   * for await (const chunk of archive) chunks.push(chunk);
+   * if (!archive.complete) console.log("Other devices may have more.");
    * ```
    */
-  export(options?: ExportOptions): AsyncIterable<Uint8Array>;
+  export(options?: ExportOptions): AsyncIterable<Uint8Array> & ArchiveVerdict;
   /**
    * Verifies an entire archive and returns its manifest. Rejects with an `ArchiveError` that describes the problem.
    *

@@ -82,7 +82,7 @@ function incompleteError({ unreached }: Pick<Listing<unknown>, "unreached">, wha
   return Object.assign(new IncompleteListError("", unreached), {
     message:
       `Too few nodes replied to ${what} Repeat the call when this device is online and the nodes ` +
-      'that hold the data are open, or give the adapter `incomplete: "accept"`.',
+      'that hold the data, or that `status.awaited` names, are open, or give the adapter `incomplete: "accept"`.',
   });
 }
 

@@ -78,7 +78,7 @@ export class Doubt {
     driver.setSignalingTime(visits.time, heard.length === 0 ? undefined : heard);
   }
 
-  /** Gives up an awaited visitor that is not in the view, and so cannot be removed. Returns false for any other node. */
+  /** Gives up an awaited visitor that the view lacks, and so cannot remove. Returns false for any other node. */
   dismiss(node: NodeId): boolean {
     const driver = this.#host.driver();
     const isMember = driver.view?.members.some((member) => member.node === node);

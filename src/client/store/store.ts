@@ -134,7 +134,7 @@ export class TabringStore implements Store {
   );
   readonly #membership = new StoreMembership(this.#host);
   readonly #access = accessCalls(this.#host, this);
-  readonly #backups = backupCalls(this.#host, this);
+  readonly #backups = backupCalls(this.#host, this, () => this.#buckets);
   readonly #over = new AbortController();
   readonly #channels: StoreChannels = new StoreChannels(this.#host, this.#over.signal, () => this.#buckets);
   #outdated: Pick<StoreStatus, "outdated"> | undefined;

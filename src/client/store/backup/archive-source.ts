@@ -13,6 +13,7 @@ import {
   type ArchiveRecord,
   type TableContents,
 } from "../../../host/wire/archive.ts";
+import { verdictOf } from "./archive-gaps.ts";
 import { listIn, rolesPrefix } from "./archived-roles.ts";
 import { settingsIn, settingsKey } from "./archived-settings.ts";
 import { partialKeysIn } from "./large-keys.ts";
@@ -113,6 +114,7 @@ export async function verify(
     ...(from !== undefined && { personsFrom: from }),
     lacksRoles: access === undefined,
     partialKeys: [...partial],
+    ...verdictOf(whole.parts, whole.parameters.w, access === undefined || partial.size > 0),
   };
   return {
     info,

@@ -201,7 +201,7 @@ test("when too few members reply, an export fails or reports which writes may be
   const strict = exported(here, here.stores[0]!, { w: 1, partTimeoutMs: 2_000 });
   await expect(strict).rejects.toThrow(IncompleteGatheringError);
   await here.clock.during(here.stores[2]!.close());
-  await expect(exported(here, here.stores[0]!, { partTimeoutMs: 2_000 })).rejects.toThrow(
+  await expect(exported(here, here.stores[0]!, { partTimeoutMs: 2_000, incomplete: "refuse" })).rejects.toThrow(
     /000000, 000000 did not finish answering/,
   );
   const told = await exported(here, here.stores[0]!, { partTimeoutMs: 2_000, incomplete: "tell" });

@@ -7,6 +7,7 @@ import { onDemand } from "../../../host/driver/on-demand.ts";
 import { checkQuorum } from "../../../host/driver/request.ts";
 import { assertNotGuest } from "../access/store-access.ts";
 import type { StoreHost } from "../parts.ts";
+import type { Page } from "./device-records.ts";
 
 type BackupCalls = Pick<Store, "export" | "verifyArchive" | "restore" | "previewRewind" | "rewind">;
 
@@ -16,6 +17,7 @@ const rewinding = onDemand("rewinding", () => import("./rewind.ts"));
 export function backupCalls(
   host: StoreHost,
   store: Pick<Store, "bucket" | "buckets" | "setBucket" | "table" | "tables">,
+  page: () => Page,
 ): BackupCalls {
   /** Accepts a Date too, because it can be used like a number. */
   const rewindArguments = (call: string, bucket: string, at: number | Date, given: unknown) => {
@@ -37,9 +39,11 @@ export function backupCalls(
       const options = parseOptions("export", given, EXPORT, "Nothing was exported.", isNotShared);
       checkQuorum("w", options.w, host.n());
       host.assertOpen();
-      return (async function* () {
-        yield* (await archives()).exportArchive(host, store, options);
-      })();
+      async function* exported(): AsyncGenerator<Uint8Array> {
+        Object.assign(chunks, yield* (await archives()).exportArchive(host, store, page(), options));
+      }
+      const chunks = exported();
+      return chunks;
     },
     async verifyArchive(source, given) {
       const { signal } = parseOptions("verifyArchive", given, STOPPABLE);

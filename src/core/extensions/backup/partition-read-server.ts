@@ -72,7 +72,8 @@ export class PartitionReadServer implements DiskOwner {
     return this.#pages;
   }
 
-  onRequest(from: NodeId, asked: ArchiveRequest): void {
+  /** `readsCopies` means that the requester goes on to read all of this node's records. */
+  onRequest(from: NodeId, asked: ArchiveRequest, readsCopies = false): void {
     const { ring } = this.#env;
     const page: Page = { to: from, epoch: this.#env.epochOf(from), asked };
     const partitions = ring?.view.claims.length ?? 0;
@@ -82,7 +83,7 @@ export class PartitionReadServer implements DiskOwner {
       asked.partition < partitions &&
       (asked.store !== "records" || this.#node.answersFor(asked.partition)) &&
       // Every member is asked for hints first, so the refusal makes the requester wait, or count this node as unread.
-      (asked.store !== "hints" || !this.#node.hasRecordsOutsideQuorum(asked.partition)) &&
+      (asked.store !== "hints" || readsCopies || !this.#node.hasRecordsOutsideQuorum(asked.partition)) &&
       this.#pages.size < PAGES_MAX;
     if (!willing) {
       this.#refuse(page);

@@ -5,6 +5,7 @@
  *
  *   hints      every member sends its hints
  *   records    quorum members send their records: one leads, and the others send only what differs from its pages
+ *   copies     in place of records: the same from every member, whether or not it holds the partition
  *   history    every member sends its replaced records, if the caller requested them
  *   done       the caller is told which members were not read and which writes are guaranteed to be included
  *   pausing    too many members could not be read, or the quorum members changed
@@ -18,7 +19,7 @@ import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/pro
 import { type Digest, recordDigest } from "../../dynamo/repair/merkle-forest.ts";
 import { isDormant, isGone, isKeeper, presentMembers } from "../../dynamo/membership/membership.ts";
 import { hasReadSoleServer, soleHistoryFrom } from "../../dynamo/membership/sole-server.ts";
-import type { ArchivePage, ArchiveRequest } from "../../dynamo/protocol/message.ts";
+import type { ArchivePage, ArchiveRequest, ArchiveStore } from "../../dynamo/protocol/message.ts";
 import type { Environment } from "../../dynamo/protocol/environment.ts";
 import { hasBacklog, silentMs } from "../../dynamo/load/silence.ts";
 import type { PartitionReadServer } from "./partition-read-server.ts";
@@ -268,7 +269,7 @@ export class PartitionReader {
     // Quorum members send records window by window; all members send hints and history independently.
     const store = part.wanted.stores[step];
     if (store === undefined) return;
-    if (store === "records") this.#openWindow(part, "");
+    if (hasWindows(store)) this.#openWindow(part, "");
     else for (const node of this.#senders(part)) part.remaining.set(node, "");
   }
 
@@ -296,7 +297,7 @@ export class PartitionReader {
     if (store === "history") part.coveredFrom.set(from, page.coveredFrom);
     // A page may omit records that the requester already has, so append to the earlier records.
     part.records.push(...page.records);
-    if (part.lead !== from || store !== "records") {
+    if (part.lead !== from || !hasWindows(store)) {
       if (page.next !== undefined) part.remaining.set(from, page.next);
       return;
     }
@@ -353,9 +354,9 @@ export class PartitionReader {
       } else if (store === undefined) {
         this.#finish(part);
         return;
-      } else if (store === "records" && part.lead === undefined && this.#senders(part).length > 0)
+      } else if (hasWindows(store) && part.lead === undefined && this.#senders(part).length > 0)
         this.#openWindow(part, part.from);
-      else if (store === "records" && part.through !== undefined) this.#openWindow(part, part.through);
+      else if (hasWindows(store) && part.through !== undefined) this.#openWindow(part, part.through);
       else this.#enter(part, part.step + 1);
     }
     if (this.#parts.size > 0 && !this.#env.timers.has("gather"))
@@ -461,7 +462,7 @@ export class PartitionReader {
     };
     part.asked.set(node, { request, after, askedAt: now });
     this.#bySent.set(request, { part, node });
-    if (node === self) this.#server.onRequest(self, asked);
+    if (node === self) this.#server.onRequest(self, asked, stores.includes("copies"));
     else if (!this.#env.send(node, asked, "background")) {
       part.asked.delete(node);
       this.#bySent.delete(request);
@@ -504,6 +505,8 @@ export class PartitionReader {
     if (this.#parts.size === 0) this.#env.timers.clear("gather");
   }
 }
+
+const hasWindows = (store: ArchiveStore | undefined): boolean => store === "records" || store === "copies";
 
 function isSubset<T>(some: ReadonlySet<T>, all: ReadonlySet<T>): boolean {
   for (const item of some) if (!all.has(item)) return false;
