@@ -7,7 +7,7 @@ import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { limitsOf } from "../../src/core/extensions/access/role.ts";
 import { linkBudget } from "../../src/core/extensions/overlay/neighbours.ts";
-import { defaultConfig as config, defaultParameters } from "../../src/core/dynamo/protocol/config.ts";
+import { defaultConfig as config, defaultParameters, storeDefaults } from "../../src/core/dynamo/protocol/config.ts";
 import { CHANNEL_BYTES_MAX, SIBLING_BYTES_MAX } from "../../src/base/limits.ts";
 import { MERGED_VALUE_BYTES_MAX } from "../../src/core/dynamo/protocol/identifiers.ts";
 import { BUCKETS_MAX } from "../../src/core/dynamo/membership/buckets.ts";
@@ -156,6 +156,10 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "tabs of one browser without a server": from("host/wire/room-messages", "ROOM_MEMBERS_MAX"),
   "partitions of the ring": [defaultParameters.partitions, identifiers("PARTITIONS_MAX")],
   "hints that a node keeps for others": [config.hintsMax],
+  "[copies on every member](absent-devices.md)": [
+    storeDefaults.copyBytesMax,
+    ...from("core/extensions/copies/copy-budget", "WHOLE_MEMBERS_MAX"),
+  ],
   "remembered dormant members": [config.dormantMax],
   "remembered departures": identifiers("DEPARTED_MAX"),
 
