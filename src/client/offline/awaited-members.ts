@@ -55,7 +55,7 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
   // Whoever comes online links to the others, so a group learns of visitors even while the server is down.
   const isBlind =
     facts.visits === "unknown" || (facts.visits.isLost && !partners.some(({ node }) => reached.has(node)));
-  const visits = isBlind ? undefined : (facts.visits as Visits);
+  const visits = isBlind ? undefined : facts.visits;
   const visitors = new Map(visits?.visitors.map((visitor) => [visitor.node, visitor]));
   const ownArrival = visitors.get(self)?.arrivedAt ?? -Infinity;
   const hasReplica = (memberOf(view, self)?.capacity ?? 0) > 0;

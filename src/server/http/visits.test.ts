@@ -23,8 +23,8 @@ test("a later tab learns when members left the room, although it was empty, and 
   }
   const [{ time, since, visitors }] = (await Client.joined(server, bob)).visits as [Client["visits"][0]];
   expect(visitors).toEqual([
-    { node: ada, arrivedAt: null, leftAt: expect.toSatisfy((at: number) => at >= since - 1 && at <= time) },
-    { node: bob, arrivedAt: expect.any(Number), leftAt: null },
+    { node: ada, arrivedAt: null, leftAt: expect.toSatisfy((at: number) => at >= since - 1 && at <= time) as number },
+    { node: bob, arrivedAt: expect.any(Number) as number, leftAt: null },
   ]);
   expect((await Client.joined(server, eve, "another-cluster")).visits[0]!.visitors).toHaveLength(1);
 });

@@ -35,7 +35,7 @@ test("a member that opens alone exports all records at once, and says who may ha
   const store = await open(1, { passMs: 1_000 });
   const { bytes, verdict } = await run(exported(store));
   expect(store.status.dormant).toBe(0);
-  expect(verdict).toEqual({ complete: false, unreached: expect.arrayContaining([nodeId(2)]) });
+  expect(verdict).toEqual({ complete: false, unreached: expect.arrayContaining([nodeId(2)]) as unknown });
   expect(await restored(bytes)).toMatchObject({ archive: verdict, cards: new Map(CARDS) });
 
   await pass(70_000);
