@@ -10,7 +10,6 @@ import type { Layout } from "../plan.ts";
 import { profile, profileTable } from "../profile.ts";
 import type { Job } from "../rounds.ts";
 import { Scope } from "../scope.ts";
-import { TABS } from "../systems.ts";
 import { type Tabs, totalOf } from "../tabs.ts";
 
 const SYSTEMS: readonly Joiner[] = ["tabring", "y-webrtc"];
@@ -19,6 +18,8 @@ const PUTS = 15;
 const PUT_PAUSE_MS = 50;
 /** Tabring checkpoints the journal of its last visit a second after it has opened. */
 const CHECKPOINT_MS = 1_500;
+/** Chromium keeps unused databases open for two seconds. */
+const DATABASES_CLOSED_MS = 4_000;
 
 export interface EverydayFigures {
   readonly reloadMs: number;
@@ -75,24 +76,39 @@ async function printProfile(room: Room, page: Page, title: string): Promise<void
   console.log(profileTable(`${title}, from then on`, await profile(page, builtFolder, () => room.settle())));
 }
 
-async function figuresOf(room: Room, system: Joiner, { plan, progress }: Job): Promise<EverydayFigures> {
+/**
+ * Chromium's estimate includes LevelDB's log, and so all recent writes, until the origin's databases have been closed
+ * and opened again. Leaves the browser's tabs empty.
+ */
+async function storedBytesOf(room: Room, { pages }: Tabs): Promise<number> {
+  for (const page of pages) await page.goto(room.addressOf("empty.html"));
+  await pause(DATABASES_CLOSED_MS);
+  return pages[0]!.evaluate(async () => {
+    await indexedDB.databases();
+    return (await navigator.storage.estimate()).usage ?? Number.NaN;
+  });
+}
+
+/** Yields after each step, so that the systems take turns, and other load on the machine affects both alike. */
+async function* figuresOf(room: Room, system: Joiner, { plan, progress }: Job): AsyncGenerator<void, EverydayFigures> {
   const [writer, page, browser] = [room.pages[0]!, room.pages.at(-1)!, room.browsers.at(-1)!];
   const begunAt = await writer.evaluate(() => listPage.fill());
   const fillMs = (await page.evaluate(() => listPage.shownAt)) - begunAt;
   progress(`${system}: all items shown after ${fillMs.toFixed(0)} ms`);
   await room.settle();
+  yield;
   const putMs = await putMsOf(writer, page);
+  yield;
   // Each tab reloads once, so that both libraries have compacted their logs, as on any later day.
   for (const each of room.pages) await visit(room, each);
   await pause(CHECKPOINT_MS);
   await room.settle();
-  const { usage = Number.NaN } = await page.evaluate(() => navigator.storage.estimate());
-  // The tabs of a browser share y-indexeddb's database, but each has its own replica in Tabring.
-  const replicas = system === "tabring" ? TABS / room.browsers.length : 1;
 
   const rounds: Pick<EverydayFigures, "reloadMs" | "reloadCpuMs" | "firstPageMs">[] = [];
   for (const round of range(1, plan.rounds + 1)) {
+    yield;
     const firstPageMs = await visit(room, page, FIRST_PAGE);
+    yield;
     let reloadMs = Number.NaN;
     const reloadCpuMs = await cpuMsOf(room.browsers, async () => (reloadMs = await visit(room, page)));
     rounds.push({ reloadMs, reloadCpuMs, firstPageMs });
@@ -100,13 +116,17 @@ async function figuresOf(room: Room, system: Joiner, { plan, progress }: Job): P
       `${system}, round ${round}: ${reloadMs.toFixed(0)} ms for the list, ${firstPageMs.toFixed(0)} for its start`,
     );
   }
+  yield;
+  const heapMb = (await browser.memoryBytes(page)) / 1e6;
   const isProfiled = plan.profile && system === "tabring";
   if (isProfiled) await printProfile(room, page, "A reload");
   const further = await room.addTab();
   if (isProfiled) await printProfile(room, further, "A further tab");
   const furtherTabMs = isProfiled ? Number.NaN : await visit(room, further);
-  const heapMb = (await browser.memoryBytes(page)) / 1e6;
-  return { ...medians(rounds), furtherTabMs, heapMb, storedMb: usage / replicas / 1e6, putMs, fillMs };
+  yield;
+  // The tabs of a browser share y-indexeddb's database, but each has its own replica in Tabring.
+  const storedMb = (await storedBytesOf(room, browser)) / (system === "tabring" ? browser.pages.length : 1) / 1e6;
+  return { ...medians(rounds), furtherTabMs, heapMb, storedMb, putMs, fillMs };
 }
 
 export async function* everyday(job: Job): AsyncGenerator<EverydayRow> {
@@ -119,14 +139,21 @@ export async function* everyday(job: Job): AsyncGenerator<EverydayRow> {
     folders.set(system, await buildJoinPage(tabs.scope, system, source, "everyday"));
   }
   for (const layout of plan.layouts)
-    for (const items of plan.items)
+    for (const items of plan.items) {
+      progress(`${layout}, ${items} items`);
+      const scope = new Scope();
+      tabs.scope.defer(() => scope.close());
+      const turns = new Map<Joiner, ReturnType<typeof figuresOf>>();
       for (const [system, folder] of folders) {
-        progress(`${system}, ${layout}, ${items} items`);
-        const scope = new Scope();
-        tabs.scope.defer(() => scope.close());
         const room = await Room.open(scope, system, folder, layout, items);
         tabs.browserVersion = room.browsers[0]!.browserVersion;
-        yield { kind: "everyday", system, layout, items, ...(await figuresOf(room, system, job)) };
-        await scope.close();
+        turns.set(system, figuresOf(room, system, job));
       }
+      while (turns.size > 0)
+        for (const [system, steps] of turns) {
+          const { done, value } = await steps.next();
+          if (done === true && turns.delete(system)) yield { kind: "everyday", system, layout, items, ...value };
+        }
+      await scope.close();
+    }
 }
