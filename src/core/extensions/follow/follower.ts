@@ -548,7 +548,11 @@ export class Follower {
     if (node === this.#env.self) return undefined;
     // An owner that is still joining may have copied the record by the time the request arrives.
     const mayHold = (list: PreferenceList | undefined) => list?.counted.includes(node) || list?.owners.includes(node);
-    const records = following.expected().filter(({ key }) => this.#isLight || mayHold(this.#env.listOf(key)));
+    // Hashing each key of a long list takes a while, and in a small ring every member holds them all.
+    const { ring } = this.#env;
+    const holdsAll =
+      this.#isLight || partitionsOf(ring!, following).every((each) => mayHold(ring!.preferenceList(each)));
+    const records = following.expected().filter(({ key }) => holdsAll || mayHold(this.#env.listOf(key)));
     if (records.length === 0) return undefined;
     return new KnownRecords(following, records, this.#isLight ? RANGES_MAX : MEMBER_RANGES_MAX);
   }
