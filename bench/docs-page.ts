@@ -1,6 +1,6 @@
 /**
  * Publishes measurements: `bench/results.json` and `bench/results.md` get all of them, and `docs/performance.md` gets
- * charts and a few tables. Generated text stands between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
+ * charts and some tables. Generated text is between `<!-- title -->` and `<!-- end -->`; the rest of a page is kept.
  */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

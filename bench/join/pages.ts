@@ -1,4 +1,4 @@
-/** Builds the pages of the parts `join` and `everyday` as an application would: with Vite's defaults, from the package. */
+/** Builds the pages of `join` and `everyday` as an application would: with Vite's defaults, from the package. */
 
 import { execFileSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";

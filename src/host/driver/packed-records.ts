@@ -1,8 +1,8 @@
 /**
  * The stores behind a journal, with the small records packed into pages in key order. IndexedDB charges for each row,
  * so a list of a thousand small records costs about as much as a dozen pages. A page has the format of a journal
- * entry's header (`journal-row.ts`), and is stored under its first key. Startup reads only those keys. A get or a short list
- * then reads its own pages, and anything else reads all of them. A page that has been read stays in memory.
+ * entry's header (`journal-row.ts`), and is stored under its first key. Startup reads only those keys. A get or a short
+ * list then reads its own pages, and anything else reads all of them. A page that has been read stays in memory.
  *
  * A record is either in a page or in a row of `records`, and one transaction moves it. Large records have rows, and so
  * do small ones beyond the budget, or from a release without pages. A small record that is read from a row is packed

@@ -551,7 +551,7 @@ export class Follower {
     // Hashing each key of a long list takes a while, and in a small ring every member holds them all.
     const { ring } = this.#env;
     const holdsAll =
-      this.#isLight || partitionsOf(ring!, following).every((each) => mayHold(ring!.preferenceList(each)));
+      this.#isLight || (ring && partitionsOf(ring, following).every((each) => mayHold(ring.preferenceList(each))));
     const records = following.expected().filter(({ key }) => holdsAll || mayHold(this.#env.listOf(key)));
     if (records.length === 0) return undefined;
     return new KnownRecords(following, records, this.#isLight ? RANGES_MAX : MEMBER_RANGES_MAX);
