@@ -150,7 +150,7 @@ test("an export ends although members are unreachable", async () => {
   await store.bucket("notes").put("today", "jam");
   cluster.cut([0]);
   const exporting = async () => {
-    for await (const piece of store.export()) expect(piece).toBeInstanceOf(Uint8Array);
+    for await (const piece of store.export({ incomplete: "refuse" })) expect(piece).toBeInstanceOf(Uint8Array);
   };
   await expect(exporting()).rejects.toMatchObject({ name: "IncompleteGatheringError" });
 });
