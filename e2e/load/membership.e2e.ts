@@ -102,7 +102,7 @@ function missing(tab: Tab, keys: readonly (readonly [string, string])[]): Promis
   }, keys);
 }
 
-/** Inspects the databases of the given nodes, and returns the keys that are not on all of them. The data fits the budget. */
+/** Returns the keys that are missing from any database of the given nodes. The data fits the budget for copies. */
 function misplaced(tab: Tab, keys: readonly string[], nodes: readonly NodeId[]): Promise<string[]> {
   return tab.page.evaluate(
     async ({ keys, nodes }) => {

@@ -82,7 +82,7 @@ async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
   throw new Error("No cart is like that.");
 }
 
-test("one of five tabs alone shows a cart that it does not own, and all is there when others return @long", async () => {
+test("one of five tabs alone shows a cart that it does not own, and has all when others return @long", async () => {
   // A former owner keeps and serves its copy until the new owners have all the data, so wait for transfers to finish.
   const haveLetGo = async (): Promise<boolean> => {
     const all = await Promise.all(cluster.tabs.map((tab) => tab.status()));

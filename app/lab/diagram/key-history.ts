@@ -79,7 +79,8 @@ export function stepWords(step: Step, labelOf: (node: NodeId) => string): string
     return `A message from ${labelOf(step.message.from)} to ${labelOf(step.message.to)} is lost.`;
   if (step.is !== "stored") return undefined;
   const asHint = step.hintFor === undefined ? "" : ` as a hint for ${step.hintFor}`;
-  return `${labelOf(step.node)} stores ${listed(step.versions) || "no version"}${step.isExtra ? " as an extra copy" : asHint}.`;
+  const role = step.isExtra ? " as an extra copy" : asHint;
+  return `${labelOf(step.node)} stores ${listed(step.versions) || "no version"}${role}.`;
 }
 
 class HistoryReader {

@@ -1,12 +1,12 @@
 <!-- World-wide controls: a link to this run, network partitions, message loss, the server, load, and a new cluster. -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import { storeDefaults } from "../../../src/core/dynamo/protocol/config.ts";
   import { fragmentOfPlace } from "../place.ts";
   import { nodeLabel } from "../node-label.ts";
   import type { LabSession } from "../session.svelte.ts";
   import Choice from "./Choice.svelte";
   import { encodeRun } from "../model/time/run-link.ts";
+  import { COPY_BYTES_DEFAULT } from "../model/worlds/options.ts";
 
   let { session }: { session: LabSession } = $props();
 
@@ -48,7 +48,7 @@
     if (server) nodes.push({ name: "srv", capacity: 0, zone: "srv" });
     const tokensPerNode = placement === 3 ? 0 : Math.max(1, Math.round(partitions / size));
     const parameters = { n, r, w, partitions, placement, tokensPerNode };
-    const copyBytesMax = keepsCopies ? (given.copyBytesMax ?? storeDefaults.copyBytesMax) : undefined;
+    const copyBytesMax = keepsCopies ? (given.copyBytesMax ?? COPY_BYTES_DEFAULT) : undefined;
     session.begin({ ...session.options, seed, nodes, parameters, copyBytesMax });
   }
   function toggle(name: string): void {

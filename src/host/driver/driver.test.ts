@@ -330,9 +330,8 @@ describe("driver", () => {
     await world.clock.pass(20_000);
     storages[0]!.holdCommits();
     const removal = first.changeMembership({ kind: "remove", node: id(2), force: true, planned: undefined });
-    const sizes = first.sizes([0], 60_000);
-    const outcomes = Promise.allSettled([removal, sizes]);
     await idle();
+    const outcomes = Promise.allSettled([removal, first.sizes([0], 60_000)]);
     const closing = first.close();
     const [changed, sized] = await outcomes;
     expect(String((changed as PromiseRejectedResult).reason)).toMatch(/check `nodes\(\)`/);

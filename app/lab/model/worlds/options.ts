@@ -3,7 +3,7 @@
  * network. Plain data, so that links can contain them.
  */
 
-import { type ClusterParameters, parametersFault } from "../../../../src/core/dynamo/protocol/config.ts";
+import { type ClusterParameters, parametersFault, storeDefaults } from "../../../../src/core/dynamo/protocol/config.ts";
 import type { Millis } from "../../../../src/core/dynamo/protocol/identifiers.ts";
 import { CAPACITY_MAX, ZONE_LENGTH_MAX, isNodeName, validateText } from "./actions.ts";
 
@@ -33,6 +33,8 @@ export interface LabOptions {
   readonly copyBytesMax?: number | undefined;
 }
 
+/** The budget for copies that real tabs have. */
+export const COPY_BYTES_DEFAULT = storeDefaults.copyBytesMax;
 export const STARTING_NODES_MAX = 128;
 export const LATENCY_MS_MAX: Millis = 60_000;
 export const SEED_MAX = 2 ** 32 - 1;
