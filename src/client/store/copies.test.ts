@@ -22,7 +22,7 @@ async function ring(size: number, config: Parameters<typeof MemoryCluster.of>[3]
   const stored = async (n: number, keys = KEYS) => {
     const found = await run(Promise.all(keys.map((key) => at(n).inspector.recordsOf(`cards/${key}`))));
     const values = found.map(({ record }) => (typeof record === "object" ? record.set.siblings[0]!.value : undefined));
-    return values.map((value) => value && JSON.parse(new TextDecoder().decode(value)));
+    return values.map((value) => value && (JSON.parse(new TextDecoder().decode(value)) as unknown));
   };
   const copies = (n: number) => at(n)[INTERNALS][0].driver().inspect()!.copies!;
   const close = (...all: number[]) => run(Promise.all(all.map((n) => at(n).close())));

@@ -11,15 +11,22 @@
 
 import { utf8Encode } from "../../base/bytes.ts";
 import { StorageError, TabringError } from "../../base/errors.ts";
-import { type Member, hasDeparted, holds, isGone, memberOf } from "../../core/dynamo/membership/membership.ts";
+import {
+  type Member,
+  type View,
+  hasDeparted,
+  holds,
+  isGone,
+  memberOf,
+} from "../../core/dynamo/membership/membership.ts";
 import type { NodeMeta } from "../../core/dynamo/protocol/effect.ts";
 import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";
 import { leafOf, partitionOfLeaf } from "../../core/dynamo/repair/merkle-forest.ts";
 import { type AddressRange, keyOfRecord, parseHintAddress, partitionRange } from "../../core/dynamo/ring/address.ts";
 import type { KeyedRecord } from "../../core/extensions/follow/followed.ts";
+import type { NodeView } from "../../core/node.ts";
 import { decodeRecord } from "../wire/record.ts";
-import type { Driver } from "./driver.ts";
 import { LeafJournal } from "./leaf-journal.ts";
 import type { Clock, Storage } from "./ports.ts";
 
@@ -43,7 +50,15 @@ export interface ClosedTab {
 }
 
 export interface HandInHost {
-  readonly driver: Driver;
+  readonly driver: {
+    readonly view: View | undefined;
+    readonly started: Promise<void>;
+    readonly wantsTables: boolean;
+    readonly tables: object | undefined;
+    inspect(): NodeView | undefined;
+    keepCopies(records: KeyedRecord[]): Promise<boolean>;
+    setMerged(peers: readonly NodeId[]): void;
+  };
   readonly node: NodeId;
   readonly zone: string;
   readonly storage: Storage;

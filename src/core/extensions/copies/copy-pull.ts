@@ -33,7 +33,7 @@ interface Page {
   /** Where the next page begins; undefined if this is the partition's last. */
   next: string | undefined;
   /** The ticket while reading, and the request afterwards. */
-  id: Ticket | RequestId;
+  id: number;
   unstored: number;
 }
 
