@@ -69,12 +69,17 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     return at > visits!.time;
   };
 
+  const hasUnheardVisit = (node: NodeId): boolean =>
+    (visitors.get(node)?.leftAt ?? -Infinity) >
+    (view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity) + SLACK_MS;
+
   /** Whether a quorum's reply includes whatever the member has. */
   const takesPart = (member: Member): boolean => {
     const { node } = member;
     if (reached.get(node) === "in-step") return true;
     if (isDormant(member)) return false;
-    if (hasReplica) return reached.get(node) === "routed" || (isRingWhole && !apart.has(node));
+    if (hasReplica)
+      return reached.get(node) === "routed" || (isRingWhole && !apart.has(node) && !hasUnheardVisit(node));
     // A node without a replica compares nothing, and gets the view late.
     const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
     return visits === undefined || arrivedAt !== null || isBefore((leftAt ?? visits.since) + LEAVING_MS);
