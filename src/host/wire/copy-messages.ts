@@ -15,6 +15,7 @@ export const copyRoots = message<CopyRoots>("copy-roots", {
   request,
   roots: optional("whether the roots differ", list("roots", PARTITIONS_MAX, 1, digest)),
   budget: choice("whether copies are kept", ["whole", "share", "exceeded"]),
+  members: digest,
 });
 
 export const copyNews = message<CopyNews>("copy-news", { key, set: optional("whether the record is sent", dvvSet) });

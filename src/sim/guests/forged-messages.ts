@@ -131,7 +131,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
     "fetch-request": { request, keys: [key] },
     "fetch-reply": { request, records, answered: 1 },
     "copy-compare": { request, total: 0, isNews: true },
-    "copy-roots": { request, roots: undefined, budget: "exceeded" },
+    "copy-roots": { request, roots: undefined, budget: "exceeded", members: 0 },
     "copy-news": { key, set: known },
     "sizes-request": { request, partitions },
     "sizes-reply": { request, sizes: [] },

@@ -531,6 +531,8 @@ export interface CopyRoots {
   readonly roots: readonly Digest[] | undefined;
   /** Whether the sender keeps copies. "exceeded" means that it does not, because there is too much data. */
   readonly budget: "whole" | "share" | "exceeded";
+  /** The `membersDigest` of the sender's view. */
+  readonly members: Digest;
 }
 /** A write, for a whole member that is not on the key's preference list. It is not acknowledged. */
 export interface CopyNews {

@@ -17,7 +17,7 @@
  */
 
 import { LARGE_BYTES, hasBacklog, isSlowLink, silentMs } from "../../dynamo/load/silence.ts";
-import { holds, memberOf } from "../../dynamo/membership/membership.ts";
+import { holds, memberOf, membersDigest } from "../../dynamo/membership/membership.ts";
 import type { Completion, Environment, Origin } from "../../dynamo/protocol/environment.ts";
 import type { Key, Millis, NodeId, Partition, RequestId } from "../../dynamo/protocol/identifiers.ts";
 import type { CopyCompare, CopyNews, CopyRoots } from "../../dynamo/protocol/message.ts";
@@ -44,6 +44,8 @@ interface Peer {
   readonly linkedAt: Millis;
   /** What the peer has last said about its budget. Undefined until it has. */
   budget: CopyRoots["budget"] | undefined;
+  /** The digest of the members that the peer knew in the last round. */
+  members?: Digest;
   /** The sum of this node's roots when it last began a round. */
   offered: Digest | undefined;
   /** The sum of the peer's roots in the last complete round. */
@@ -241,7 +243,8 @@ export class Copies {
     if (ring === undefined || memberOf(ring.view, from) === undefined) return;
     const isSame = total === this.#total;
     const roots = isSame ? undefined : this.#roots;
-    this.#env.send(from, { kind: "copy-roots", request, roots, budget: this.#report }, "background");
+    const members = membersDigest(ring.view);
+    this.#env.send(from, { kind: "copy-roots", request, roots, budget: this.#report, members }, "background");
     if (!this.isWhole) return;
     const peer = this.#peerOf(from);
     peer.budget = "whole";
@@ -249,10 +252,10 @@ export class Copies {
     this.review();
   }
 
-  onRoots(from: NodeId, { request, roots, budget }: CopyRoots): void {
+  onRoots(from: NodeId, { request, roots, budget, members }: CopyRoots): void {
     const peer = this.#peers.get(from);
     if (peer?.state !== "comparing" || peer.request !== request) return;
-    Object.assign(peer, { budget, isAhead: false });
+    Object.assign(peer, { budget, members, isAhead: false });
     if (budget === "exceeded") this.budget.onExceeded();
     if (roots === undefined) this.#succeed(from, peer, peer.offered);
     else Object.assign(peer, { state: "differing", roots });
@@ -369,6 +372,8 @@ export class Copies {
   }
 
   #succeed(node: NodeId, peer: Peer, pulled: Digest | undefined): void {
+    // The peer may know of a member that has more, and gossip can be slower than a round.
+    if (!peer.hasSynced && peer.members !== membersDigest(this.#env.ring!.view)) return this.#fail(peer);
     if (!peer.hasSynced) this.#env.note({ what: "in-step", peer: node });
     const times = { nextAt: this.#env.now + TICK_MS, againMs: TICK_MS };
     Object.assign(peer, { state: "idle", roots: [], pulled, hasSynced: true, ...times });

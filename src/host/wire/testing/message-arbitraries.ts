@@ -573,6 +573,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     request: uint,
     roots: maybe(fc.array(fc.nat())),
     budget: fc.constantFrom("whole", "share", "exceeded"),
+    members: fc.nat(),
   }),
   "copy-news": record({ key, set: maybe(dvvSet) }),
   "sizes-request": record({ request: uint, partitions }),
