@@ -1,6 +1,6 @@
 /** Members of a cluster without a keeping server keep copies of all records, while those fit the budget. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { INTERNALS } from "./internals.ts";
 
@@ -71,6 +71,23 @@ test("a new member gets everything from one member, although the holders are clo
   await open(7);
   await cluster.clock.pass(5_000);
   expect(await stored(7)).toEqual(KEYS.map(() => "a"));
+});
+
+test("a new member stores what its list has got from a member that closes before they are in step", async () => {
+  const { cluster, at, run, stored, close, open } = await ring(1);
+  await run(Promise.all(KEYS.map((key) => at(1).put(`cards/${key}`, new TextEncoder().encode('"a"'), { w: 1 }))));
+  // Transfers and pulls scan the disk, but a list reads it by key.
+  vi.spyOn(cluster.disks.get(1)!.stores.records, "scan").mockImplementation(() => {
+    throw new Error("unreadable");
+  });
+  await open(2);
+  const list = at(2).bucket("cards").live();
+  list.subscribe(() => undefined);
+  await cluster.clock.pass(1_000);
+  await close(1);
+  await cluster.clock.pass(1_000);
+  expect(list.current).toHaveLength(KEYS.length);
+  expect(await stored(2)).toEqual(KEYS.map(() => "a"));
 });
 
 test("beyond the budget each record has only its three copies, also after a restart", async () => {

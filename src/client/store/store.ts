@@ -54,6 +54,7 @@ import { CLOCK_CHANNEL, ExpiryClock } from "./expiry-clock.ts";
 import { EXTENSION_HOST } from "./extension-host.ts";
 import type { Founding } from "../../host/driver/founding.ts";
 import type { HandIn } from "../../host/driver/hand-in.ts";
+import { ListedRecords } from "../offline/listed-records.ts";
 import { SIGNED_OUT } from "../values/live.ts";
 import { PersonalData } from "./access/personal-data.ts";
 import { RawCalls } from "./raw-calls.ts";
@@ -159,6 +160,7 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
+  readonly #listed = new ListedRecords(this.#host, this.#buckets.device.cache);
   readonly #personal = new PersonalData(this.#host, this.#buckets.device, this.#buckets.conflicts.marks, (why) =>
     this.closeBecause(why, "signed-out"),
   );
@@ -472,6 +474,7 @@ export class TabringStore implements Store {
         this.#listeners.tell("trace", { atMs, note });
         this.#channels.onNote(note);
         this.#handIn?.onNote(note);
+        this.#listed.onNote(note);
         if (note.what === "peer-up") this.#expiry.onLink(note.peer);
         if (note.what === "merged" && note.changed && note.siblings > 1) this.#buckets.conflicts.onSiblings(note.key);
         if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
