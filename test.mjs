@@ -127,6 +127,7 @@ const BACKGROUND_STEPS = [
   ["quick", "sim", "an application", () => seeds(1, 2, "--workload=application")],
   ["rest", "sim", "an application", () => seeds(3, 4, "--workload=application")],
   ["quick", "sim", "edits of shared lists and text", () => seeds(1, 2, "--workload=edits")],
+  ["quick", "sim", "devices that open and close over days", () => seeds(20, 3, "--workload=days")],
   ["rest", "sim", "edits of shared lists", () => seeds(9, 12, "--workload=edits", "--without=typing")],
   ["rest", "sim", "edits by member tabs", () => seeds(1, 6, "--workload=edits,members", "--without=typing")],
   ["rest", "sim", "mixed workloads", () => seeds(99, 3, "--workload=mixed")],

@@ -125,6 +125,7 @@ const STEPS = [
   ["application", "the same, all with forgetting", () => seeds(DAILY_SEED, 200, "--workload=application,forgetting")],
   ["application", "the same, with only edits of lists", () => seeds(DAILY_SEED, FRESH_SEEDS, "--workload=edits")],
   ["copies", "simulator, members with copies", () => seeds(DAILY_SEED, 500, "--workload=buckets,copies")],
+  ["copies", "simulator, devices that open and close over days", () => seeds(DAILY_SEED, 500, "--workload=days")],
   ["application", "three simulated years", () => program(["src/sim/stores/years/run-years.ts"], HOURS)],
   [
     "lines",
@@ -198,6 +199,7 @@ const TIMED_STEPS = [
   ["application", "simulator, an application", timedSeeds("application"), 1, 10],
   ["application", "simulator, edits of shared lists", timedSeeds("edits"), 1, 10],
   ["application", "simulator, edits by member tabs", timedSeeds("edits,members"), 1, 10],
+  ["copies", "simulator, devices that open and close over days", timedSeeds("days"), 1, 10],
   ["application", "simulator, frequent edits and lost replies", timedSeeds("edits,busy"), 1, 10],
   ["copies", "simulator, members with copies", timedSeeds("buckets,copies"), 1, 10],
   ["lines", "simulator, slow lines", timedSeeds("lines"), 1, 10],

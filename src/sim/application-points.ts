@@ -1,6 +1,16 @@
-/**
- * The situations that a run of the workload "application" must reach. The workload is in `src/sim/stores/application`.
- */
+/** The situations that a run of the workloads "application" and "days" must reach. Both are in `src/sim/stores`. */
+
+export const daysPoints = [
+  "data is spread beyond the budget",
+  "default is guessed",
+  "members become equal",
+  "new device joins a meeting",
+  "read says that it may lack a write, and does",
+  "reads are confident after a week",
+  "reads are confident after goOnWithout",
+] as const;
+
+export type DaysPoint = (typeof daysPoints)[number];
 
 /** Those of the seeds in which the cluster forgets. */
 export const forgettingPoints = [

@@ -2,7 +2,7 @@
  * The situations that a run of many seeds must reach. A run that misses one has stopped exercising a dangerous case.
  */
 
-import { applicationPoints, forgettingPoints } from "./application-points.ts";
+import { applicationPoints, daysPoints, forgettingPoints } from "./application-points.ts";
 import { sometimesPoints, tablePoints } from "./checkers/sometimes.ts";
 import { guestPoints } from "./guests/guest-points.ts";
 import { linePoints } from "./lines/line-plan.ts";
@@ -18,6 +18,7 @@ const REQUIRED: Readonly<Record<string, readonly [seedsMin: number, points: read
   lines: [100, linePoints],
   application: [200, applicationPoints],
   "application,forgetting": [100, forgettingPoints],
+  days: [50, daysPoints],
   mixed: [200, mixedPoints],
 };
 

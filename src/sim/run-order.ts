@@ -10,6 +10,7 @@ const WHOLE_STORES: Readonly<Record<string, string>> = {
   restores: "../server/table-history/testing/restore-seed.ts",
   application: "./stores/application/application-seed.ts",
   edits: "./stores/application/application-seed.ts",
+  days: "./stores/days/days-seed.ts",
 };
 
 const moduleOf = ({ workloads = [] }: SeedOrder["options"]): string | undefined =>

@@ -139,7 +139,7 @@ for (const [option, applies] of Object.entries({
   small: hasBucketClusters,
   "fast-clocks": hasBucketClusters && workloads.includes("tables"),
   callers: !isWholeStores && !["guests", "lines"].includes(String(workloads)),
-  without: !isWholeStores || hasEdits,
+  without: !isWholeStores || hasEdits || workloads.includes("days"),
   drop: !isWholeStores,
   shrink: !isWholeStores,
   browser: !isWholeStores,

@@ -3,11 +3,11 @@
 import { Prng } from "../base/prng.ts";
 
 /**
- * The last six run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * The last seven run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
- * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone. "copies" is a variant of
- * the simulator's own workloads, in which members keep copies of all records.
+ * keeping server; with "busy" none has, and edits are frequent. "servers" and "days" run alone. "copies" is a variant
+ * of the simulator's own workloads, in which members keep copies of all records.
  */
 export const WORKLOADS = [
   "buckets",
@@ -23,6 +23,7 @@ export const WORKLOADS = [
   "edits",
   "members",
   "busy",
+  "days",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -71,8 +72,9 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
       throw new Error(`"${variant}" is a variant of "edits"; use --workload edits,${variant}`);
   if (names.includes("copies") && names.every((name) => name === "copies"))
     throw new Error('"copies" is a variant of other workloads; use --workload buckets,copies');
-  if (names.includes("servers") && names.some((name) => name !== "servers"))
-    throw new Error('"servers" has a cluster of its own, and cannot be combined with another workload');
+  for (const lone of ["servers", "days"])
+    if (names.includes(lone) && names.some((name) => name !== lone))
+      throw new Error(`"${lone}" has a cluster of its own, and cannot be combined with another workload`);
   const variants = new Set(names.filter((name) => name !== "application"));
   if (names.includes("application") && !["", "lines", "forgetting"].includes([...variants].join()))
     throw new Error('"application" runs whole stores, and cannot be combined except with "lines" or "forgetting"');

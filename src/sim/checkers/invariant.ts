@@ -126,6 +126,9 @@ export type Invariant =
   | "edits"
   // A value that was computed from a guess never hides the real value (`src/sim/stores/application`).
   | "no-guess"
+  // A read that claims to be complete has every write that has reached a second device, or that a device has stored
+  // while it was online alone (`src/sim/stores/days`).
+  | "confident"
   // Every value is read in the schema of its reader's release. An old page that cannot read a record has
   // `status.outdated` (`src/sim/stores/application`).
   | "schemas"

@@ -15,6 +15,7 @@ import { applicationMutants } from "./application-mutants.ts";
 import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { combinedMutants } from "./combined-mutants.ts";
+import { daysMutants } from "./days-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
@@ -48,7 +49,7 @@ const FOLDERS = ["base", "core", "host/wire", "sim"];
 /** Seeds of whole stores need all of the source. */
 const STORE_FOLDERS = ["."];
 const hasWholeStores = (words: readonly string[]): boolean =>
-  words.some((word) => /\b(restores|application|edits)\b(?!-)/.test(word));
+  words.some((word) => /\b(restores|application|edits|days)\b(?!-)/.test(word));
 /** This folder is inside the project so that packages resolve. Git and the tools ignore it. */
 const SCRATCH = join(PROJECT, "test-results", "mutants");
 
@@ -81,6 +82,7 @@ export const mutants = [
   ...guardMutants,
   ...writeMutants,
   ...bindingMutants,
+  ...daysMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

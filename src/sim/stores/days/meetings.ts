@@ -1,0 +1,161 @@
+/** What the devices of the workload "days" do while some of them are open, and what must hold once they have met. */
+
+import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import { recordDigest } from "../../../core/dynamo/repair/merkle-forest.ts";
+import { keyOfRecord } from "../../../core/dynamo/ring/address.ts";
+import type { MemoryDisk } from "../../../host/driver/memory-storage.ts";
+import { decodeRecord } from "../../../host/wire/record.ts";
+import { BoardPage } from "./board-page.ts";
+import { type Device, PARAMETERS, type Slot, type Team } from "./team.ts";
+
+/**
+ * Short pauses close a tab in the middle of a write, and long ones let a device find out that it is alone. None is 0,
+ * because two pages that write in the same millisecond have no order.
+ */
+const PAUSES_MS = [5, 5, 50, 300, 300, 1_000, 2_500, 7_000];
+/** The ring continues without the members that it misses for this long. */
+const DORMANT_MS: Millis = 55_000;
+/** Less than that, so members must become equal while the ring still waits for the others. */
+const EQUAL_MS: Millis = 20_000;
+const SETTLED_MS: Millis = 120_000;
+const CARDS = 24;
+
+export class Meetings {
+  readonly #team: Team;
+  #pages: BoardPage[] = [];
+
+  constructor(team: Team) {
+    this.#team = team;
+  }
+
+  get pages(): BoardPage[] {
+    return (this.#pages = this.#pages.filter(({ isOpen }) => isOpen));
+  }
+
+  async open(slot: Slot, founds = false): Promise<BoardPage> {
+    const page = new BoardPage(this.#team, await this.#team.open(slot, founds));
+    this.#pages.push(page);
+    return page;
+  }
+
+  /** Opens the closed slots, and waits until every page is a member with its share and has confident reads. */
+  async gather(slots: readonly Slot[]): Promise<void> {
+    for (const slot of slots) {
+      this.#team.setOnline(slot.device, true);
+      if (slot.tab === undefined) await this.open(slot);
+    }
+    await this.expectConfident();
+  }
+
+  async expectConfident(): Promise<void> {
+    await this.#team.expect("served", SETTLED_MS, () => {
+      const page = this.pages.find(({ isConfident, tab }) => !isConfident || tab.store.status.partitionsJoining > 0);
+      return page && `${page.name} is still ${page.list.state}: ${page.tab.store.status.reason}`;
+    });
+  }
+
+  /** The devices come and go in any order, some of them offline at first. */
+  async hold(devices: readonly Device[], steps: number): Promise<void> {
+    const team = this.#team;
+    const { prng } = team;
+    for (let left = steps; left > 0; left--) {
+      const device = prng.pick(devices)!;
+      const page = prng.pick(this.pages.filter(({ tab }) => tab.slot.device === device));
+      const closed = prng.pick(device.slots.filter(({ tab }) => tab === undefined));
+      // A page cannot know at once that its link has died, so a device goes offline only while it is closed.
+      if (page === undefined) team.setOnline(device, prng.chance(0.88));
+      if (closed !== undefined && (page === undefined || prng.chance(0.25))) (await this.open(closed)).read();
+      else if (prng.chance(0.12)) team.close(page!.tab, prng.chance(0.3));
+      else if (device.line.silence !== "none" && prng.chance(0.25)) team.setOnline(device, true);
+      else if (page!.isMember) await this.#act(page!);
+      await team.pass(this.pages.length <= 3 && prng.chance(0.04) ? DORMANT_MS : prng.pick(PAUSES_MS)!);
+      for (const each of this.pages) each.judgeShown();
+    }
+  }
+
+  async closeAll(): Promise<void> {
+    const team = this.#team;
+    for (let page; (page = team.prng.pick(this.pages));) {
+      team.close(page.tab, team.prng.chance(0.15));
+      await team.pass(team.prng.pick([0, 0, 20, 1_500])!);
+    }
+  }
+
+  /** The open pages must show the same, and below the budget their nodes must have the same records. */
+  async expectEqual(): Promise<void> {
+    const team = this.#team;
+    const { pages } = this;
+    // Newcomers cannot meet the cluster among themselves.
+    if (pages.length < 2 || !pages.some(({ isMember }) => isMember)) return;
+    team.note(`${pages.map(({ name }) => name).join(", ")} stay together`);
+    for (const { tab } of pages) team.setOnline(tab.slot.device, true);
+    if (pages.some(({ isMember }) => !isMember)) team.reached("new device joins a meeting");
+    const records = (page: BoardPage) => Object.fromEntries(digestsOf(page.tab.slot.disk));
+    const shown = () => differenceOf(pages, (page) => page.shown);
+    // A page shows its unsent writes. A guess is sent only once a holder of its key can be read, and so may stay in the
+    // outbox until the absent holders are dormant.
+    const isSent = () => pages.every(({ tab }) => tab.store.unspread.current === 0);
+    if (team.budget === undefined)
+      await team.expect(
+        "convergence",
+        EQUAL_MS,
+        () => differenceOf(pages, records) ?? (isSent() ? shown() : undefined),
+      );
+    await team.expect("convergence", team.budget === undefined ? DORMANT_MS : SETTLED_MS, shown);
+    team.reached("members become equal");
+  }
+
+  /** With all members present and more data than the budget, each record must be only with its owners. */
+  async expectSpread(): Promise<void> {
+    const team = this.#team;
+    const disks = this.pages.map(({ tab }) => tab.slot.disk);
+    await team.expect("placement", SETTLED_MS, () => {
+      const counts = new Map<string, number>();
+      for (const [key] of disks.flatMap(digestsOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+      const [key, count] = [...counts].find(([, count]) => count !== Math.min(PARAMETERS.n, disks.length)) ?? [];
+      return key && `${key} is on ${count} of ${disks.length} disks`;
+    });
+    if (disks.length > PARAMETERS.n) team.reached("data is spread beyond the budget");
+  }
+
+  async #act(page: BoardPage): Promise<void> {
+    const { prng } = this.#team;
+    const put = () => page.put(`c${prng.below(CARDS)}`);
+    const actions: (() => void | Promise<void>)[] = [
+      put,
+      () => [put, put, put].forEach((each) => each()),
+      // A large value does not travel with its write.
+      () => page.put(`c${prng.below(CARDS)}`, prng.chance(0.2) ? 70_000 : 200),
+      () => page.delete(),
+      () => page.type(),
+      () => page.addSetting(),
+      () => page.editSetting(),
+      () => page.editSetting(),
+      () => page.read(),
+      () => page.export(),
+    ];
+    await prng.pick(actions)!();
+  }
+}
+
+/** The digest of each record on a disk, by its key. */
+function digestsOf({ stores: { records } }: MemoryDisk): [string, string][] {
+  return records.keys().map((address) => {
+    const key = keyOfRecord(address);
+    return [key, String(recordDigest(key, decodeRecord(records.get(address)!).set))];
+  });
+}
+
+/** Describes the first subject in which two of the pages differ. */
+function differenceOf(
+  pages: readonly BoardPage[],
+  of: (page: BoardPage) => Record<string, string>,
+): string | undefined {
+  const [first, ...others] = pages.map(of);
+  for (const [i, other] of others.entries())
+    for (const subject of Object.keys({ ...first, ...other })) {
+      const [a = "nothing", b = "nothing"] = [first![subject], other[subject]];
+      if (a !== b) return `${pages[0]!.name} and ${pages[i + 1]!.name} differ in ${subject}: ${a} against ${b}`;
+    }
+  return undefined;
+}
