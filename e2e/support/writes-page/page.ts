@@ -1,9 +1,14 @@
-/** A page that makes every kind of write (`kinds.ts`), with the store of its invite link. */
+/**
+ * A page that makes every kind of write (`kinds.ts`), with the store of its invite link. A test may instead
+ * give the options of `openStore` as JSON, in the query parameter `options`.
+ */
 
-import { openStore, parseInvite } from "../../../src/index.ts";
+import { type OpenStoreOptions, openStore, parseInvite } from "../../../src/index.ts";
 import { type Kind, kindsOf } from "./kinds.ts";
 
-const store = await openStore(parseInvite(location.href)!);
+const options = new URLSearchParams(location.search).get("options");
+const store = await openStore(options ? (JSON.parse(options) as OpenStoreOptions) : parseInvite(location.href)!);
+window.tabring = { store };
 const kinds = Object.entries(kindsOf(store));
 
 async function each<Result>(call: (kind: Kind) => Result | Promise<Result>): Promise<Record<string, Result>> {
