@@ -58,6 +58,8 @@ async function open(device: number, options: object): Promise<Page> {
 
 async function quit(...devices: number[]): Promise<void> {
   for (const device of devices) {
+    // Playwright ends a browser without `pagehide`, and its peers would take seconds to miss it.
+    for (const page of browsers.get(device)!.pages()) if (page.url() !== "about:blank") await page.close();
     await browsers.get(device)!.close();
     browsers.delete(device);
   }
