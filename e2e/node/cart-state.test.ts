@@ -30,6 +30,13 @@ afterEach(async () => {
   await cluster.close();
 });
 
+/** Replaces the cluster by one whose members keep only their shares, as they do beyond the budget for copies. */
+async function withoutCopies(): Promise<void> {
+  await cluster.close();
+  cluster = await MemoryCluster.of(4, "test", {}, { copyBytesMax: 0 });
+  first = cluster.stores[0]!;
+}
+
 async function page(device: string, store = first, id = "ours"): Promise<CartState> {
   const cart = new CartState(store, new DeviceDisk(device), () => "Ada L.", stop.signal);
   await cluster.clock.during(cart.open(id));
@@ -79,6 +86,7 @@ function cartThatIs(owned: boolean, store: TabringStore): string {
 }
 
 test("a cart that only closed nodes keep is unread, not empty; books can be added, but not bought", async () => {
+  await withoutCopies();
   const [mine, theirs] = [cartThatIs(true, first), cartThatIs(false, first)];
   for (const id of [mine, theirs]) await add(await page("other", cluster.stores[1], id), "emma");
   for (const store of cluster.stores.slice(1)) await store.close();
@@ -220,6 +228,7 @@ test("a change that all disks refuse is not reported as saved, and is written wh
 });
 
 test("a device puts its cart back when the cluster has continued without all copies", async () => {
+  await withoutCopies();
   const id = cartThatIs(false, first);
   await add(await page("laptop", first, id), "emma");
   const others = cluster.stores.slice(1);

@@ -139,7 +139,8 @@ test("both kinds of server give their stores the same parts and settings, apart 
   const onlyIn = (one: object, other: object) => namesIn(one).filter((name) => !namesIn(other).includes(name));
   const onlyReal = ["awaitReactions", "history", "holdGuests", "invite", "keepsSince", "onClosed"];
   expect(onlyIn(real!, modelled!).sort()).toEqual(onlyReal);
-  expect(onlyIn(modelled!, real!).sort()).toEqual(["light", "quietAfterMs", "secretBytes", "unusedDevice"]);
+  const onlyModelled = ["closedTabs", "light", "quietAfterMs", "secretBytes", "unusedDevice"];
+  expect(onlyIn(modelled!, real!).sort()).toEqual(onlyModelled);
   const ofMachine = { zone: "", listBytesMax: 0, quietAfterMs: 0, keepsSince: 0 };
   const crowd = connectionLimits(undefined, { filesMax: 1_048_576, memoryBytes: 2 ** 34 }).node;
   expect({ ...configOf(modelled!), ...ofMachine }).toEqual({ ...configOf(real!), ...crowd, ...ofMachine });

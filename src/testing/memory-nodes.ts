@@ -105,10 +105,10 @@ export abstract class MemoryNodes {
     if (parts.light !== true) this.#members.set(link.self, n);
     const running = () => [...this.#members.keys()].filter((member) => this.hub.transports.has(member));
     Object.defineProperty(transport, "running", { get: running });
-    const overrides = this.partsOf?.(n);
-    this.room.attach(transport, (overrides?.light ?? parts.light) === true ? undefined : link.self);
     const disk = entryOf(this.disks, n, MemoryDisk);
     const device = entryOf(this.devices, n, MemoryDevice);
+    const overrides = this.partsOf?.(n);
+    this.room.attach(transport, (overrides?.light ?? parts.light) === true ? undefined : link.self);
     const store = new TabringStore({
       node: link.self,
       memberCode,
