@@ -40,3 +40,11 @@ test("the shop works if its buckets cannot be set", async () => {
   await setShopBuckets(early);
   expect(early.set).toEqual([]);
 });
+
+test("a page that is left while it sets the buckets reports no failure", async () => {
+  const warned = vi.spyOn(console, "warn").mockImplementation(() => {});
+  const store = storeOf(3, [], new Error("closed"));
+  await setShopBuckets({ ...store, status: { ...store.status, state: "closed" } });
+  expect(warned).not.toHaveBeenCalled();
+  warned.mockRestore();
+});

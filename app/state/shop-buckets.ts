@@ -27,6 +27,8 @@ export async function setShopBuckets(store: Pick<Store, "buckets" | "setBucket" 
     for (const [name, settings] of Object.entries(shopBuckets(n)))
       if (!known.has(name)) await store.setBucket(name, settings);
   } catch (error) {
+    // A page that is left meanwhile has not failed: the next one sets what is missing.
+    if (store.status.state === "closed") return;
     console.warn("The shop's buckets could not be set; the cluster's defaults apply.", error);
   }
 }
