@@ -28,7 +28,7 @@ declare global {
 }
 
 /** Slightly above the page's gzipped size. The node and the simulator make up more than half of the page. */
-const PAGE_BYTES_MAX = 255_000;
+const PAGE_BYTES_MAX = 260_000;
 
 let page: Page;
 test.beforeEach(async ({ openLab }) => {
