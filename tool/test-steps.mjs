@@ -133,7 +133,7 @@ export async function playwright(args, { minutes = 45, ...options } = {}) {
  */
 export async function simulator(first, seeds, flags, { seconds, ...options }) {
   // Most nodes are tabs, so seeds run in Chromium. Whole stores run only in Node.
-  const engine = flags.some((flag) => /restores|application|edits/.test(flag)) ? [] : ["--browser"];
+  const engine = flags.some((flag) => /restores|application|edits|days/.test(flag)) ? [] : ["--browser"];
   const argsFor = (length) => ["--first", String(first), "--seeds", String(length), ...flags, ...engine];
   const budget = seconds === undefined ? [] : ["--budget", String(seconds)];
   const minutes = options.background ? BACKGROUND_SEED_MINUTES : SEED_MINUTES;
