@@ -57,7 +57,7 @@ export const combinedMutants = mutantsIn<Mutant>({
       trap: "A guest locks items outside its partition keys.",
       bug: "The coordinator leaves the guest's guards to the home group.",
       caughtBy: ["guest-rights"],
-      combination: { workloads: "guests,splits", seed: 1 },
+      combination: { workloads: "guests,splits", seed: 11 },
       find: "const guards = request.guards?.filter((_, position) => positions.includes(position));",
       replace: "const guards = undefined;",
     },
