@@ -69,9 +69,11 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     return at > visits!.time;
   };
 
+  const heardUntil = (node: NodeId): Millis =>
+    view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity;
+
   const hasUnheardVisit = (node: NodeId): boolean =>
-    (visitors.get(node)?.leftAt ?? -Infinity) >
-    (view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity) + SLACK_MS;
+    (visitors.get(node)?.leftAt ?? -Infinity) > heardUntil(node) + SLACK_MS;
 
   /** Whether a quorum's reply includes whatever the member has. */
   const takesPart = (member: Member): boolean => {
@@ -88,7 +90,7 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
   const mayHaveMore = (node: NodeId, member?: Member): boolean => {
     if (visits === undefined) return true;
     const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
-    const heard = view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity;
+    const heard = heardUntil(node);
     const isUnheard = (leftAt ?? visits.since) > heard + SLACK_MS;
     if (arrivedAt === null) {
       // A server that restarts daily would otherwise never let the week pass.
