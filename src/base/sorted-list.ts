@@ -6,9 +6,9 @@
 const LEAF_MAX = 512;
 
 /** A key alone, or a tuple that starts with its key. */
-type Keyed = string | readonly [key: string, ...rest: unknown[]];
+export type Keyed = string | readonly [key: string, ...rest: unknown[]];
 
-const keyOf = (item: Keyed): string => (typeof item === "string" ? item : item[0]);
+export const keyOf = (item: Keyed): string => (typeof item === "string" ? item : item[0]);
 const hasKey = (item: Keyed | undefined, key: string): boolean => item !== undefined && keyOf(item) === key;
 const precedes = (item: Keyed, key: string, orEquals: boolean): boolean =>
   orEquals ? keyOf(item) <= key : keyOf(item) < key;

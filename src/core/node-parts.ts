@@ -292,7 +292,7 @@ export class NodeParts {
     this.followServer = new FollowServer(env, this.writeLog, newReader, this.hints, {
       announce: (to, version) => this.announcements.add(to, version),
       answersFor,
-      sharesCopy: (key, follower) => this.copies.sharesCopy(key, follower),
+      sharesCopies: (partition, follower) => this.copies.sharesCopies(partition, follower),
       isSending: (key, to, begunBy) => this.puts.isSending(key, to, begunBy),
       ...followers,
     });

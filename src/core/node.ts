@@ -434,7 +434,8 @@ export class MemberNode {
       if (this.#phase === "starting" && this.#parts.handoff.started) this.#parts.followServer.onHintsListed();
       this.#maybeReady();
     },
-    "keys-listed": ({ ticket, keys, sets }) => this.#takeOwner(ticket)?.onListed?.(ticket, keys, sets),
+    "keys-listed": ({ ticket, keys, sets, omittedUntil }) =>
+      this.#takeOwner(ticket)?.onListed?.(ticket, keys, sets, omittedUntil),
     "table-loaded": ({ ticket, texts }) => this.#takeOwner(ticket)?.onTableLoaded?.(ticket, texts),
     "leaves-loaded": ({ ticket, leaves }) => {
       this.#takeOwner(ticket)?.onLeavesLoaded?.(ticket, leaves);

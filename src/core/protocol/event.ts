@@ -131,6 +131,8 @@ export type NodeEvent = {
         readonly keys: readonly Key[];
         /** The records that the disk could give without a further read. */
         readonly sets?: ReadonlyMap<Key, DvvSet>;
+        /** The time of the latest tombstone that was left out. */
+        readonly omittedUntil?: Millis;
       }
     /** One text for each key of the effect; undefined if it is missing or corrupt. */
     | { readonly kind: "table-loaded"; readonly ticket: Ticket; readonly texts: readonly (string | undefined)[] }

@@ -8,24 +8,27 @@
  */
 
 import { SortedList } from "../../base/sorted-list.ts";
-import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
-import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
 import { type Entry, REMOVED } from "./journal-row.ts";
 import { keysInRange } from "./keys-in-range.ts";
 import type { PackedRecords } from "./packed-records.ts";
-import type { ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
+import type { RecordFilter, ScanPage, ScanRange, StorageRead, StoreName } from "./ports.ts";
 
 /** The overhead of one indexed write, in bytes, in addition to its value. */
 export const ENTRY_WEIGHT = 64;
 
 const groupOf = (key: string): string => key.slice(0, 2);
 
+/** Undefined for a removal, and for a value whose payload is only on the disk. */
+const bytesInMemory = ({ part, at, length }: Entry): Uint8Array | undefined =>
+  length === REMOVED ? undefined : part.bytes?.subarray(at, at + length);
+
 export class JournalIndex {
   weight = 0;
   readonly #storage: PackedRecords;
   readonly #stores: Partial<Record<StoreName, Map<string, Map<string, Entry>>>> = {};
-  readonly #recordKeys = new SortedList<string>();
+  readonly #recordKeys = new SortedList<[key: string, address: string]>();
 
   constructor(behind: PackedRecords) {
     this.#storage = behind;
@@ -44,7 +47,7 @@ export class JournalIndex {
     entry.isNew = (replaced ?? entry).isNew;
     this.weight += entry.length + (replaced === undefined ? ENTRY_WEIGHT : -replaced.length);
     group.set(entry.key, entry);
-    if (replaced === undefined && entry.store === "records") this.#recordKeys.set(keyOfRecord(entry.key));
+    if (replaced === undefined && entry.store === "records") this.#recordKeys.set([keyOfRecord(entry.key), entry.key]);
     // A key that was created and deleted within the journal leaves nothing to checkpoint.
     if (entry.isNew && entry.length === REMOVED) this.drop(entry);
   }
@@ -57,19 +60,24 @@ export class JournalIndex {
     if (entry.store === "records") this.#recordKeys.delete(keyOfRecord(entry.key));
   }
 
-  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined> {
+    const omitsLatest = (address: string, stored?: Uint8Array): boolean => {
+      const entry = this.#recordKeys.size === 0 ? undefined : this.get({ store: "records", key: address });
+      const record = entry === undefined ? stored : bytesInMemory(entry);
+      return record !== undefined && omits!(address, record);
+    };
     // Query the journal first, so that a key moved by a concurrent checkpoint is found at least once.
-    const here = keysInRange(this.#recordKeys, range);
-    const behind = await this.#storage.listKeys(range);
+    const here = keysInRange(this.#recordKeys, range, omits && (([, address]) => omitsLatest(address)));
+    const behind = await this.#storage.listKeys(range, omits && omitsLatest);
     return behind && (here.length === 0 ? behind : keysIn(range, [...here, ...behind]));
   }
 
   /** See `Storage.peekRecord`. */
   peek(key: string, bytesMax: number): Uint8Array | undefined {
-    if (this.#recordKeys.get(key) === undefined) return this.#storage.peek(key);
-    const entry = this.get({ store: "records", key: recordAddress(key as Key, positionOf(key as Key)) });
-    if (entry === undefined || entry.length === REMOVED || entry.length > bytesMax) return undefined;
-    return entry.part.bytes?.subarray(entry.at, entry.at + entry.length);
+    const address = this.#recordKeys.get(key)?.[1];
+    if (address === undefined) return this.#storage.peek(key);
+    const entry = this.get({ store: "records", key: address });
+    return entry === undefined || entry.length > bytesMax ? undefined : bytesInMemory(entry);
   }
 
   async read(reads: readonly StorageRead[]): Promise<(Uint8Array | undefined)[]> {

@@ -24,6 +24,7 @@ import { PACKING_LIMITS, PackedRecords } from "./packed-records.ts";
 import {
   type Clock,
   type Durability,
+  type RecordFilter,
   type RowStorage,
   type ScanPage,
   type ScanRange,
@@ -160,9 +161,9 @@ export class Journal implements Storage {
     return (this.#isActive ? this.#index : this.#storage).scan(store, range);
   }
 
-  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
+  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined> {
     if (this.#known < this.#ended) await this.#catchUp();
-    return (this.#isActive ? this.#index : this.#storage).listKeys?.(range);
+    return (this.#isActive ? this.#index : this.#storage).listKeys?.(range, omits);
   }
 
   peekRecord(key: string): Uint8Array | undefined {

@@ -7,7 +7,7 @@ import { SortedList } from "../../base/sorted-list.ts";
 import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 import { keysInRange } from "./keys-in-range.ts";
-import type { Storage, StorageWrite } from "./ports.ts";
+import type { RecordFilter, Storage, StorageWrite } from "./ports.ts";
 
 const SCAN_PAGE = { before: "g", countMax: 1_024, bytesMax: 4 * 1_048_576 };
 
@@ -33,9 +33,9 @@ export class KeyListing {
   }
 
   /** Like `Storage.listKeys`, but also sees all commits submitted before the call. */
-  async list(range: KeyRange): Promise<readonly string[]> {
+  async list(range: KeyRange, omits?: RecordFilter): Promise<readonly string[]> {
     await this.#committed();
-    const indexed = await this.#storage.listKeys?.(range);
+    const indexed = await this.#storage.listKeys?.(range, omits);
     if (indexed !== undefined) {
       // Safe to drop: lists that are still waiting for the scan hold their own reference to the keys.
       this.#fallback = undefined;

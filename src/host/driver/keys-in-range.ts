@@ -1,14 +1,18 @@
 /** Lists a range of keys from an index in memory. */
 
-import type { SortedList } from "../../base/sorted-list.ts";
+import { type Keyed, type SortedList, keyOf } from "../../base/sorted-list.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 
-/** The first `countMax` keys of the range, in the range's order. */
-export function keysInRange(index: SortedList<string>, { from, before, reverse, countMax }: KeyRange): string[] {
+/** The first `countMax` keys of the range that are not omitted, in the range's order. */
+export function keysInRange<Item extends Keyed>(
+  index: SortedList<Item>,
+  { from, before, reverse, countMax }: KeyRange,
+  omits?: (item: Item) => boolean,
+): string[] {
   const keys: string[] = [];
-  for (const key of index.between(from, before, reverse)) {
+  for (const item of index.between(from, before, reverse)) {
     if (keys.length >= countMax) break;
-    if (key !== before) keys.push(key);
+    if (keyOf(item) !== before && omits?.(item) !== true) keys.push(keyOf(item));
   }
   return keys;
 }

@@ -14,7 +14,16 @@ import { SortedList } from "../../base/sorted-list.ts";
 import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 import { keysInRange } from "./keys-in-range.ts";
-import type { Durability, ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+import type {
+  Durability,
+  RecordFilter,
+  ScanPage,
+  ScanRange,
+  Storage,
+  StorageRead,
+  StorageWrite,
+  StoreName,
+} from "./ports.ts";
 
 export type { ScanPage, ScanRange };
 
@@ -84,6 +93,7 @@ export class MemoryDisk {
   };
   /** The index of `records` by key. */
   readonly recordKeys = new SortedList<string>();
+  readonly #addresses = new Map<string, string>();
   bytes = 0;
 
   apply(writes: readonly StorageWrite[]): void {
@@ -94,9 +104,23 @@ export class MemoryDisk {
       if (value === null) map.delete(key);
       else map.set(key, value);
       if (store !== "records") continue;
-      if (value === null) this.recordKeys.delete(keyOfRecord(key));
-      else if (before === undefined) this.recordKeys.set(keyOfRecord(key));
+      const name = keyOfRecord(key);
+      if (value === null) {
+        this.recordKeys.delete(name);
+        this.#addresses.delete(name);
+      } else if (before === undefined) {
+        this.recordKeys.set(name);
+        this.#addresses.set(name, key);
+      }
     }
+  }
+
+  listKeys(range: KeyRange, omits?: RecordFilter): string[] {
+    return keysInRange(this.recordKeys, range, (key) => {
+      const address = omits && this.#addresses.get(key);
+      const record = address && this.stores.records.get(address);
+      return typeof record === "object" && omits!(address!, record);
+    });
   }
 
   /** An upper bound on the disk's size while `writes` are applied. Values that will be replaced still count. */
@@ -162,9 +186,9 @@ export class MemoryStorage implements Storage {
     return { entries: page.entries.map(([key, value]) => [key, value.slice()] as const), done: page.done };
   }
 
-  async listKeys(range: KeyRange): Promise<readonly string[]> {
+  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[]> {
     if (this.#state !== "open") throw closedError();
-    return keysInRange(this.disk.recordKeys, range);
+    return this.disk.listKeys(range, omits);
   }
 
   async close(): Promise<void> {

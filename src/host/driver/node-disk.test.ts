@@ -19,9 +19,7 @@ test("long listings that end together are reported in separate tasks, and a shor
   );
   for (const [ticket, countMax] of [256, 256, 50].entries())
     void disk.listKeys({ kind: "list-keys", ticket, range: { from: "", before: "z", reverse: false, countMax } });
-  for (const expected of [[2], [2, 0]]) {
-    await vi.waitFor(() => expect([reported, tasks.length]).toEqual([expected, 1]));
-    tasks.pop()!();
-  }
+  await vi.waitFor(() => expect([reported, tasks.length]).toEqual([[2, 0], 1]));
+  tasks.pop()!();
   await vi.waitFor(() => expect(reported).toEqual([2, 0, 1]));
 });

@@ -9,12 +9,13 @@ import { Slab } from "../../base/slab.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
-import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { COVERED_ADDRESS } from "../../core/dynamo/replica/coverage-row.ts";
+import { partitionOf } from "../../core/dynamo/ring/address.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
-import { decodeRecord, lendRecord } from "../wire/record.ts";
+import { decodeRecord, deletedAt, lendRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
 import { currentCoverage } from "./earlier-coverage.ts";
 import type { Happening } from "./freezable-input.ts";
@@ -22,7 +23,7 @@ import { GroupCommit } from "./group-commit.ts";
 import { KeyListing } from "./key-listing.ts";
 import { NoRoomError } from "./no-room.ts";
 import { onDemand } from "./on-demand.ts";
-import type { Clock, ScanPage, Storage, StorageWrite } from "./ports.ts";
+import type { Clock, RecordFilter, ScanPage, Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
 
 /** The key of the node's own state in the store `meta`. */
@@ -54,7 +55,7 @@ export class NodeDisk {
   readonly #handlers: NodeDiskHandlers;
   readonly #slab: Slab | undefined;
   readonly #nextTask: () => Promise<void> | undefined;
-  #lastListing = Promise.resolve();
+  #nextTurn = Promise.resolve();
   #storesInFlight = 0;
   /** Those of them that a scan or a listing must see. */
   #scannedInFlight = 0;
@@ -178,18 +179,28 @@ export class NodeDisk {
     }
   }
 
-  async listKeys({ ticket, range }: EffectOf<"list-keys">): Promise<void> {
+  async listKeys({ ticket, range, omitsDeletedIn }: EffectOf<"list-keys">): Promise<void> {
+    let omittedUntil: Millis | undefined;
+    const omits: RecordFilter | undefined =
+      omitsDeletedIn &&
+      ((address, record) => {
+        const at = deletedAt(record);
+        if (at === undefined || omitsDeletedIn[partitionOf(address, omitsDeletedIn.length)] !== true) return false;
+        omittedUntil = Math.max(omittedUntil ?? 0, at);
+        return true;
+      });
     try {
-      const keys = (await this.#keys.list(range)) as readonly Key[];
+      const keys = (await this.#keys.list(range, omits)) as readonly Key[];
       // The node reads and sends the listed records at once, so long listings that end together take turns.
-      if (keys.length >= LONG_LISTING) await (this.#lastListing = this.#lastListing.then(this.#nextTask));
+      if (keys.length >= LONG_LISTING) await this.#takeTurn();
       const sets = new Map<Key, DvvSet>();
       for (const key of keys) {
         const bytes = this.#files.peekRecord?.(key);
         const record = bytes && decoded(bytes);
         if (typeof record === "object") sets.set(key, record.set);
       }
-      this.#handlers.ended({ kind: "keys-listed", ticket, keys, ...(sets.size > 0 && { sets }) });
+      const omitted = omittedUntil !== undefined && { omittedUntil };
+      this.#handlers.ended({ kind: "keys-listed", ticket, keys, ...(sets.size > 0 && { sets }), ...omitted });
     } catch (error) {
       this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });
     }
@@ -197,6 +208,8 @@ export class NodeDisk {
 
   async loadLeaves({ ticket }: EffectOf<"load-leaves">): Promise<void> {
     try {
+      // A page's first list waits for the node's other reads at its start, but not for this long one.
+      await this.#nextTask();
       const leaves = await this.#storage.loadLeaves();
       this.#handlers.ended({ kind: "leaves-loaded", ticket, leaves });
     } catch (error) {
@@ -216,6 +229,13 @@ export class NodeDisk {
   /** A node flushes its state at every start, and a page's first list need not wait for that. */
   #earlierWrites(): Promise<void> {
     return this.#scannedInFlight === 0 ? Promise.resolve() : this.#storage.committed();
+  }
+
+  /** The first caller goes on at once, and each further one a task after the one before it. */
+  #takeTurn(): Promise<void> {
+    const turn = this.#nextTurn;
+    this.#nextTurn = turn.then(this.#nextTask);
+    return turn;
   }
 
   #row(text: string): Uint8Array {

@@ -86,8 +86,11 @@ export interface Storage {
    * (`keyOfRecord`). The result reflects all commits that resolved before the call, but may still include keys of
    * removed records. A storage without an index omits this method or resolves with undefined; the node then keeps an
    * index in memory.
+   *
+   * The storage may show `omits` the records that it has in memory. A key that is omitted does not count towards
+   * `countMax`.
    */
-  listKeys?(range: KeyRange): Promise<readonly string[] | undefined>;
+  listKeys?(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined>;
   /**
    * Returns the record of a key that `listKeys` has just listed, if it is small and the storage has it in memory. Any
    * other result is undefined, and says nothing. The bytes must be decoded at once, and must not be changed.
@@ -98,6 +101,9 @@ export interface Storage {
   /** Idempotent. Committed data stays. */
   close(): Promise<void>;
 }
+
+/** The bytes must not be kept or changed. */
+export type RecordFilter = (address: string, record: Uint8Array) => boolean;
 
 /** Another node's records on this device, which may be stale or incomplete. */
 export interface ReplicaView {

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { crc32 } from "../../base/crc32.ts";
-import { EMPTY } from "../../core/dynamo/replica/dvvset.ts";
+import { EMPTY, isDeleted } from "../../core/dynamo/replica/dvvset.ts";
 import { MalformedMessageError, NewerFormatError } from "../../base/errors.ts";
 import type { Actor } from "../../core/dynamo/protocol/identifiers.ts";
 import { meta, mutated, storedRecord } from "./testing/message-arbitraries.ts";
 import { decodeMeta, encodeMeta } from "./node-meta.ts";
-import { decodeRecord, encodeRecord } from "./record.ts";
+import { decodeRecord, deletedAt, encodeRecord } from "./record.ts";
 
 function expectDamaged(decode: () => unknown): void {
   let thrown: unknown;
@@ -32,6 +32,16 @@ test("records are read as they were written", async () => {
       const bytes = encodeRecord(record);
       expect(decodeRecord(bytes)).toStrictEqual(record);
       expect(bytes.buffer.byteLength).toBe(bytes.length);
+    }),
+  );
+});
+
+test("a record has a time of deletion exactly if it has only tombstones, and no bytes make that check throw", () => {
+  fc.assert(
+    fc.property(storedRecord, fc.nat(), (record, cut) => {
+      const [bytes, { set }] = [encodeRecord(record), record];
+      expect(deletedAt(bytes)).toBe(isDeleted(set) ? Math.max(...set.siblings.map(({ at }) => at)) : undefined);
+      expect(() => deletedAt(bytes.subarray(0, cut % bytes.length))).not.toThrow();
     }),
   );
 });

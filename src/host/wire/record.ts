@@ -10,6 +10,7 @@
 
 import { crc32 } from "../../base/crc32.ts";
 import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { MalformedMessageError } from "../../base/errors.ts";
 import { type Field, text } from "./fields.ts";
 import {
@@ -27,7 +28,7 @@ import {
   writeUint,
   writeUint32,
 } from "./primitives.ts";
-import { actor, dvvSet } from "./values.ts";
+import { actor, dvvSet, readDeletedAt } from "./values.ts";
 
 const FORMAT = 1;
 const CHECKSUM_AT = 1;
@@ -47,6 +48,19 @@ export function lendRecord(record: StoredRecord): Uint8Array {
 /** @throws MalformedMessageError with the code "damaged" for any invalid input. */
 export function decodeRecord(bytes: Uint8Array): StoredRecord {
   return decodeGuarded(bytes, "record", storedRecord);
+}
+
+/**
+ * The time of the latest delete, if the record has only tombstones. This allocates nothing and verifies no checksum,
+ * so it serves only to leave a record out of a listing, which is also what happens to a corrupt one.
+ */
+export function deletedAt(record: Uint8Array): Millis | undefined {
+  try {
+    return record[0] === FORMAT ? readDeletedAt({ bytes: record, at: BODY_AT }) : undefined;
+  } catch (error) {
+    if (error instanceof MalformedMessageError) return undefined;
+    throw error;
+  }
 }
 
 const start = text("the start of the node", 0, 3 * START_CHARACTERS_MAX);

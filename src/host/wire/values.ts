@@ -17,6 +17,7 @@ import {
   type Key,
   KEY_BYTES_MAX,
   MEMBERS_MAX,
+  type Millis,
   type NodeId,
   type OperationId,
   type Partition,
@@ -198,6 +199,26 @@ export const dvvSet: PlainField<DvvSet> = {
     return { clock: covering, siblings: siblings.slice() };
   },
 };
+
+/** Reads a `dvvSet` without building it. Returns the time of its latest tombstone, or undefined if it has a value. */
+export function readDeletedAt(decoder: Decoder): Millis | undefined {
+  skipDots(decoder);
+  let latest: Millis | undefined;
+  for (let left = readCount(decoder, "siblings", SIBLINGS_DECODED_MAX, SIBLING_BYTES_MIN); left > 0; left--) {
+    skipDots(decoder);
+    decoder.at += OPERATION_BYTES;
+    latest = Math.max(latest ?? 0, readMillis(decoder, "the time of a write"));
+    if (readBoolean(decoder, "whether there is a value")) return undefined;
+  }
+  return latest;
+}
+
+function skipDots(decoder: Decoder): void {
+  for (let left = readCount(decoder, "dots", CLOCK_ENTRIES_MAX, DOT_BYTES_MIN); left > 0; left--) {
+    decoder.at += ACTOR_BYTES;
+    readUint(decoder, "a counter", 1);
+  }
+}
 
 /**
  * Like `covers` of dvvset.ts, but by binary search, so that a hostile message with a long clock and many dots is

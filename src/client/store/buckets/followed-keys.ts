@@ -9,6 +9,7 @@
 
 import { OverloadedError } from "../../../base/errors.ts";
 import { type Followed, type WantedKeys, contains, isBeyond } from "../../../core/extensions/follow/followed.ts";
+import { TOMBSTONES_MAX } from "../../../core/extensions/follow/omissions.ts";
 import type { Generation } from "../../../core/dynamo/horizon/horizon.ts";
 import { pruned, withoutMarkers } from "../../../core/dynamo/horizon/markers.ts";
 import type { Key, Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
@@ -207,12 +208,29 @@ export class FollowedKeys {
 
   /** The records that need not be downloaded again if they are still current. */
   #cached(): Followed["records"] {
-    const { device } = this.#host;
-    const keys = this.isOneKey ? [this.prefix as Key] : new Set([...device.keys(this.prefix), ...this.#records.keys()]);
-    return [...keys].flatMap((key) => {
-      const set = this.#records.get(key) ?? device.cache.get(key);
-      return set === EMPTY || !contains(this.#wanted, key) ? [] : [{ key, set }];
+    return this.#knownKeys().flatMap((key) => {
+      const set = this.#knownRecord(key);
+      return set === EMPTY ? [] : [{ key, set }];
     });
+  }
+
+  #knownRecord(key: Key): DvvSet {
+    return this.#records.get(key) ?? this.#host.device.cache.get(key);
+  }
+
+  /**
+   * The wanted keys that this window or the device knows, of which at most TOMBSTONES_MAX are deleted. The device's
+   * other tombstones still hide stale values, because every record that arrives is overlaid with the cache.
+   */
+  #knownKeys(): Key[] {
+    if (this.isOneKey) return [this.prefix as Key];
+    const { device } = this.#host;
+    let tombstones = 0;
+    const isNeeded = (key: Key) =>
+      contains(this.#wanted, key) &&
+      (!isDeleted(this.#knownRecord(key)) || device.outbox.rowsOf(key).length > 0 || ++tombstones <= TOMBSTONES_MAX);
+    const keys = device.keys(this.prefix);
+    return (this.#records.size === 0 ? keys : [...new Set([...keys, ...this.#records.keys()])]).filter(isNeeded);
   }
 
   /** Calls `changed` with the keys of each change, until the returned function is called. */
@@ -311,7 +329,7 @@ export class FollowedKeys {
     const loading = device.loading(this.prefix, this.isOneKey);
     if (loading !== undefined) await loading;
     if (signal.aborted) return;
-    this.showAgain(this.isOneKey ? [this.prefix as Key] : device.keys(this.prefix));
+    this.showAgain(this.#knownKeys());
     const copying = device.replicas.readWindow(this.#wanted, () => signal.aborted);
     if (copying !== undefined) await copying.then(() => this.#onListedLocally());
     if (signal.aborted) return;
@@ -367,7 +385,7 @@ export class FollowedKeys {
       } else this.#merge(held?.flat() ?? records, complete ? "live" : waits ? this.state : "offline", [], waits);
       this.reviewState();
       if (isFirstAnswer && this.shownState === "loading") this.#onListedLocally();
-      if (hasGrown) this.showAgain(this.#host.device.keys(this.prefix));
+      if (hasGrown) this.showAgain(this.#knownKeys());
       held = undefined;
       if (becomesLimited) this.#show([]);
       if (!waits && !attempt.aborted) this.#endWidening();
@@ -513,7 +531,9 @@ export class FollowedKeys {
       const deadline = deadlineOf(value) ?? wall;
       if (deadline > wall) this.#deadlines.set(address, Math.min(deadline, this.#deadlines.get(address) ?? Infinity));
     }
-    const versions = set.siblings.map((one) => readableAt(wall, one));
+    const readable = set.siblings.map((one) => readableAt(wall, one));
+    // Most records are shown as they are, and a long list should not keep a second array for each.
+    const versions = readable.every((one, i) => one === set.siblings[i]) ? set.siblings : readable;
     // The dot of a call in flight must not count as seen, or the write of an earlier call would replace it.
     const { clock } = device.shownOver(address, record, device.rowsToRead(address));
     this.shown.set(address, { address, versions, clock, isLocal, stored: record });

@@ -31,6 +31,22 @@ test.each([
   expect(lines.reduce((sum, { up }) => sum + up.bytes, 0) / DELETED).toBeLessThan(4);
 });
 
+test.each([
+  ["shares", NO_COPIES],
+  ["copies", {}],
+])("in a cluster with %s, the disks leave the deleted keys out of a list", async (_, config) => {
+  const { cluster, store, at } = await queue(config);
+  let listed = 0;
+  for (const n of [1, 3, 4])
+    store(n).inspector.observe({
+      stepped: (event) => void (listed += event.kind === "keys-listed" ? event.keys.length : 0),
+      stored() {},
+    });
+  const entries = await cluster.clock.during(at(2).list({ limit: 20 }));
+  expect([entries.map(({ key }) => key), entries.complete]).toEqual([["last"], true]);
+  expect(listed).toBeLessThanOrEqual(3);
+});
+
 /** Member 4 is closed, and its disk has the values of keys that were deleted. */
 async function staleQueue() {
   const made = await queue(NO_COPIES);

@@ -6,7 +6,7 @@
 import type { Digest, Leaf } from "../repair/merkle-forest.ts";
 import type { DvvSet } from "../replica/dvvset.ts";
 import type { DynamoEffect, ReadRecord, ScannedRecord } from "./effect.ts";
-import type { Key, Ticket } from "./identifiers.ts";
+import type { Key, Millis, Ticket } from "./identifiers.ts";
 import type { NoRoom } from "./message.ts";
 
 /** An effect that the disk answers with exactly one event. */
@@ -20,7 +20,7 @@ export interface DiskOwner {
   onLoaded?(ticket: Ticket, records: readonly (ReadRecord | undefined)[]): void;
   onStored?(ticket: Ticket): void;
   onScanned?(ticket: Ticket, entries: readonly ScannedRecord[], done: boolean): void;
-  onListed?(ticket: Ticket, keys: readonly Key[], sets?: ReadonlyMap<Key, DvvSet>): void;
+  onListed?(ticket: Ticket, keys: readonly Key[], sets?: ReadonlyMap<Key, DvvSet>, omittedUntil?: Millis): void;
   onLeavesLoaded?(ticket: Ticket, leaves: readonly { readonly leaf: Leaf; readonly digest: Digest }[]): void;
   onTableLoaded?(ticket: Ticket, texts: readonly (string | undefined)[]): void;
   /** The operation has failed. A failed store may still have reached the disk. */

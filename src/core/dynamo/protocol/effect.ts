@@ -147,7 +147,13 @@ export type DynamoEffect =
    * Lists record keys in key order. May include keys whose record was removed. Sees every store that was emitted
    * earlier. Answered by `keys-listed` or `storage-failed`.
    */
-  | { readonly kind: "list-keys"; readonly ticket: Ticket; readonly range: KeyRange }
+  | {
+      readonly kind: "list-keys";
+      readonly ticket: Ticket;
+      readonly range: KeyRange;
+      /** For each partition, whether the disk may leave out the keys whose records have only tombstones. */
+      readonly omitsDeletedIn?: readonly boolean[];
+    }
   /** Reads values that were written to the store "table". Answered by `table-loaded` or `storage-failed`. */
   | { readonly kind: "load-table"; readonly ticket: Ticket; readonly keys: readonly string[] }
   /** Reads all durable, non-zero sums of Merkle leaves. Answered by `leaves-loaded` or `storage-failed`. */

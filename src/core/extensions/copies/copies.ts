@@ -135,10 +135,10 @@ export class Copies {
     return !peer.isAhead && peer.state !== "differing" && peer.state !== "pulling";
   }
 
-  /** Whether the key's record on this disk is a copy, and the peer is whole too. */
-  sharesCopy(key: Key, node: NodeId): boolean {
+  /** Whether this disk's records of the partition are copies, and the peer is whole too. */
+  sharesCopies(partition: Partition, node: NodeId): boolean {
     if (this.#peers.get(node)?.budget !== "whole") return false;
-    const { owners, counted } = this.#env.listOf(key)!;
+    const { owners, counted } = this.#env.ring!.preferenceList(partition);
     return !counted.includes(this.#env.self) && !owners.includes(this.#env.self);
   }
 

@@ -24,6 +24,7 @@ import { type Digest, recordDigest } from "../../dynamo/repair/merkle-forest.ts"
 import type { LogPosition, WriteLog } from "../../dynamo/repair/write-log.ts";
 import { type DvvSet, equal } from "../../dynamo/replica/dvvset.ts";
 import { recordBytes } from "../../dynamo/replica/record-size.ts";
+import type { PreferenceList } from "../../dynamo/ring/ring.ts";
 import { emptyPage } from "../../dynamo/protocol/empty-page.ts";
 import { partitionsOf, valueSender } from "./follow-sources.ts";
 import { RENEWED_MAX, contains } from "./followed.ts";
@@ -50,8 +51,8 @@ export interface FollowReplies {
 
 export interface FollowServerActions extends FollowReplies {
   answersFor(partition: Partition): boolean;
-  /** Whether this node's record of the key is only a copy, and the follower keeps such a copy itself. */
-  sharesCopy?(key: Key, follower: NodeId): boolean;
+  /** Whether this node's records in the partition are only copies, and the follower keeps such copies itself. */
+  sharesCopies?(partition: Partition, follower: NodeId): boolean;
   /** Sends a version whose value another holder sends, perhaps a little later; see `announcements.ts`. */
   announce(to: NodeId, version: FollowVersion): void;
   /** Whether a put of the key that this node began by `begunBy` is still on its way to the node's replica. */
@@ -146,11 +147,25 @@ export class FollowServer {
     const changes = since?.log === log ? this.#changesOf(lease, since.position, Infinity) : undefined;
     if (since !== undefined && changes === undefined)
       return this.#node.reply(from, { ...emptyPage(asked, "restart"), log }, epoch);
-    const skips = (key: Key) => this.#node.sharesCopy?.(key, from) === true && this.#hints.targetsOf(key).size === 0;
+    const skips = (key: Key) => this.#sharesCopy(key, from) && this.#hints.targetsOf(key).size === 0;
     // The follower asks only a key's holders about it, so any other member must send its tombstone.
-    const omits = (key: Key) => order.isOwn || this.#env.listOf(key)!.counted.includes(this.#env.self);
-    const mayOmit = asked.omitsDeleted === true && since === undefined;
-    this.reader.start({ ...order, changes, skips, omits: mayOmit ? omits : undefined });
+    const isAsked = ({ counted }: PreferenceList) => order.isOwn || counted.includes(this.#env.self);
+    const omission = asked.omitsDeleted === true &&
+      since === undefined && {
+        omits: (key: Key) => isAsked(this.#env.listOf(key)!),
+        omitsDeletedIn: ring.view.claims.map(
+          (_, partition) =>
+            isAsked(ring.preferenceList(partition)) || this.#node.sharesCopies?.(partition, from) === true,
+        ),
+      };
+    this.reader.start({ ...order, changes, skips, ...omission });
+  }
+
+  #sharesCopy(key: Key, follower: NodeId): boolean {
+    const { ring, self } = this.#env;
+    return (
+      follower !== self && ring !== undefined && this.#node.sharesCopies?.(ring.partitionOf(key), follower) === true
+    );
   }
 
   /** Renews leases and reports the digests of the changes since their positions. Reads no records. */
@@ -234,7 +249,7 @@ export class FollowServer {
 
   /** Notifies followers that a record or hint was stored. An unreachable follower catches up at its next renewal. */
   onStored(key: Key, set: DvvSet, isRecord: boolean): void {
-    const leases = this.#leasesOn(key).filter(({ node }) => !isRecord || this.#node.sharesCopy?.(key, node) !== true);
+    const leases = this.#leasesOn(key).filter(({ node }) => !isRecord || !this.#sharesCopy(key, node));
     if (leases.length === 0) return;
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
     // Until a follower has chosen its senders, all holders send values. A node that is still copying is no holder.

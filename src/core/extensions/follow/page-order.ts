@@ -18,6 +18,8 @@ export interface PageOrder {
   readonly skips?: (key: Key) => boolean;
   /** Whether to leave the key out if it is deleted. */
   readonly omits?: ((key: Key) => boolean) | undefined;
+  /** The partitions in which every deleted key is skipped or omitted, so that the disk need not list it. */
+  readonly omitsDeletedIn?: readonly boolean[] | undefined;
   /** Set if the page is for a light client, which takes it for the whole truth. */
   readonly client?: {
     /** Keys that belong to the window although the disk may lack them. */

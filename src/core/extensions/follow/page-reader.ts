@@ -99,10 +99,11 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     else this.#list(ticket, page, asked.after);
   }
 
-  onListed(ticket: Ticket, listed: readonly Key[], sets?: ReadonlyMap<Key, DvvSet>): void {
+  onListed(ticket: Ticket, listed: readonly Key[], sets?: ReadonlyMap<Key, DvvSet>, omittedUntil?: Millis): void {
     const page = this.pages.get(ticket);
     if (page?.range === undefined) return;
     this.progressAt = this.#env.now;
+    if (omittedUntil !== undefined) page.omittedUntil = Math.max(page.omittedUntil ?? 0, omittedUntil);
     const others = [...this.#hints.keys(), ...(page.order.client?.otherKeys ?? [])];
     const keys = others.length === 0 ? listed : keysIn(page.range, [...listed, ...others]);
     // A light client takes its page for the whole truth, so its records must be as fresh as possible.
@@ -133,11 +134,13 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
   }
 
   #list(ticket: Ticket, page: Page<Order>, after: string): void {
-    const { asked, window, client, isOwn, omits } = page.order;
+    const { asked, window, client, isOwn, omits, omitsDeletedIn } = page.order;
     const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
     page.reading = 0;
-    page.range = rangeOf(window, after, isCompared || isOwn === true || omits ? SIZES.member.readKeys : BATCH_KEYS);
-    this.#env.askDisk(this, { kind: "list-keys", ticket, range: page.range });
+    // The disk decodes the small records that it lists, and this node's own follower may need only a few more.
+    const isLong = isOwn === true ? (window.limit ?? Infinity) > BATCH_KEYS : isCompared || omits !== undefined;
+    const range = (page.range = rangeOf(window, after, isLong ? SIZES.member.readKeys : BATCH_KEYS));
+    this.#env.askDisk(this, { kind: "list-keys", ticket, range, ...(omitsDeletedIn && { omitsDeletedIn }) });
   }
 
   /** Adds the records just read to the page, then reads as many more keys as are likely to fit. */
