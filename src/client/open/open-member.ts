@@ -64,6 +64,12 @@ export async function memberOpening(
     );
   if (spare === undefined)
     reopeners.set(namespace, () => claimSlotOf(namespace, "any").then((slot) => slot && openSpare(slot)));
+  // No data may cross a simulated partition, and the other tab could be on its far side.
+  const mayShowNeighbour = identity.origin === "new" && cutKeeperOf(options)?.mayClaim(identity.node, true) !== false;
+  const hasCache = options.cache !== false && spare === undefined;
+  // The other tab's disk opens beside this one's. Later, each of its steps would queue behind the work of joining.
+  const neighbour = mayShowNeighbour && hasCache ? openNeighbour(namespace, identity.slot) : undefined;
+  const closeNeighbour = (): void => void neighbour?.then((replica) => replica?.close());
   let storage: DatedJournal | undefined;
   try {
     // The frozen tab that ran this node also has its place in the browser's room.
@@ -84,8 +90,6 @@ export async function memberOpening(
     const { history, deleteEnded } = await storedHistory(storage, options.history, Date.now());
     // A tab must also open on a full disk. The next start with this option tries again.
     await deleteEnded().catch(() => undefined);
-    // No data may cross a simulated partition, and the other tab could be on its far side.
-    const mayShowNeighbour = identity.origin === "new" && cutKeeperOf(options)?.mayClaim(identity.node, true) !== false;
     const parts: StoreParts = {
       ...options,
       node: identity.node,
@@ -93,9 +97,9 @@ export async function memberOpening(
       ...cacheLimits(),
       history,
       storage,
-      neighbour: mayShowNeighbour ? () => openNeighbour(namespace, identity.slot) : undefined,
+      neighbour: neighbour && (() => neighbour),
       persistent: persistence(options.persist !== false),
-      device: options.cache === false || spare ? undefined : new DeviceDatabase(namespace),
+      device: hasCache ? new DeviceDatabase(namespace) : undefined,
       transport: transportOf(identity.node, options, secret, identity.nodeKey),
       // A member may expire items and admit guests. A page cannot measure sleep, so it doubts only very large jumps.
       clock: new GuardedClock(pageClock, { toleranceMs: ABSENCE_MS_MAX }),
@@ -116,6 +120,7 @@ export async function memberOpening(
       onClosed: () => {
         // A store that could not be created has not closed the storage.
         void storage?.close();
+        closeNeighbour();
         return identity.release();
       },
     };
@@ -123,6 +128,7 @@ export async function memberOpening(
     const mayCreate = options.found === true && (before === undefined || before === identity.node);
     return { parts, found: mayCreate ? parameters : undefined, displaced: spare ? undefined : identity.stolen };
   } catch (error) {
+    closeNeighbour();
     await storage?.close();
     await identity.release();
     throw error;

@@ -531,6 +531,7 @@ export class IndexedDbStorage implements RowStorage {
     const writes = all.filter(({ store, key }) => store !== "records" || !this.#records.lacks(key));
     const learn = this.#indexed.learner();
     const entries = this.#indexed.changedBy(writes);
+    if (entries.some(({ value }) => value !== null)) this.#index?.onEntry();
     this.#isFlushed = durability === "strict";
     // Browsers do not flush for a transaction that changes nothing, and a removal may change nothing.
     const isBareFlush = durability === "strict" && row === undefined && writes.every(({ value }) => value === null);

@@ -40,6 +40,8 @@ export class KeyIndex {
   readonly #database: IndexedDatabase;
   #progress = "";
   #firstPage: Promise<void> | undefined;
+  /** While all records are in pages, a list need not wait for a transaction. */
+  #isEmpty = false;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
 
@@ -48,8 +50,19 @@ export class KeyIndex {
   }
 
   async open(slicesPerSecond: () => number): Promise<void> {
-    this.#progress = (await this.#database.read<string | undefined>("identity", (store) => store.get(PROGRESS))) ?? "";
+    this.#isEmpty = true;
+    const [progress = "", entry] = await Promise.all([
+      this.#database.read<string | undefined>("identity", (store) => store.get(PROGRESS)),
+      this.#database.read<unknown>("meta", (meta) => meta.getKey(IDBKeyRange.lowerBound([]))),
+    ]);
+    this.#progress = progress;
+    if (entry !== undefined) this.#isEmpty = false;
     if (this.#progress !== BUILT) this.#firstPage = this.#build(slicesPerSecond);
+  }
+
+  /** Must be called before a transaction adds an entry. */
+  onEntry(): void {
+    this.#isEmpty = false;
   }
 
   close(): void {
@@ -62,7 +75,7 @@ export class KeyIndex {
     // One page is enough for a new or small database.
     await this.#firstPage;
     if (this.#progress !== BUILT) return undefined;
-    if (from >= before) return [];
+    if (from >= before || this.#isEmpty) return [];
     const range = IDBKeyRange.bound([from], [before], false, true);
     const entries = await (reverse
       ? this.#database.lastKeys(range, countMax)
@@ -89,8 +102,10 @@ export class KeyIndex {
     const addresses = await this.#database.read<string[]>("records", (records) =>
       records.getAllKeys(IDBKeyRange.lowerBound(after, true), BUILD_PAGE_KEYS),
     );
-    if (addresses.length > 0)
+    if (addresses.length > 0) {
+      this.onEntry();
       await this.#database.write("meta", (meta) => addresses.forEach((address) => writeEntry(meta, address, true)));
+    }
     this.#progress = addresses[BUILD_PAGE_KEYS - 1] ?? BUILT;
     await this.#database.write("identity", (store) => store.put(this.#progress, PROGRESS));
   }

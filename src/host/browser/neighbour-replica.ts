@@ -29,14 +29,16 @@ export async function openNeighbour(namespace: string, ownSlot: number): Promise
 
 async function viewOf(storage: IndexedDbStorage): Promise<ReplicaView | undefined> {
   await storage.open();
-  const [meta] = await storage.read([{ store: "meta", key: META_KEY }]);
+  // A checkpoint moves records from the journal into pages, so the journal is read before them.
+  const [[meta], rows] = await Promise.all([
+    storage.read([{ store: "meta", key: META_KEY }]),
+    storage.readRows(1, Infinity),
+  ]);
   const view = meta && decodeMeta(meta).view;
   // Where deletes are forgotten, only a node can tell whether its records are still valid.
   if (view === undefined || horizonOf(view) !== undefined) return undefined;
   const packed = new PackedRecords(storage, PACKING_LIMITS, () => undefined);
   const index = new JournalIndex(packed);
-  // A checkpoint moves records from the journal into pages, so the journal is read first.
-  const rows = await storage.readRows(1, Infinity);
   await packed.open();
   for (const [number, head] of rows) for (const entry of decodeRow(number, head).entries) index.add(entry);
   return {

@@ -118,6 +118,8 @@ export class FollowedPrefixes {
     const watched: Watched = {
       get windows() {
         const all = bound.map(({ keys }) => keys);
+        // A list asks once for each of its keys.
+        if (all.length === 1) return all;
         const matched = all.filter(({ refusal }) => (refusal as AccessError | undefined)?.reason !== "rights");
         return matched.length > 0 ? matched : all;
       },

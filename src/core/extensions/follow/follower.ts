@@ -548,10 +548,13 @@ export class Follower {
     if (node === this.#env.self) return undefined;
     // An owner that is still joining may have copied the record by the time the request arrives.
     const mayHold = (list: PreferenceList | undefined) => list?.counted.includes(node) || list?.owners.includes(node);
-    // Hashing each key of a long list takes a while, and in a small ring every member holds them all.
+    // Hashing each key of a long list takes a while, and in a small ring every member holds all of them or none.
     const { ring } = this.#env;
-    const holdsAll =
-      this.#isLight || (ring && partitionsOf(ring, following).every((each) => mayHold(ring.preferenceList(each))));
+    const held = this.#isLight
+      ? [true]
+      : ring && partitionsOf(ring, following).map((each) => mayHold(ring.preferenceList(each)));
+    if (held?.includes(true) !== true) return undefined;
+    const holdsAll = !held.includes(false);
     const records = following.expected().filter(({ key }) => holdsAll || mayHold(this.#env.listOf(key)));
     if (records.length === 0) return undefined;
     return new KnownRecords(following, records, this.#isLight ? RANGES_MAX : MEMBER_RANGES_MAX);

@@ -90,7 +90,7 @@ export class WindowRecords implements KeyWindow {
   expected(): KeyedRecord[] {
     const records: KeyedRecord[] = [];
     let left = this.until === undefined ? (this.limit ?? Infinity) : Infinity;
-    for (const key of sortIn(this, [...new Set([...this.known.keys(), ...this.unconfirmed.keys()])])) {
+    for (const key of sortIn(this, this.#allKeys())) {
       if (left === 0 || !contains(this, key)) continue;
       const set = pruned(this.known.get(key) ?? this.unconfirmed.get(key)!, this.floor);
       if (set === EMPTY || (this.isOmitting && isDeleted(set))) continue;
@@ -102,9 +102,14 @@ export class WindowRecords implements KeyWindow {
 
   /** The keys after the cursor that have a value here or in the caller's cache. */
   valuesAfter(cursor: string): Key[] {
-    const keys = new Set([...this.known.keys(), ...this.unconfirmed.keys()]);
     const hasValue = (key: Key) => presence(this.known.get(key) ?? this.unconfirmed.get(key)) === 1;
-    return [...keys].filter((key) => hasValue(key) && contains(this, key) && (!cursor || isBeyond(this, key, cursor)));
+    return this.#allKeys().filter(
+      (key) => hasValue(key) && contains(this, key) && (!cursor || isBeyond(this, key, cursor)),
+    );
+  }
+
+  #allKeys(): Key[] {
+    return [...this.known.keys(), ...[...this.unconfirmed.keys()].filter((key) => !this.known.has(key))];
   }
 
   forget(): void {
