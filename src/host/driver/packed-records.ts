@@ -1,8 +1,7 @@
 /**
- * The stores behind a journal, with the small records packed into pages in key order. IndexedDB charges for each row,
- * so a list of a thousand small records costs about as much as a dozen pages. A page has the format of a journal
- * entry's header (`journal-row.ts`), and is stored under its first key. Startup reads only those keys. A get or a short
- * list then reads its own pages, and anything else reads all of them. A page that has been read stays in memory.
+ * The stores behind a journal, with the small records packed into pages (`record-pages.ts`), each stored under its first
+ * key. Startup reads only those keys. A get or a short list then reads its own pages, and anything else reads all of
+ * them. A page that has been read stays in memory.
  *
  * A record is either in a page or in a row of `records`, and one transaction moves it. Large records have rows, and so
  * do small ones beyond the budget, or from a release without pages. A small record that is read from a row is packed
@@ -11,19 +10,20 @@
  * Only checkpoints change pages, one at a time. The pages in memory change when a commit begins. That is correct even
  * if it fails, because the journal still overlays its writes, and a record that only moves keeps its value.
  *
- * Limits: `PACKING_LIMITS`, and LOOSE_MAX records that wait to be packed. Pages are split but never merged.
+ * Limits: `PACKING_LIMITS`, and LOOSE_MAX records that wait to be packed.
  */
 
-import { SortedList, lowerBound } from "../../base/sorted-list.ts";
+import { SortedList } from "../../base/sorted-list.ts";
 import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
-import { type Entry, decodeRow, encodeRow } from "./journal-row.ts";
+import type { Entry } from "./journal-row.ts";
 import type { PageWrite, RowStorage, ScanPage, ScanRange, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+import { PAGE_BYTES, type Page, RecordPages, entriesOf, valueOf } from "./record-pages.ts";
 
 export const PACKING_LIMITS = {
   /** A change rewrites its whole page, which pays off only for records that cost less than their rows. */
   packedRecordBytesMax: 768,
-  pageBytes: 16_384,
+  pageBytes: PAGE_BYTES,
   /** The size of all pages, which bounds their memory and the time to read them. */
   packedBytesMax: 16 * 1_048_576,
 };
@@ -33,9 +33,6 @@ const LOOSE_PER_COMMIT = 1_024;
 /** A call that needs more pages or keys than this reads all pages with one request. */
 const FEW = { pages: 4, keys: 256 };
 
-/** A page is read and decoded when it is first needed. */
-type Page = [first: string, bytes?: Uint8Array, entries?: readonly Entry[]];
-
 /** The writes that concern one page, and what they change on the disk. */
 interface Step {
   readonly rows: readonly StorageWrite[];
@@ -43,17 +40,12 @@ interface Step {
 }
 
 const isUnread = (page: Page | undefined): page is Page => page !== undefined && page[1] === undefined;
-const entriesOf = (page: Page): readonly Entry[] => (page[1] ? (page[2] ??= decodeRow(0, page[1]).entries) : []);
-const valueOf = ({ part, at, length }: Entry): Uint8Array => part.bytes!.subarray(at, at + length);
-/** A page has its directory twice. */
-const bytesOf = ({ key, value }: StorageWrite): number => 2 * (key.length + 9) + value!.length;
 
 export class PackedRecords {
   readonly #storage: RowStorage;
   readonly #limits: typeof PACKING_LIMITS;
   readonly #onLoose: () => void;
-  #pages = new SortedList<Page>();
-  #bytes = 0;
+  #pages: RecordPages;
   /** The packed records in ring order. The first scan builds it. */
   #addresses: SortedList<string> | undefined;
   /** The addresses of small records that were read from rows. */
@@ -61,19 +53,19 @@ export class PackedRecords {
   /** "uncertain": a commit has failed, so the disk may have other pages than the memory. */
   #state: "listed" | "loaded" | "uncertain" = "listed";
   #loading: Promise<void> | undefined;
-  /** The result of the last search. A list asks for one key after another. */
-  #last: { readonly entries: readonly Entry[]; at: number } | undefined;
 
   /** `onLoose` is called when `hasLoose` becomes true. */
   constructor(storage: RowStorage, limits: typeof PACKING_LIMITS, onLoose: () => void) {
     this.#storage = storage;
     this.#limits = limits;
     this.#onLoose = onLoose;
+    this.#pages = this.#pagesOf([]);
   }
 
   async open(): Promise<void> {
-    for (const first of await this.#storage.listPages()) this.#pages.set([first]);
-    if (this.#pages.size === 0) this.#state = "loaded";
+    const firsts = await this.#storage.listPages();
+    this.#pages = this.#pagesOf(firsts.map((first) => [first]));
+    if (firsts.length === 0) this.#state = "loaded";
   }
 
   /** One read at a time, or the result of a second could replace pages that a commit has changed meanwhile. */
@@ -81,10 +73,8 @@ export class PackedRecords {
     return (this.#loading ??= this.#storage
       .readPages()
       .then((stored) => {
-        this.#pages = new SortedList();
-        this.#bytes = 0;
-        this.#addresses = this.#last = undefined;
-        for (const [first, bytes] of stored) this.#add([first, bytes]);
+        this.#pages = this.#pagesOf(stored.map(([first, bytes]) => [first, bytes]));
+        this.#addresses = undefined;
         this.#state = "loaded";
       })
       .finally(() => (this.#loading = undefined)));
@@ -110,12 +100,12 @@ export class PackedRecords {
   takes({ store, key }: StorageRead, length: number): boolean {
     const { packedRecordBytesMax, packedBytesMax } = this.#limits;
     const isSmall = store === "records" && length <= packedRecordBytesMax && keyOfRecord(key) !== "";
-    return isSmall && (this.#bytes < packedBytesMax || this.mayHave({ store, key }));
+    return isSmall && (this.#pages.bytes < packedBytesMax || this.mayHave({ store, key }));
   }
 
   /** See `Storage.peekRecord`. */
   peek(key: string): Uint8Array | undefined {
-    const entry = this.#entryOf(key);
+    const entry = this.#pages.entryOf(key);
     return entry && valueOf(entry);
   }
 
@@ -137,7 +127,7 @@ export class PackedRecords {
 
   async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
     for (;;) {
-      const { keys, unread } = this.#keysIn(range);
+      const { keys, unread } = this.#pages.keysIn(range);
       if (unread === undefined) {
         const rows = await this.#storage.listKeys?.(range);
         return rows && (rows.length === 0 ? keys : keysIn(range, [...keys, ...rows]));
@@ -176,7 +166,7 @@ export class PackedRecords {
     for (const write of writes) {
       const isPacked =
         this.mayHave(write) || (!isFull && write.value !== null && this.takes(write, write.value.length));
-      const page = isPacked ? this.#pageOf(keyOfRecord(write.key)) : undefined;
+      const page = isPacked ? this.#pages.pageFor(keyOfRecord(write.key)) : undefined;
       (isPacked ? (byPage.get(page) ?? byPage.set(page, []).get(page)!) : rows).push(write);
     }
     if (!isFull) {
@@ -217,95 +207,40 @@ export class PackedRecords {
 
   /** Applies the writes to a page in memory, or makes the first page. */
   #rewrite(page: Page | undefined, writes: readonly StorageWrite[]): Step {
-    const records = new Map<string, StorageWrite>();
-    for (const entry of page ? entriesOf(page) : [])
-      records.set(keyOfRecord(entry.key), { store: "records", key: entry.key, value: valueOf(entry) });
     const rows: StorageWrite[] = [];
+    const packed: StorageWrite[] = [];
     for (const write of writes) {
-      const key = keyOfRecord(write.key);
-      const before = records.get(key);
+      const before = this.#pages.entryOf(keyOfRecord(write.key));
+      const removal = { ...write, value: null };
       // A key has one address, but the port does not demand that.
       if (before !== undefined && before.key !== write.key) rows.push(write);
       else if (write.value === null || write.value.length > this.#limits.packedRecordBytesMax) {
-        records.delete(key);
+        packed.push(removal);
         this.#addresses?.delete(write.key);
         if (write.value !== null) rows.push(write);
       } else {
-        records.set(key, write);
+        packed.push(write);
         if (before !== undefined) continue;
         this.#addresses?.set(write.key);
-        rows.push({ store: "records", key: write.key, value: null });
+        rows.push(removal);
       }
     }
-    const pages: PageWrite[] = [];
-    this.#last = undefined;
-    if (page !== undefined) {
-      this.#pages.delete(page[0]);
-      this.#bytes -= page[1]!.length;
-      pages.push([page[0], null]);
-    }
-    for (const part of this.#split([...records.keys()].sort().map((key) => records.get(key)!))) {
-      const [first, { head, entries }] = [keyOfRecord(part[0]!.key), encodeRow(0, part, Infinity)];
-      this.#add([first, head, entries]);
-      pages.push([first, head]);
-    }
-    return { rows, pages: [...new Map(pages)] };
+    const pages = new Map<string, Uint8Array | null>(page && [[page[0], null]]);
+    for (const [first, bytes] of this.#pages.rewrite(page, packed)) pages.set(first, bytes);
+    return { rows, pages: [...pages] };
   }
 
-  /** Cuts records into the fewest pages of about equal size. */
-  #split(records: readonly StorageWrite[]): StorageWrite[][] {
-    const total = records.reduce((sum, record) => sum + bytesOf(record), 0);
-    const share = total / Math.ceil(total / this.#limits.pageBytes);
-    const parts: StorageWrite[][] = [];
-    let bytes = 0;
-    for (const record of records) {
-      if (bytes >= parts.length * share) parts.push([]);
-      parts.at(-1)!.push(record);
-      bytes += bytesOf(record);
-    }
-    return parts;
-  }
-
-  #add(page: Page): void {
-    this.#pages.set(page);
-    this.#bytes += page[1]!.length;
-  }
-
-  #pageOf(key: string): Page | undefined {
-    return this.#pages.atOrBefore(key) ?? this.#pages.first;
+  #pagesOf(pages: readonly Page[]): RecordPages {
+    return new RecordPages(pages, this.#limits.pageBytes, keyOfRecord);
   }
 
   #pageAt({ store, key }: StorageRead): Page | undefined {
-    return store === "records" ? this.#pages.atOrBefore(keyOfRecord(key)) : undefined;
-  }
-
-  #entryOf(key: string): Entry | undefined {
-    const next = this.#last?.entries[++this.#last.at];
-    if (next !== undefined && keyOfRecord(next.key) === key) return next;
-    const page = this.#pages.atOrBefore(key);
-    const entries = page === undefined ? [] : entriesOf(page);
-    this.#last = { entries, at: lowerBound(entries, (each) => keyOfRecord(each.key) < key) };
-    const entry = entries[this.#last.at];
-    return entry !== undefined && keyOfRecord(entry.key) === key ? entry : undefined;
+    return store === "records" ? this.#pages.pageAt(keyOfRecord(key)) : undefined;
   }
 
   #entryAt({ store, key }: StorageRead): Entry | undefined {
-    const entry = store === "records" ? this.#entryOf(keyOfRecord(key)) : undefined;
+    const entry = store === "records" ? this.#pages.entryOf(keyOfRecord(key)) : undefined;
     return entry?.key === key ? entry : undefined;
-  }
-
-  /** Stops at the first page that has not been read. */
-  #keysIn({ from, before, reverse, countMax }: KeyRange): { keys: string[]; unread?: Page } {
-    const keys: string[] = [];
-    for (const page of this.#pages.between(this.#pageOf(from)?.[0] ?? from, before, reverse)) {
-      if (keys.length < countMax && page[1] === undefined) return { keys, unread: page };
-      for (const entry of reverse ? [...entriesOf(page)].reverse() : entriesOf(page)) {
-        const key = keyOfRecord(entry.key);
-        if (keys.length < countMax && key >= from && key < before) keys.push(key);
-      }
-      if (keys.length >= countMax) break;
-    }
-    return { keys };
   }
 
   #scanPages({ after, before, countMax, bytesMax }: ScanRange): ScanPage {
