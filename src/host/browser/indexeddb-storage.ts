@@ -452,9 +452,9 @@ export class IndexedDbStorage implements RowStorage {
     });
   }
 
-  readPages(first?: string): Promise<[string, Uint8Array][]> {
+  readPages(name?: string): Promise<[string, Uint8Array][]> {
     return this.#perform("reading", { stores: ["pages"], mode: "readonly" }, async (transaction) => {
-      const [source, range] = [transaction.objectStore("pages"), first ?? IDBKeyRange.lowerBound("")];
+      const [source, range] = [transaction.objectStore("pages"), name ?? IDBKeyRange.lowerBound("")];
       const requests = [source.getAllKeys(range), source.getAll(range)];
       const [keys, pages] = await resultsOf<[string[], Uint8Array[]]>(transaction, requests);
       return keys.map((key, i): [string, Uint8Array] => [key, pages[i]!]);
@@ -543,9 +543,9 @@ export class IndexedDbStorage implements RowStorage {
           if (value === null) transaction.objectStore(store).delete(key);
           else transaction.objectStore(store).put(withOwnBuffer(value), key);
         }
-        for (const [first, bytes] of pages)
-          if (bytes === null) transaction.objectStore("pages").delete(first);
-          else transaction.objectStore("pages").put(withOwnBuffer(bytes), first);
+        for (const [name, bytes] of pages)
+          if (bytes === null) transaction.objectStore("pages").delete(name);
+          else transaction.objectStore("pages").put(withOwnBuffer(bytes), name);
         for (const { key, value } of entries) writeEntry(transaction.objectStore("meta"), key, value !== null);
         const [number = 0, ...parts] = row ?? [];
         for (const [i, bytes] of parts.entries())

@@ -11,6 +11,7 @@ import { decodeRow } from "../driver/journal-row.ts";
 import { META_KEY } from "../driver/node-disk.ts";
 import { PACKING_LIMITS, PackedRecords } from "../driver/packed-records.ts";
 import type { ReplicaView } from "../driver/ports.ts";
+import { TombstoneFilter } from "../driver/tombstone-filter.ts";
 import { decodeMeta } from "../wire/node-meta.ts";
 import { IndexedDbStorage } from "./indexeddb-storage.ts";
 import { clusterSlots, slotDatabaseName } from "./slots.ts";
@@ -42,7 +43,7 @@ async function viewOf(storage: IndexedDbStorage): Promise<ReplicaView | undefine
   await packed.open();
   for (const [number, head] of rows) for (const entry of decodeRow(number, head).entries) index.add(entry);
   return {
-    listKeys: async (range) => ((await index.listKeys(range)) ?? []) as Key[],
+    listKeys: async (range) => ((await index.listKeys(range, new TombstoneFilter())) ?? []) as Key[],
     async recordsOf(keys) {
       const small = keys.map((key) => index.peek(key, Infinity));
       const others = keys.filter((_, i) => small[i] === undefined);

@@ -22,7 +22,7 @@ export class FaultyStorage implements Storage {
   open: Storage["open"] = (slicesPerSecond) => this.#storage.open(slicesPerSecond);
   read: Storage["read"] = (reads) => this.#storage.read(reads);
   scan: Storage["scan"] = (store, range) => this.#storage.scan(store, range);
-  listKeys: NonNullable<Storage["listKeys"]> = async (range, omits) => this.#storage.listKeys?.(range, omits);
+  listKeys: NonNullable<Storage["listKeys"]> = async (range, filter) => this.#storage.listKeys?.(range, filter);
   peekRecord: NonNullable<Storage["peekRecord"]> = (key) => this.#storage.peekRecord?.(key);
   refusals: NonNullable<Storage["refusals"]> = (commits) => this.#storage.refusals?.(commits);
   wipe: NonNullable<Storage["wipe"]> = () => this.#storage.wipe?.();

@@ -60,15 +60,18 @@ export class JournalIndex {
     if (entry.store === "records") this.#recordKeys.delete(keyOfRecord(entry.key));
   }
 
-  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined> {
+  async listKeys(range: KeyRange, filter?: RecordFilter): Promise<readonly string[] | undefined> {
     const omitsLatest = (address: string, stored?: Uint8Array): boolean => {
       const entry = this.#recordKeys.size === 0 ? undefined : this.get({ store: "records", key: address });
       const record = entry === undefined ? stored : bytesInMemory(entry);
-      return record !== undefined && omits!(address, record);
+      return record !== undefined && filter!.omits(address, record);
     };
     // Query the journal first, so that a key moved by a concurrent checkpoint is found at least once.
-    const here = keysInRange(this.#recordKeys, range, omits && (([, address]) => omitsLatest(address)));
-    const behind = await this.#storage.listKeys(range, omits && omitsLatest);
+    const here = keysInRange(this.#recordKeys, range, filter && (([, address]) => omitsLatest(address)));
+    const behind = await this.#storage.listKeys(
+      range,
+      filter && { omits: omitsLatest, omitsTombstones: (at) => filter.omitsTombstones(at) },
+    );
     return behind && (here.length === 0 ? behind : keysIn(range, [...here, ...behind]));
   }
 

@@ -161,9 +161,9 @@ export class Journal implements Storage {
     return (this.#isActive ? this.#index : this.#storage).scan(store, range);
   }
 
-  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined> {
+  async listKeys(range: KeyRange, filter?: RecordFilter): Promise<readonly string[] | undefined> {
     if (this.#known < this.#ended) await this.#catchUp();
-    return (this.#isActive ? this.#index : this.#storage).listKeys?.(range, omits);
+    return (this.#isActive ? this.#index : this.#storage).listKeys?.(range, filter);
   }
 
   peekRecord(key: string): Uint8Array | undefined {

@@ -33,9 +33,9 @@ export class KeyListing {
   }
 
   /** Like `Storage.listKeys`, but also sees all commits submitted before the call. */
-  async list(range: KeyRange, omits?: RecordFilter): Promise<readonly string[]> {
+  async list(range: KeyRange, filter?: RecordFilter): Promise<readonly string[]> {
     await this.#committed();
-    const indexed = await this.#storage.listKeys?.(range, omits);
+    const indexed = await this.#storage.listKeys?.(range, filter);
     if (indexed !== undefined) {
       // Safe to drop: lists that are still waiting for the scan hold their own reference to the keys.
       this.#fallback = undefined;

@@ -115,12 +115,13 @@ export class MemoryDisk {
     }
   }
 
-  listKeys(range: KeyRange, omits?: RecordFilter): string[] {
-    return keysInRange(this.recordKeys, range, (key) => {
-      const address = omits && this.#addresses.get(key);
-      const record = address && this.stores.records.get(address);
-      return typeof record === "object" && omits!(address!, record);
-    });
+  listKeys(range: KeyRange, filter?: RecordFilter): string[] {
+    const omits = (key: string): boolean => {
+      const address = this.#addresses.get(key) ?? "";
+      const record = this.stores.records.get(address);
+      return record !== undefined && filter!.omits(address, record);
+    };
+    return keysInRange(this.recordKeys, range, filter && omits);
   }
 
   /** An upper bound on the disk's size while `writes` are applied. Values that will be replaced still count. */
@@ -186,9 +187,9 @@ export class MemoryStorage implements Storage {
     return { entries: page.entries.map(([key, value]) => [key, value.slice()] as const), done: page.done };
   }
 
-  async listKeys(range: KeyRange, omits?: RecordFilter): Promise<readonly string[]> {
+  async listKeys(range: KeyRange, filter?: RecordFilter): Promise<readonly string[]> {
     if (this.#state !== "open") throw closedError();
-    return this.disk.listKeys(range, omits);
+    return this.disk.listKeys(range, filter);
   }
 
   async close(): Promise<void> {

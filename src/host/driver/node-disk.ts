@@ -9,13 +9,12 @@ import { Slab } from "../../base/slab.ts";
 import type { Config } from "../../core/dynamo/protocol/config.ts";
 import type { NodeMeta, ReadRecord } from "../../core/dynamo/protocol/effect.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
-import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { COVERED_ADDRESS } from "../../core/dynamo/replica/coverage-row.ts";
-import { partitionOf } from "../../core/dynamo/ring/address.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
-import { decodeRecord, deletedAt, lendRecord } from "../wire/record.ts";
+import { decodeRecord, lendRecord } from "../wire/record.ts";
 import type { DiskRecords } from "./disk-records.ts";
 import { currentCoverage } from "./earlier-coverage.ts";
 import type { Happening } from "./freezable-input.ts";
@@ -23,8 +22,9 @@ import { GroupCommit } from "./group-commit.ts";
 import { KeyListing } from "./key-listing.ts";
 import { NoRoomError } from "./no-room.ts";
 import { onDemand } from "./on-demand.ts";
-import type { Clock, RecordFilter, ScanPage, Storage, StorageWrite } from "./ports.ts";
+import type { Clock, ScanPage, Storage, StorageWrite } from "./ports.ts";
 import { asError } from "./request-errors.ts";
+import { TombstoneFilter } from "./tombstone-filter.ts";
 
 /** The key of the node's own state in the store `meta`. */
 export const META_KEY = "node";
@@ -180,17 +180,9 @@ export class NodeDisk {
   }
 
   async listKeys({ ticket, range, omitsDeletedIn }: EffectOf<"list-keys">): Promise<void> {
-    let omittedUntil: Millis | undefined;
-    const omits: RecordFilter | undefined =
-      omitsDeletedIn &&
-      ((address, record) => {
-        const at = deletedAt(record);
-        if (at === undefined || omitsDeletedIn[partitionOf(address, omitsDeletedIn.length)] !== true) return false;
-        omittedUntil = Math.max(omittedUntil ?? 0, at);
-        return true;
-      });
+    const filter = omitsDeletedIn && new TombstoneFilter(omitsDeletedIn);
     try {
-      const keys = (await this.#keys.list(range, omits)) as readonly Key[];
+      const keys = (await this.#keys.list(range, filter)) as readonly Key[];
       // The node reads and sends the listed records at once, so long listings that end together take turns.
       if (keys.length >= LONG_LISTING) await this.#takeTurn();
       const sets = new Map<Key, DvvSet>();
@@ -199,7 +191,7 @@ export class NodeDisk {
         const record = bytes && decoded(bytes);
         if (typeof record === "object") sets.set(key, record.set);
       }
-      const omitted = omittedUntil !== undefined && { omittedUntil };
+      const omitted = filter?.omittedUntil !== undefined && { omittedUntil: filter.omittedUntil };
       this.#handlers.ended({ kind: "keys-listed", ticket, keys, ...(sets.size > 0 && { sets }), ...omitted });
     } catch (error) {
       this.#handlers.ended({ kind: "storage-failed", ticket, reason: asError(error).message });

@@ -2,18 +2,21 @@
 
 import { expect, test } from "vitest";
 import { utf8Decode, utf8Encode } from "../../base/bytes.ts";
+import { crc32 } from "../../base/crc32.ts";
 import { Prng } from "../../base/prng.ts";
 import { sample } from "../../base/testing/sample.ts";
-import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Actor, Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { keyOfRecord, positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { keysIn } from "../../core/dynamo/ring/key-range.ts";
+import { encodeRecord } from "../wire/record.ts";
 import { JOURNAL_LIMITS, Journal } from "./journal.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 import { SortedBytes } from "./memory-storage.ts";
 import type { StorageWrite } from "./ports.ts";
 import { CrashingDisk } from "./testing/crashing-disk.ts";
+import { TombstoneFilter } from "./tombstone-filter.ts";
 
-const SMALL = { ...JOURNAL_LIMITS, packedRecordBytesMax: 8, pageBytes: 200 };
+const SMALL = { ...JOURNAL_LIMITS, packedRecordBytesMax: 8, pageBytes: 200, preloadedPagesMax: 0 };
 const EVERYTHING = { after: "", before: "g", countMax: Infinity, bytesMax: Infinity };
 const ALL_KEYS = { from: "", before: "~", reverse: false, countMax: Infinity };
 const LARGE = "too large for a page";
@@ -62,6 +65,59 @@ test("after a checkpoint, small records are listed and read without a read of th
   expect(await journal.listKeys(ALL_KEYS)).toEqual([...keys, "large"]);
   expect(await journal.read(keys.map((key) => write(key)))).toEqual(keys.map((key) => utf8Encode(key)));
   expect([journal.peekRecord("k0007"), journal.peekRecord("large")]).toEqual([utf8Encode("k0007"), undefined]);
+});
+
+/** A record that was written at this time, with a value or as a tombstone. */
+function version(key: string, at: number, value: Uint8Array | null = null): StorageWrite {
+  const dots = [{ actor: "a".repeat(48) as Actor, counter: at }];
+  const sibling = { dots, operation: "b".repeat(32) as OperationId, at, value, checksum: value ? crc32(value) : 0 };
+  return { ...write(key), value: encodeRecord({ set: { clock: dots, siblings: [sibling] }, minted: undefined }) };
+}
+
+test("a listing without deleted keys reads no page that has only tombstones, and sees the journal's writes", async () => {
+  const [disk, limits, job] = [
+    new CrashingDisk(Prng.fromNumber(1)),
+    { ...JOURNAL_LIMITS, preloadedPagesMax: 0 },
+    Uint8Array.of(1),
+  ];
+  const first = await opened(disk, limits);
+  await first.journal.commit(
+    keysUpTo(2_000).map((key) => version(key, 1, job)),
+    "relaxed",
+  );
+  await first.checkpoint();
+  await first.journal.commit(
+    keysUpTo(1_998).map((key, i) => version(key, i === 500 ? 9 : 2)),
+    "relaxed",
+  );
+  await first.checkpoint();
+  await first.journal.commit([version("k0031", 3, job), version("k0031a", 3), version("k1998", 3)], "strict");
+  disk.crash();
+
+  const { journal } = await opened(disk, limits);
+  let reads = 0;
+  disk.fate = (call) => ((reads += Number(call === "readPages")), "done");
+  const filter = new TombstoneFilter();
+  expect(await journal.listKeys({ ...ALL_KEYS, countMax: 2 }, filter)).toEqual(["k0031", "k1999"]);
+  expect([filter.omittedUntil, reads]).toEqual([9, 1]);
+  const halved = await journal.listKeys(ALL_KEYS, new TombstoneFilter([true, false]));
+  expect(halved).toEqual(
+    [...keysUpTo(2_000), "k0031a"].sort().filter((key) => addressOf(key) >= "8" || key === "k0031" || key === "k1999"),
+  );
+});
+
+test("a small store's pages are read at its start, so that its first listing reads none", async () => {
+  const disk = new CrashingDisk(Prng.fromNumber(1));
+  const first = await opened(disk);
+  await first.journal.commit(
+    keysUpTo(50).map((key) => write(key, key)),
+    "relaxed",
+  );
+  await first.checkpoint();
+  disk.crash();
+  const { journal } = await opened(disk, { ...SMALL, preloadedPagesMax: 64 });
+  disk.fate = (call) => (call === "readPages" ? "lost" : "done");
+  expect(await journal.listKeys(ALL_KEYS)).toEqual(keysUpTo(50));
 });
 
 test("after a start, a get and a short list read only their own pages", async () => {

@@ -1,7 +1,10 @@
 /**
- * The stores behind a journal, with the small records packed into pages (`record-pages.ts`), each stored under its first
- * key. Startup reads only those keys. A get or a short list then reads its own pages, and anything else reads all of
- * them. A page that has been read stays in memory.
+ * The stores behind a journal, with the small records packed into pages (`record-pages.ts`). The startup of a large
+ * store reads only their names. A get or a short list then reads its own pages, and anything else reads all of them. A
+ * page that has been read stays in memory.
+ *
+ * A page's name is its first key, a space, and, if it has only tombstones, the time of the latest. A list can therefore
+ * pass any number of deleted keys without reading their pages.
  *
  * A record is either in a page or in a row of `records`, and one transaction moves it. Large records have rows, and so
  * do small ones beyond the budget, or from a release without pages. A small record that is read from a row is packed
@@ -14,10 +17,21 @@
  */
 
 import { SortedList } from "../../base/sorted-list.ts";
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import { type KeyRange, keysIn } from "../../core/dynamo/ring/key-range.ts";
+import { deletedAt } from "../wire/record.ts";
 import type { Entry } from "./journal-row.ts";
-import type { PageWrite, RowStorage, ScanPage, ScanRange, StorageRead, StorageWrite, StoreName } from "./ports.ts";
+import type {
+  PageWrite,
+  RecordFilter,
+  RowStorage,
+  ScanPage,
+  ScanRange,
+  StorageRead,
+  StorageWrite,
+  StoreName,
+} from "./ports.ts";
 import { PAGE_BYTES, type Page, RecordPages, entriesOf, valueOf } from "./record-pages.ts";
 
 export const PACKING_LIMITS = {
@@ -26,6 +40,8 @@ export const PACKING_LIMITS = {
   pageBytes: PAGE_BYTES,
   /** The size of all pages, which bounds their memory and the time to read them. */
   packedBytesMax: 16 * 1_048_576,
+  /** A store of this many pages is read while its node starts, so that the first list waits for no transaction. */
+  preloadedPagesMax: 64,
 };
 const LOOSE_MAX = 65_536;
 const LOOSE_PER_COMMIT = 1_024;
@@ -41,11 +57,24 @@ interface Step {
 
 const isUnread = (page: Page | undefined): page is Page => page !== undefined && page[1] === undefined;
 
+/** Undefined if any of the records has a value. */
+function latestDelete(entries: readonly Entry[]): Millis | undefined {
+  let latest = 0;
+  for (const entry of entries) {
+    const at = deletedAt(valueOf(entry));
+    if (at === undefined) return undefined;
+    latest = Math.max(latest, at);
+  }
+  return latest;
+}
+
 export class PackedRecords {
   readonly #storage: RowStorage;
   readonly #limits: typeof PACKING_LIMITS;
   readonly #onLoose: () => void;
-  #pages: RecordPages;
+  #pages!: RecordPages;
+  /** For each page that has only tombstones, by its first key: the time of the latest. */
+  readonly #deletedAt = new Map<string, Millis>();
   /** The packed records in ring order. The first scan builds it. */
   #addresses: SortedList<string> | undefined;
   /** The addresses of small records that were read from rows. */
@@ -59,13 +88,15 @@ export class PackedRecords {
     this.#storage = storage;
     this.#limits = limits;
     this.#onLoose = onLoose;
-    this.#pages = this.#pagesOf([]);
+    this.#setPages([]);
   }
 
   async open(): Promise<void> {
-    const firsts = await this.#storage.listPages();
-    this.#pages = this.#pagesOf(firsts.map((first) => [first]));
-    if (firsts.length === 0) this.#state = "loaded";
+    const names = await this.#storage.listPages();
+    this.#setPages(names.map((name) => [name]));
+    if (names.length === 0) this.#state = "loaded";
+    // If this read fails, the first call that needs the pages repeats it.
+    else if (names.length <= this.#limits.preloadedPagesMax) this.#load().catch(() => undefined);
   }
 
   /** One read at a time, or the result of a second could replace pages that a commit has changed meanwhile. */
@@ -73,7 +104,7 @@ export class PackedRecords {
     return (this.#loading ??= this.#storage
       .readPages()
       .then((stored) => {
-        this.#pages = this.#pagesOf(stored.map(([first, bytes]) => [first, bytes]));
+        this.#setPages(stored);
         this.#addresses = undefined;
         this.#state = "loaded";
       })
@@ -81,7 +112,7 @@ export class PackedRecords {
   }
 
   async #readPage(page: Page): Promise<void> {
-    const [found] = await this.#storage.readPages(page[0]);
+    const [found] = await this.#storage.readPages(this.#nameOf(page));
     // If this storage is only read, the tab that owns it may have replaced the page.
     if (found !== undefined) page[1] ??= found[1];
     else if (this.#state === "listed") await this.#load();
@@ -125,15 +156,20 @@ export class PackedRecords {
     return entries.map((entry) => (entry === undefined ? rows[next++] : valueOf(entry).slice()));
   }
 
-  async listKeys(range: KeyRange): Promise<readonly string[] | undefined> {
-    for (;;) {
-      const { keys, unread } = this.#pages.keysIn(range);
+  async listKeys(range: KeyRange, filter?: RecordFilter): Promise<readonly string[] | undefined> {
+    const skips = filter && {
+      page: ([first]: Page) => this.#deletedAt.has(first) && filter.omitsTombstones(this.#deletedAt.get(first)!),
+      entry: (entry: Entry) => filter.omits(entry.key, valueOf(entry)),
+    };
+    for (let reads = 0; ; reads++) {
+      const { keys, unread } = this.#pages.keysIn(range, skips);
       if (unread === undefined) {
         const rows = await this.#storage.listKeys?.(range);
         return rows && (rows.length === 0 ? keys : keysIn(range, [...keys, ...rows]));
       }
-      // A short list with a high limit needs only one page too.
-      await (range.countMax > FEW.keys && keys.length > 0 ? this.#load() : this.#readPage(unread));
+      // A short list with a high limit needs only one page too, or two if it has passed deleted keys.
+      const isLong = (range.countMax > FEW.keys && keys.length > 0 && (reads > 1 || !filter)) || reads > 2 * FEW.pages;
+      await (this.#loading ?? (isLong ? this.#load() : this.#readPage(unread)));
     }
   }
 
@@ -225,13 +261,29 @@ export class PackedRecords {
         rows.push(removal);
       }
     }
-    const pages = new Map<string, Uint8Array | null>(page && [[page[0], null]]);
-    for (const [first, bytes] of this.#pages.rewrite(page, packed)) pages.set(first, bytes);
+    const pages = new Map<string, Uint8Array | null>(page && [[this.#nameOf(page), null]]);
+    if (page !== undefined) this.#deletedAt.delete(page[0]);
+    for (const added of this.#pages.rewrite(page, packed)) {
+      const at = latestDelete(added[2]);
+      if (at !== undefined) this.#deletedAt.set(added[0], at);
+      pages.set(this.#nameOf(added), added[1]);
+    }
     return { rows, pages: [...pages] };
   }
 
-  #pagesOf(pages: readonly Page[]): RecordPages {
-    return new RecordPages(pages, this.#limits.pageBytes, keyOfRecord);
+  #nameOf([first]: Page): string {
+    return `${first} ${this.#deletedAt.get(first) ?? ""}`;
+  }
+
+  #setPages(stored: readonly (readonly [name: string, bytes?: Uint8Array])[]): void {
+    this.#deletedAt.clear();
+    const pages = stored.map(([name, bytes]): Page => {
+      const space = name.lastIndexOf(" ");
+      const first = name.slice(0, space);
+      if (space < name.length - 1) this.#deletedAt.set(first, Number(name.slice(space + 1)));
+      return bytes === undefined ? [first] : [first, bytes];
+    });
+    this.#pages = new RecordPages(pages, this.#limits.pageBytes, keyOfRecord);
   }
 
   #pageAt({ store, key }: StorageRead): Page | undefined {

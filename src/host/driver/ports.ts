@@ -5,7 +5,7 @@
 
 import type { GuestPass } from "../../core/extensions/access/guest-protocol.ts";
 import type { Lane } from "../../core/dynamo/protocol/effect.ts";
-import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { LinkProgress } from "../../core/dynamo/protocol/link-progress.ts";
 import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 
@@ -87,10 +87,10 @@ export interface Storage {
    * removed records. A storage without an index omits this method or resolves with undefined; the node then keeps an
    * index in memory.
    *
-   * The storage may show `omits` the records that it has in memory. A key that is omitted does not count towards
+   * The storage may show `filter` the records that it has in memory. A key that is omitted does not count towards
    * `countMax`.
    */
-  listKeys?(range: KeyRange, omits?: RecordFilter): Promise<readonly string[] | undefined>;
+  listKeys?(range: KeyRange, filter?: RecordFilter): Promise<readonly string[] | undefined>;
   /**
    * Returns the record of a key that `listKeys` has just listed, if it is small and the storage has it in memory. Any
    * other result is undefined, and says nothing. The bytes must be decoded at once, and must not be changed.
@@ -102,8 +102,13 @@ export interface Storage {
   close(): Promise<void>;
 }
 
-/** The bytes must not be kept or changed. */
-export type RecordFilter = (address: string, record: Uint8Array) => boolean;
+/** Chooses the keys that a listing leaves out. */
+export interface RecordFilter {
+  /** The bytes must not be kept or changed. */
+  omits(address: string, record: Uint8Array): boolean;
+  /** Whether to leave out a run of deleted keys unread, given the time of its latest delete. */
+  omitsTombstones(latestAt: Millis): boolean;
+}
 
 /** Another node's records on this device, which may be stale or incomplete. */
 export interface ReplicaView {
@@ -123,8 +128,8 @@ export interface BodySpan {
   readonly length: number;
 }
 
-/** A page of small records under its first key (`packed-records.ts`). null removes the page. */
-export type PageWrite = readonly [first: string, bytes: Uint8Array | null];
+/** A page of small records under its name (`packed-records.ts`). null removes the page. */
+export type PageWrite = readonly [name: string, bytes: Uint8Array | null];
 
 /**
  * A storage that can also hold journal entries ("rows") and pages. Calls that touch the same data take effect in call
@@ -133,10 +138,10 @@ export type PageWrite = readonly [first: string, bytes: Uint8Array | null];
 export interface RowStorage extends Storage {
   /** Writes the pages in the same transaction. */
   commit(writes: readonly StorageWrite[], durability: Durability, pages?: readonly PageWrite[]): Promise<void>;
-  /** Returns the first keys of all pages. */
+  /** Returns the names of all pages. */
   listPages(): Promise<string[]>;
   /** Returns all pages, or only this one. */
-  readPages(first?: string): Promise<[first: string, bytes: Uint8Array][]>;
+  readPages(name?: string): Promise<[name: string, bytes: Uint8Array][]>;
   /** Like `commit`, but also adds a journal entry in the same transaction. Appends take effect in call order. */
   append(writes: readonly StorageWrite[], durability: Durability, row?: NumberedRow): Promise<void>;
   /** Returns the entries in order, without payloads. Both bounds are inclusive, here and in `removeRows`. */

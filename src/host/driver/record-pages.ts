@@ -16,6 +16,12 @@ export const PAGE_BYTES = 16_384;
 /** A page is read and decoded when it is first needed. */
 export type Page = [first: string, bytes?: Uint8Array, entries?: readonly Entry[]];
 
+/** What a listing leaves out. */
+interface Skips {
+  page(page: Page): boolean;
+  entry(entry: Entry): boolean;
+}
+
 export const entriesOf = (page: Page): readonly Entry[] => (page[1] ? (page[2] ??= decodeRow(0, page[1]).entries) : []);
 export const valueOf = ({ part, at, length }: Entry): Uint8Array => part.bytes!.subarray(at, at + length);
 /** A page has its directory twice. */
@@ -63,13 +69,14 @@ export class RecordPages {
   }
 
   /** Stops at the first page that has not been read. */
-  keysIn({ from, before, reverse, countMax }: KeyRange): { keys: string[]; unread?: Page } {
+  keysIn({ from, before, reverse, countMax }: KeyRange, skips?: Skips): { keys: string[]; unread?: Page } {
     const keys: string[] = [];
     for (const page of this.#pages.between(this.pageFor(from)?.[0] ?? from, before, reverse)) {
+      if (skips?.page(page) === true) continue;
       if (keys.length < countMax && page[1] === undefined) return { keys, unread: page };
       for (const entry of reverse ? [...entriesOf(page)].reverse() : entriesOf(page)) {
         const key = this.#keyOf(entry.key);
-        if (keys.length < countMax && key >= from && key < before) keys.push(key);
+        if (keys.length < countMax && key >= from && key < before && skips?.entry(entry) !== true) keys.push(key);
       }
       if (keys.length >= countMax) break;
     }
