@@ -9,7 +9,7 @@
 
 import { OverloadedError } from "../../../base/errors.ts";
 import { type Followed, type WantedKeys, contains, isBeyond } from "../../../core/extensions/follow/followed.ts";
-import { TOMBSTONES_MAX } from "../../../core/extensions/follow/omissions.ts";
+import { tombstonesMax } from "../../../core/extensions/follow/omissions.ts";
 import type { Generation } from "../../../core/dynamo/horizon/horizon.ts";
 import { pruned, withoutMarkers } from "../../../core/dynamo/horizon/markers.ts";
 import type { Key, Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
@@ -219,16 +219,16 @@ export class FollowedKeys {
   }
 
   /**
-   * The wanted keys that this window or the device knows, of which at most TOMBSTONES_MAX are deleted. The device's
+   * The wanted keys that this window or the device knows, of which at most `tombstonesMax` are deleted. The device's
    * other tombstones still hide stale values, because every record that arrives is overlaid with the cache.
    */
   #knownKeys(): Key[] {
     if (this.isOneKey) return [this.prefix as Key];
     const { device } = this.#host;
-    let tombstones = 0;
+    let tombstones = tombstonesMax(this.#wanted);
     const isNeeded = (key: Key) =>
       contains(this.#wanted, key) &&
-      (!isDeleted(this.#knownRecord(key)) || device.outbox.rowsOf(key).length > 0 || ++tombstones <= TOMBSTONES_MAX);
+      (!isDeleted(this.#knownRecord(key)) || device.outbox.rowsOf(key).length > 0 || tombstones-- > 0);
     const keys = device.keys(this.prefix);
     return (this.#records.size === 0 ? keys : [...new Set([...keys, ...this.#records.keys()])]).filter(isNeeded);
   }

@@ -44,7 +44,7 @@ import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond
 import { Following, type Source } from "./following.ts";
 import { KnownRecords, MEMBER_RANGES_MAX, RANGES_MAX } from "./known-ranges.ts";
 import { LaterPages } from "./later-pages.ts";
-import { Omissions, TOMBSTONES_MAX } from "./omissions.ts";
+import { Omissions, tombstonesMax } from "./omissions.ts";
 import { WindowIndex } from "./window-index.ts";
 import { REPLY_TIMEOUT_MS, canQuery, stateOf } from "./window-state.ts";
 
@@ -716,7 +716,8 @@ export class Follower {
   /** A window that is served from the disk must find every record that the disk lacks, so it omits nothing. */
   #beginOmitting(following: Following): void {
     const { omitsDeleted, isOmitting, isUnloaded, known, present } = following;
-    if (!omitsDeleted || isOmitting || isUnloaded !== undefined || known.size - present < TOMBSTONES_MAX) return;
+    if (!omitsDeleted || isOmitting || isUnloaded !== undefined) return;
+    if (known.size - present < tombstonesMax(following)) return;
     following.isOmitting = true;
     following.omissions = new Omissions();
   }

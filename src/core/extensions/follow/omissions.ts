@@ -1,6 +1,6 @@
 /**
  * Lets members leave tombstones out of a window's listings, so that a list does not download every key that was ever
- * deleted. The follower asks for that once it has seen TOMBSTONES_MAX of them.
+ * deleted. The follower asks for that once it has seen `tombstonesMax` of them.
  *
  * An omitted tombstone matters only if the follower has a value of that key, from its cache or from a stale replica.
  * Such a key is **in doubt**: the follower asks the member for its record, and withholds the value until it has that.
@@ -12,10 +12,14 @@ import type { Key, Millis, NodeId, RequestId } from "../../dynamo/protocol/ident
 import type { FollowPage } from "../../dynamo/protocol/message.ts";
 import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../../dynamo/replica/write-clock.ts";
-import type { KeyedRecord } from "./followed.ts";
+import type { KeyedRecord, WantedKeys } from "./followed.ts";
 
-export const TOMBSTONES_MAX = 128;
 export const KEYS_PER_CHECK = 256;
+
+/** A few tombstones are cheaper than the checks, but a short list should not take many more than it shows keys. */
+export function tombstonesMax({ limit = Infinity }: Pick<WantedKeys, "limit">): number {
+  return Math.max(16, Math.min(limit, 128));
+}
 
 /** One member's listing that has been asked to omit tombstones. */
 interface Omission {

@@ -19,7 +19,7 @@ import type { Replica } from "../../dynamo/replica/replica.ts";
 import { type KeyRange, keysIn } from "../../dynamo/ring/key-range.ts";
 import { rangeOf } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
-import { TOMBSTONES_MAX } from "./omissions.ts";
+import { tombstonesMax } from "./omissions.ts";
 import type { PageOrder, PageRead } from "./page-order.ts";
 
 /** Pages for light clients are larger, because their round trips are longer. This node's own need no link. */
@@ -151,7 +151,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     const isListing = order.isOwn === true && order.changes === undefined;
     const isFull = () =>
       // This node's own pages are large, and its follower may want to do without tombstones from here on.
-      (page.tombstones >= TOMBSTONES_MAX && order.asked.window.limit !== undefined) ||
+      (page.tombstones >= tombstonesMax(order.window) && order.asked.window.limit !== undefined) ||
       content.records.length >= size.records ||
       found.count >= size.readKeys ||
       Math.max(content.bytes / size.sendFactor, found.bytes / size.readFactor) >= transferPageBytesMax;
