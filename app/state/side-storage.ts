@@ -43,10 +43,10 @@ export class SideStorage {
     this.#onChange();
   }
 
-  async read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
+  async read(prefix: string, isNamesOnly?: boolean): Promise<DeviceEntry[]> {
     while (this.#copying !== undefined) await this.#copying;
     const own = prefixOf(this.#side);
-    const entries = await this.#disk.read(own + prefix, lazyPrefix && own + lazyPrefix);
+    const entries = await this.#disk.read(own + prefix, isNamesOnly);
     return entries.map(([name, value]) => [name.slice(own.length), value]);
   }
 

@@ -52,7 +52,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   ),
   "requests in flight at a node": [config.requestsMax],
 
-  cache: from("client/offline/record-cache", "CACHE_RECORDS_MAX", "CACHE_BYTES_MAX"),
+  cache: from("client/offline/shared-records", "records", "bytes"),
   "acknowledged writes kept for a restore": from(
     "client/offline/receipt-trimming",
     "RECEIPTS_MS",

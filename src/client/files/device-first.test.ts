@@ -1,12 +1,12 @@
 /** Tests that files are on the device first: silent links, reloads, `unspread`, refusals and the cache. */
 
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { UNLISTED } from "../../host/driver/device-disk.ts";
 import { sampleOf } from "../../base/testing/sample.ts";
 import type { Store } from "../api.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { type FileProgress, type FilesOptions, files } from "../../files.ts";
 import { MemoryCluster } from "../../testing/memory-cluster.ts";
-import { UNLISTED } from "../offline/device-files.ts";
 import { newSealKey } from "../store/access/secret.ts";
 import { type TestCluster, testCluster } from "../../testing.ts";
 import { CHUNK, blobOf, internalsOf, keysOf, printOf, withoutRoom } from "./testing/file-world.ts";

@@ -64,10 +64,9 @@ export async function readKeys(
     if (read.complete !== true && read.answered !== true) break;
   }
   if (isUnreached) gaps.push(unreachedGap([...unreached]));
-  await internals[1].loading(prefix, false);
 
   const page = { prefix, isOneKey: false, after, until };
-  const keys = [...new Set([...records.keys(), ...cache.keys(), ...outbox.keys()])]
+  const keys = [...new Set([...records.keys(), ...cache.keys(prefix), ...outbox.keys()])]
     .filter((key) => contains(page, key) && guest?.refusal("read", key) === undefined)
     .sort();
   const entries: KeyEntry[] = [];

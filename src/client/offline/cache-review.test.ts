@@ -1,25 +1,27 @@
 /** Tests that a device's cache follows the live data, also for keys that the device never reads again. */
 
 import { describe, expect, test } from "vitest";
+import { UNLISTED } from "../../host/driver/device-disk.ts";
 import { files } from "../../files.ts";
 import { blobOf } from "../files/testing/file-world.ts";
 import { newSealKey } from "../store/access/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
-import { UNLISTED } from "./device-files.ts";
-import { CACHED } from "./record-cache.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+import { savedRecords } from "./testing/saved-records.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");
 
 async function saved({ store }: Tab, prefix: string) {
   const { device, guest } = store[INTERNALS][0].parts();
-  const entries = await (guest?.ownPart(device!) ?? device!).read(prefix);
+  const disk = guest?.ownPart(device!) ?? device!;
+  const all = prefix.startsWith(UNLISTED) ? await disk.read(prefix) : [...savedRecords(await disk.read(""))];
+  const entries = all.filter(([name]) => name.startsWith(prefix));
   return entries.map(([name, value]) => ({
     name: name.slice(prefix.length).split(/[/\0]/)[0],
     usedAt: (value as { usedAt: number }).usedAt,
   }));
 }
-const savedNotes = async (tab: Tab) => (await saved(tab, `${CACHED}notes/`)).map(({ name }) => name);
+const savedNotes = async (tab: Tab) => (await saved(tab, "notes/")).map(({ name }) => name);
 const savedFiles = async (tab: Tab) => (await saved(tab, `${UNLISTED}chunk/photos/$chunks/`)).map(({ name }) => name);
 
 async function serverAnd(kind: "light client" | "member") {
@@ -38,13 +40,13 @@ test.each(["light client", "member"] as const)("a %s drops forgotten records, an
   const { cluster, server, tab, during, pass, forget } = await serverAnd(kind);
   for (const key of "abc") await during(notes(tab).put(key, "old"));
   await cluster.setOffline(tab, true);
-  const [, b, c] = await saved(tab, `${CACHED}notes/`);
+  const [, b, c] = await saved(tab, "notes/");
   await during(notes(server).update("b", () => "new"));
   await forget("a");
   await pass(5_000);
   expect(await savedNotes(tab)).toEqual(["a", "b", "c"]);
   await cluster.setOffline(tab, false, 60_000);
-  expect(await saved(tab, `${CACHED}notes/`)).toEqual([b, c]);
+  expect(await saved(tab, "notes/")).toEqual([b, c]);
   await cluster.setOffline(tab, true);
   await cluster.reload(tab);
   const values = await during(Promise.all([..."abc"].map(async (key) => (await notes(tab).get(key)).value)));
@@ -102,7 +104,7 @@ describe.each(["plain", "sealed"])("a cached %s file", (form) => {
     await during(mine.list());
     await pass(1_000);
     expect(await savedFiles(tab)).toEqual(form === "plain" ? ["kept"] : ["kept", "replaced"]);
-    if (form === "plain") expect(await saved(tab, `${CACHED}photos/uploads/`)).toEqual([]);
+    if (form === "plain") expect(await saved(tab, "photos/uploads/")).toEqual([]);
   });
 
   test("is dropped unread once the cluster has forgotten it", async () => {

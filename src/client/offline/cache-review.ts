@@ -20,8 +20,6 @@ import type { Device } from "./device.ts";
 const RATE_SHARE = 0.1;
 const PAUSE_MS_MIN: Millis = 50;
 const BYTES_PER_MS = 32;
-/** A large cache is read from the disk only after the page's first screen. */
-const UNREAD_MS: Millis = 1_000;
 
 export class CacheReview {
   readonly #host: RequestHost;
@@ -39,22 +37,17 @@ export class CacheReview {
   /** Returns false if something is left for another attempt. */
   async run(): Promise<boolean> {
     const device = this.#device;
-    const { cache, files, stamps } = device;
+    const { files, stamps } = device;
     for (const file of await files.confirmedBefore(stamps.floor)) await this.#reviewFile(file);
     await this.#reviewRecords();
-    if (cache.unread.size > 0) {
-      await pause(this.#host, UNREAD_MS, this.#host.closed);
-      await device.loading("", false);
-      await this.#reviewRecords();
-    }
-    return this.#isComplete && cache.unread.size === 0;
+    return this.#isComplete;
   }
 
   async #reviewRecords(): Promise<void> {
     const { cache, outbox, stamps } = this.#device;
     // Delivering an entry compares it with the cached record, and then confirms that record.
     const isDue = (key: Key) => cache.isOutdated(key) && outbox.rowsOf(key).length === 0;
-    for (const key of [...cache.keys()]) {
+    for (const key of cache.keys()) {
       if (!isDue(key)) continue;
       const before = cache.get(key);
       const { generation } = stamps;

@@ -12,12 +12,10 @@ import { utf8Decode } from "../../base/bytes.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
 import type { Actor, Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
-import { BLOB, type DeviceDisk, type DeviceEntry, LostDatabaseError } from "../../host/driver/device-disk.ts";
+import { BLOB, type DeviceDisk, type DeviceEntry, LostDatabaseError, UNLISTED } from "../../host/driver/device-disk.ts";
 
 const FILES_MAX = 1_000;
 const FILES_BYTES_MAX = 256 * 2 ** 20;
-/** Names with this prefix sort after the range of `read("")`, so no release loads them when a store opens. */
-export const UNLISTED = "\uffff\uffff";
 export const FILE = `${UNLISTED}file/`;
 const CHUNK = `${UNLISTED}chunk/`;
 const PROGRESS = `${UNLISTED}progress/`;

@@ -54,8 +54,8 @@ export class DeviceMarks {
         changed: (entries) => listener.changed(this.#load(entries)),
         forgotten: () => ((this.#disk = undefined), listener.forgotten()),
       }),
-    read: (prefix, lazyPrefix) => {
-      const reading = disk.read(prefix, lazyPrefix);
+    read: (prefix, isNamesOnly) => {
+      const reading = disk.read(prefix, isNamesOnly);
       return prefix === "" ? reading.then((entries) => this.#load(entries)) : reading;
     },
     write: (entries, isStrict) => {

@@ -18,6 +18,8 @@ export interface Change {
   readonly isAnnounced?: boolean;
   /** Whether the change may be dropped if the disk is full. */
   readonly isOptional?: boolean;
+  /** Called if an optional change has been dropped. */
+  readonly onDropped?: () => void;
   /** Whether this deletes an entry in favour of another, so that a full disk must make both changes or neither. */
   readonly isReplaced?: boolean;
   /** Whether the change is only announced, in its place among the others, and not written. */
@@ -157,6 +159,7 @@ export class DeviceWriter {
       isReplaced === true || (value !== undefined && isOptional !== true);
     const needed = changes.filter(isNeeded);
     if (needed.length > 0) this.#makeRoom();
+    for (const [, { onDropped }] of changes) onDropped?.();
     // When an optional value is dropped, its older version must be deleted too.
     const spared = [...changes, ...this.#changes].filter((change) => !isNeeded(change));
     await disk.write(

@@ -1,5 +1,5 @@
 /**
- * The data that a store keeps on its device in addition to its node: the cache (`record-cache.ts`) and the outbox
+ * The data that a store keeps on its device in addition to its node: the cache (`known-records.ts`) and the outbox
  * (`outbox.ts`). This class loads and saves both, and overlays them on the nodes' replies.
  *
  * A store without a device disk has no cache. Its outbox only counts, in memory, the writes that a node has stored.
@@ -18,7 +18,6 @@ import type { Got } from "./request-host.ts";
 import type { Clock } from "../../host/driver/ports.ts";
 import { within } from "../../host/driver/time-limit.ts";
 import { isCommon, newestOf } from "../values/version-order.ts";
-import { CacheReader, LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
@@ -26,6 +25,7 @@ import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
+import { KnownRecords } from "./known-records.ts";
 import { withEarlierEntries } from "./migrations/earlier-entries.ts";
 import {
   type Row,
@@ -33,7 +33,6 @@ import {
   fileRowsPrefix,
   includes,
   isStale,
-  isStored,
   needsRead,
   rowsPrefix,
   withoutRivals,
@@ -41,8 +40,8 @@ import {
 import { Outbox } from "./outbox.ts";
 import { OvertakenReads } from "./overtaken-reads.ts";
 import { type Receipt, Receipts } from "./receipts.ts";
-import { CACHED, RecordCache, cachedName } from "./record-cache.ts";
-import { ReplicaReader } from "./replica-reader.ts";
+import { LOADING_MS, ReplicaReader } from "./replica-reader.ts";
+import { SharedRecords } from "./shared-records.ts";
 import { WriteStamps } from "./write-stamps.ts";
 
 /** How long a newly opened node waits for its first link before it serves requests from the device. */
@@ -60,7 +59,7 @@ const DELETED =
 /** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
 
-/** The `RecordCache.tick` as of which the nodes' reply is complete. Undefined if the reply is incomplete. */
+/** The `KnownRecords.tick` as of which the nodes' reply is complete. Undefined if the reply is incomplete. */
 export type CompleteSince = number | undefined;
 
 /** Where a record comes from, if that is not a read that has just been answered. */
@@ -90,7 +89,7 @@ interface BaseTerms {
 }
 
 export class Device {
-  readonly cache: RecordCache;
+  readonly cache: KnownRecords;
   readonly replicas: ReplicaReader;
   readonly outbox: Outbox;
   readonly files: DeviceFiles;
@@ -105,6 +104,7 @@ export class Device {
   onLoss: (() => void) | undefined;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #writer: DeviceWriter;
+  readonly #saved: SharedRecords;
   readonly #reads = new OvertakenReads();
   readonly #timers = new Set<() => void>();
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
@@ -116,7 +116,6 @@ export class Device {
   readonly #deferredOutgoing = new Map<string, unknown>();
   readonly #deferredIncoming = new Map<string, unknown>();
   #disk: DeviceDisk | undefined;
-  #reader: CacheReader | undefined;
   /** Undefined until a node of this browser has met the cluster. */
   #strictBuckets: readonly string[] | undefined;
   #openedAt: Millis = 0;
@@ -127,12 +126,18 @@ export class Device {
     this.stamps = new WriteStamps(contact);
     this.#clock = clock;
     this.#writer = new DeviceWriter(clock, () => this.cache.clear(true));
-    this.cache = new RecordCache(this.#writer, {
+    this.#saved = new SharedRecords(this.#writer, {
+      wall: () => clock.wall(),
+      after: (...timer) => clock.after(...timer),
+      self: () => clock.self(),
+      playsDevice: () => contact.playsDevice,
+      usedAt: (key) => this.cache.lastUseOf(key),
+    });
+    this.cache = new KnownRecords(this.#saved, this.#writer, {
       wall: () => clock.wall(),
       floor: () => this.stamps.floor,
       isReplicated: (key) => contact.replicates(key),
       isWhole: () => contact.isWhole || (contact.view === undefined && this.replicas.hasNeighbour),
-      grown: () => this.#reader?.onGrowth(),
       changed: (...change) => this.#dropOldChunks(...change),
     });
     this.replicas = new ReplicaReader(this.cache, contact, clock, (keys) => this.#notify(keys));
@@ -199,6 +204,7 @@ export class Device {
     this.#isOpening = true;
     this.replicas.open();
     this.files.open(disk);
+    this.#saved.open(disk);
     this.#writer.open({
       write: (entries, isStrict) => {
         this.#reads.onChange(entries);
@@ -215,6 +221,7 @@ export class Device {
         this.#writer.abandon();
         this.files.open(undefined);
         this.#disk = undefined;
+        this.#saved.close();
         this.cache.clear();
         this.#setLoss(DELETED);
       },
@@ -229,10 +236,9 @@ export class Device {
         if (!isLost && isUnread) void read([]).catch(() => undefined);
       },
     });
-    const reader = (this.#reader = new CacheReader(this.cache, disk, this.#clock, (keys) => this.#notify(keys)));
     const read = (gone: readonly DeviceEntry[]) => {
       isUnread = false;
-      const reading = this.#read(disk, reader, gone);
+      const reading = this.#read(disk, gone);
       reading.catch(() => (isUnread = true));
       return reading;
     };
@@ -246,18 +252,13 @@ export class Device {
     this.onLoss?.();
   }
 
-  #read(disk: DeviceDisk, reader: CacheReader, gone: readonly DeviceEntry[]): Promise<unknown> {
-    const reading = disk.read("", CACHED).then((entries) => [...new Map([...gone, ...entries])]);
-    const loaded = this.#reads.load(reading, (entries) => {
-      this.#load(entries, false);
+  #read(disk: DeviceDisk, gone: readonly DeviceEntry[]): Promise<void> {
+    const reading = disk.read("").then((entries) => [...new Map([...gone, ...entries])]);
+    return this.#reads.load(reading, (entries) => {
+      this.#saved.load(entries);
+      this.#load(entries, false, this.cache.reload(this.#saved.keys("")));
       this.#endOpening();
       this.receipts.load(entries);
-    });
-    return loaded.then(() => {
-      reader.start();
-      // Delivering an entry compares it with the cached record.
-      const unsent = [...this.outbox.keys()].filter((key) => this.outbox.rowsOf(key).some((row) => !isStored(row)));
-      return Promise.all(unsent.flatMap((key) => reader.read(key, true) ?? []));
     });
   }
 
@@ -276,26 +277,19 @@ export class Device {
     if (hasDeparted) this.cache.clear();
     for (const cancel of this.#timers) cancel();
     this.contact.links.stop();
-    this.#reader?.close();
     this.replicas.close();
     this.outbox.close();
     this.#writer.close();
+    this.#saved.close();
     this.#catchUp();
     this.files.open(undefined);
     this.#disk?.close();
     this.#disk = undefined;
   }
 
-  /** Reads these cached records into memory. Returns undefined if there is nothing to wait for. Never rejects. */
-  loading(prefix: string, isOneKey: boolean): Promise<void> | undefined {
-    return this.#reader?.read(prefix, isOneKey);
-  }
-
-  /** Like `loading`, for a read of the key. It includes the key's record in the replicas on this device. */
+  /** Reads the key's record from the replicas on this device. Undefined if there is nothing to wait for. */
   loadingKey(key: Key): Promise<void> | undefined {
-    if (this.#disk === undefined) return undefined;
-    const loading = this.loading(key, true);
-    return loading === undefined ? this.replicas.readKey(key) : loading.then(() => this.replicas.readKey(key));
+    return this.#disk && this.replicas.readKey(key);
   }
 
   /** Resolves when the disk has stored or rejected the changes so far. */
@@ -356,12 +350,11 @@ export class Device {
     // What a whole member has only in memory comes from a replica, and its deletes are never forgotten.
     const isReplaced = includesCached || supersedes || (replaces && (cache.isSaved(key) || !contact.isWhole));
     const known = isReplaced ? received : sync(received, cached);
-    // An incomplete reply must not overwrite a record that it could not be merged with.
-    const isKept = replaces || !cache.unread.has(key);
     // A member caches the tombstones of other holders, or it would download them again at its next visit.
-    const isUnneeded = isListed && isDeleted(known) && !this.#hasCached(key) && (contact.isLight || contact.holds(key));
+    const isUnneeded =
+      isListed && isDeleted(known) && cache.get(key) === EMPTY && (contact.isLight || contact.holds(key));
     const knownSince = equal(known, received) ? generation : cache.sinceOf(key);
-    if (this.#disk !== undefined && isKept && !isUnneeded)
+    if (this.#disk !== undefined && !isUnneeded)
       cache.set(key, known, { isConfirmed: replaces, since: knownSince ?? generation });
     const set = this.shownOver(key, known);
     const confirmed = isNewer ? known : received;
@@ -399,10 +392,6 @@ export class Device {
       (mayRunAgain ? !includes(row, update) : outbox.holds.isHeld(row) && isStale(row, stored));
     const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !isBeside(row));
     return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
-  }
-
-  #hasCached(key: Key): boolean {
-    return this.cache.get(key) !== EMPTY || this.cache.unread.has(key);
   }
 
   /**
@@ -533,7 +522,9 @@ export class Device {
 
   /** Returns the keys with this prefix that are in the cache or the outbox. */
   keys(prefix: string): Key[] {
-    return [...new Set([...this.cache.keys(), ...this.outbox.keys()].filter((key) => key.startsWith(prefix)))];
+    return [
+      ...new Set([...this.cache.keys(prefix), ...[...this.outbox.keys()].filter((key) => key.startsWith(prefix))]),
+    ];
   }
 
   /** Whether the outbox has this file's manifest, even as a refused entry. */
@@ -572,7 +563,6 @@ export class Device {
   }
 
   knows(key: Key): boolean {
-    if (this.cache.unread.has(key)) return true;
     return this.outbox.over(key, this.cache.get(key), this.rowsToRead(key)) !== EMPTY;
   }
 
@@ -585,14 +575,15 @@ export class Device {
     // During a long run of one tab's writes, reading all of them again for each would take quadratic time.
     const last = this.outbox.rowsOf(key).slice(-RUN_LENGTH);
     const isRun = last.length === RUN_LENGTH && last.every(({ write }) => write?.actor === last[0]!.write?.actor);
-    const reads = [cachedName(key), ...(isRun ? [] : [rowsPrefix(key)]), fileRowsPrefix(key)].map(
+    const reads = [...(isRun ? [] : [rowsPrefix(key)]), fileRowsPrefix(key)].map(
       async (name) => (await this.#disk?.read(name)) ?? [],
     );
-    const reading = Promise.all(reads).then(
-      (all) => all.flat(),
+    // The records are read last, because a delivered write moves from the outbox to them.
+    const reading = Promise.all([Promise.all(reads), this.#saved.sync()]).then(
+      ([all]) => all.flat(),
       () => [],
     );
-    await this.#reads.load(reading, (entries) => this.#load(entries, false));
+    await this.#reads.load(reading, (entries) => this.#load(entries, false, this.cache.reload([key])));
   }
 
   /** Calls `changed` with the keys whose outbox entries changed, or whose records came from disk or another tab. */
@@ -612,10 +603,10 @@ export class Device {
     this.#deferredIncoming.clear();
   }
 
-  #load(entries: readonly DeviceEntry[], isAnnounced: boolean): void {
+  #load(entries: readonly DeviceEntry[], isAnnounced: boolean, changed: readonly Key[] = []): void {
     if (isAnnounced) this.#reads.onChange(entries);
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
-    const keys = this.cache.load(entries, isAnnounced);
+    const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
     this.outbox.load(entries);
     if (keys.length > 0) this.#notify(keys);
   }

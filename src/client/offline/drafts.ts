@@ -95,8 +95,6 @@ export class Drafts {
     chain.drafts = [...chain.drafts, draft];
     this.#learn(key, chain);
     outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
-    // The draft must not wait for the disk, so it is planned without a record that is unread, and again with it.
-    void this.#device.loading(key, true)?.then(() => this.rebase(key));
     return draft;
   }
 

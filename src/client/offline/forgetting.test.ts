@@ -15,13 +15,13 @@ import { blobOf, keysOf } from "../files/testing/file-world.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
 import { archiveOf } from "../store/backup/testing/archives.ts";
 import { INTERNALS } from "../store/internals.ts";
-import { CACHED } from "./record-cache.ts";
 import { ROW, type Row, nameOf } from "./outbox-row.ts";
 import type { SavedRow } from "./saved-row.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+import { savedKeys } from "./testing/saved-records.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");
-const cachedKeys = ({ device }: Tab) => [...device!.values.keys()].filter((name) => name.startsWith(CACHED));
+const cachedKeys = ({ device }: Tab) => savedKeys(device);
 const backlog = ({ store }: Tab) => [store.unspread.current, store.refusedWrites.current.length];
 
 function subscribed<Source extends Live<unknown>>(live: Source): Source {

@@ -9,6 +9,7 @@ import { add, conflictsOf, counter, edited, excluding, including, record, setOf 
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+import { dropSaved } from "./testing/saved-records.ts";
 
 const LIST = ["milk", "eggs", "tea"];
 const CARD = { title: "Tent", column: "done" };
@@ -67,7 +68,7 @@ test("a key that the cache has evicted is unknown again", async () => {
   await reconnect();
   await during(lists(phone).get("a"));
   await cluster.setOffline(phone, true);
-  expect(phone.device!.values.delete("cache/lists/a\0")).toBe(true);
+  dropSaved(phone.device!, "lists/a");
   await cluster.reload(phone);
   await during(append(phone, "jam"));
   await reconnect();

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import type { Grant, Store } from "../api.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
+import { RUNS } from "../../host/driver/shared-runs.ts";
 import { files } from "../../files.ts";
 import { MemoryCluster } from "../../testing/memory-cluster.ts";
 import { Credentials } from "../store/access/credentials.ts";
@@ -12,6 +13,7 @@ import { MemoryKeyring } from "../store/access/keyring.ts";
 import { randomBytes } from "../../testing/memory-nodes.ts";
 import { issueGrant } from "../../host/wire/grant.ts";
 import { LINK } from "./link-disk.ts";
+import { savedRecords } from "./testing/saved-records.ts";
 import { TabringProvider } from "../../yjs.ts";
 
 const grades = (store: Store) => store.bucket<string>("grades");
@@ -46,11 +48,11 @@ async function school(user?: string) {
     start,
     /** Takes the links' prefixes off all names on the disk, which is how 0.3.0 stored them. */
     storeAsOld: (): void => {
-      for (const [name, value] of [...device.values]) {
-        if (!name.startsWith(LINK)) continue;
-        device.values.delete(name);
-        device.values.set(name.slice(name.indexOf("\0") + 1), value);
-      }
+      const entries = [...device.values].filter(([name]) => name.startsWith(LINK));
+      for (const [name] of entries) device.values.delete(name);
+      const old = entries.map(([name, value]) => [name.slice(name.indexOf("\0") + 1), value] as const);
+      for (const [name, value] of old) if (!name.startsWith(RUNS)) device.values.set(name, value);
+      for (const [key, saved] of savedRecords(old)) device.values.set(`cache/${key}\0`, saved);
     },
     teacher: await link("teacher"),
     pupil: await link("pupil"),

@@ -3,8 +3,7 @@
  * although different people may open them. So the names of a link's entries get a prefix with its role and scopes.
  */
 
-import type { DeviceDisk, DeviceEntry } from "../../host/driver/device-disk.ts";
-import { UNLISTED } from "./device-files.ts";
+import { type DeviceDisk, type DeviceEntry, UNLISTED } from "../../host/driver/device-disk.ts";
 import { withUnprefixedEntries } from "./migrations/unprefixed-entries.ts";
 import { ROW } from "./outbox.ts";
 
@@ -27,8 +26,7 @@ export function linkDisk(shared: DeviceDisk, terms: string | undefined, mayRead:
 
   return {
     open: (listener) => disk.open({ ...listener, changed: (entries) => listener.changed(below(own, entries)) }),
-    read: async (prefix, lazyPrefix) =>
-      below(prefixOf(prefix), await disk.read(placed(prefix), lazyPrefix && placed(lazyPrefix))),
+    read: async (prefix, isNamesOnly) => below(prefixOf(prefix), await disk.read(placed(prefix), isNamesOnly)),
     write: (entries, isStrict) => disk.write(prefixed(entries), isStrict),
     announce: (entries) => disk.announce(prefixed(entries)),
     close: () => disk.close(),

@@ -9,18 +9,18 @@ import { memberOf } from "../../core/dynamo/membership/membership.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Note } from "../../core/dynamo/protocol/note.ts";
 import type { NodeHost } from "./node-host.ts";
-import type { RecordCache } from "./record-cache.ts";
+import type { KnownRecords } from "./known-records.ts";
 
 const BATCH_RECORDS = 256;
 
 export class ListedRecords {
   readonly #host: Pick<NodeHost, "driver">;
-  readonly #cache: Pick<RecordCache, "keys" | "get">;
+  readonly #cache: Pick<KnownRecords, "keys" | "get">;
   readonly #inStep = new Set<NodeId>();
   #pass = Promise.resolve();
   #isDue = false;
 
-  constructor(host: Pick<NodeHost, "driver">, cache: Pick<RecordCache, "keys" | "get">) {
+  constructor(host: Pick<NodeHost, "driver">, cache: Pick<KnownRecords, "keys" | "get">) {
     this.#host = host;
     this.#cache = cache;
   }
@@ -37,7 +37,7 @@ export class ListedRecords {
 
   async #keepAll(): Promise<void> {
     this.#isDue = false;
-    for (const keys = [...this.#cache.keys()]; keys.length > 0;) {
+    for (const keys = this.#cache.keys(); keys.length > 0;) {
       const records = keys.splice(-BATCH_RECORDS).map((key) => ({ key, set: this.#cache.get(key) }));
       if (!(await this.#host.driver().keepCopies(records.filter(({ set }) => set.siblings.length > 0)))) return;
     }

@@ -105,7 +105,6 @@ export class LostWrites {
   async #check(key: Key): Promise<Fate[]> {
     const device = this.#device;
     const { receipts, cache } = device;
-    await device.loading(key, true);
     const saved = await receipts.read(key);
     const isReplaced = (old: Receipt) => saved.some((other) => other !== old && includes(other, old));
     const own = this.#earlier(saved).filter((receipt) => !isReplaced(receipt));

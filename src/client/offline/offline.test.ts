@@ -8,8 +8,9 @@ import { OutboxFullError, QuorumError, StorageError, TooManySiblingsError } from
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { json } from "../store/json.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
+import { savedKeys } from "./testing/saved-records.ts";
 import { OUTBOX_BYTES_MAX } from "./outbox.ts";
-import { CACHE_BYTES_MAX } from "./record-cache.ts";
+import { SAVED_LIMITS } from "./shared-records.ts";
 
 const notes = ({ store }: Tab) => store.bucket<string>("notes");
 const valuesOf = (entries: readonly Entry<string>[]) => entries.map(({ value }) => value);
@@ -118,13 +119,13 @@ describe("the cache", () => {
   test("evicts the least recently used records when it reaches its limit", async () => {
     const cluster = await OfflineCluster.of(1);
     const phone = await cluster.light();
-    const count = CACHE_BYTES_MAX / 2 ** 20 + 2;
+    const count = SAVED_LIMITS.bytes / 2 ** 20 + 2;
     for (let i = 0; i < count; i++) {
       await cluster.during(notes(phone).put(`${i}`, "x".repeat(2 ** 20 - 2), { w: 1 }));
       await cluster.during(notes(phone).get("0"));
     }
-    await cluster.pass(1_000);
-    const cached = namesOn(phone, "cache/").map((name) => Number.parseInt(name.slice("cache/notes/".length)));
+    await cluster.pass(20_000);
+    const cached = savedKeys(phone.device).map((name) => Number.parseInt(name.slice("notes/".length)));
     expect(cached.sort((a, b) => a - b)).toEqual([0, ...Array.from({ length: count - 4 }, (_, i) => i + 4)]);
   });
 
@@ -133,7 +134,8 @@ describe("the cache", () => {
     phone.device!.values.set("cache/notes/b\0", { record: new Uint8Array(9), usedAt: 0 });
     await cluster.reload(phone);
     expect(valuesOf(await during(notes(phone).list()))).toEqual(["tea"]);
-    expect(namesOn(phone, "cache/")).toHaveLength(1);
+    await cluster.pass(2_000);
+    expect([savedKeys(phone.device), namesOn(phone, "cache/")]).toEqual([["notes/a"], []]);
   });
 
   test("still serves records that the ring lost by continuing without their holders", async () => {
@@ -311,7 +313,7 @@ describe("the outbox", () => {
     await during(notes(phone).put("b", "saved"));
     phone.device!.isFull = true;
     await expect(during(notes(phone).put("b", "refused"))).rejects.toThrow(StorageError);
-    expect([valuesOf(live.current), namesOn(phone, "cache/")]).toEqual([["tea", "saved"], []]);
+    expect([valuesOf(live.current), savedKeys(phone.device)]).toEqual([["tea", "saved"], []]);
     await cluster.setOffline(phone, false);
     expect(await during(notes(phone).put("c", "online"))).toMatchObject({ reached: true });
     expect(valuesOf(await during(notes(member).list()))).toEqual(["tea", "saved", "online"]);
@@ -364,7 +366,7 @@ describe("where tombstones are reaped", () => {
     expect(valuesOf(live.current)).toEqual(["old", "old"]);
     await cluster.pass(1_000);
     expect(live.current).toMatchObject([{ value: "new", conflict: false }]);
-    expect(namesOn(phone, "cache/")).toHaveLength(1);
+    expect(savedKeys(phone.device)).toHaveLength(1);
   });
 
   test.each(["member", "light client"])("a %s's old outbox entry resurrects no deleted value", async (role) => {

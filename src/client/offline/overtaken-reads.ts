@@ -4,7 +4,6 @@
  */
 
 import type { DeviceEntry } from "../../host/driver/device-disk.ts";
-import { CACHED } from "./record-cache.ts";
 
 export class OvertakenReads {
   /** For each read in flight, the names that have changed since it began. */
@@ -15,12 +14,12 @@ export class OvertakenReads {
     for (const changed of this.#reads) for (const [name] of entries) changed.add(name);
   }
 
-  /** Calls `load` with the entries that are still current. Cached records are merged, so their age does not matter. */
+  /** Calls `load` with the entries that are still current. */
   async load(reading: Promise<DeviceEntry[]>, load: (entries: DeviceEntry[]) => void): Promise<void> {
     const changed = new Set<string>();
     this.#reads.add(changed);
     try {
-      load((await reading).filter(([name]) => !changed.has(name) || name.startsWith(CACHED)));
+      load((await reading).filter(([name]) => !changed.has(name)));
     } finally {
       this.#reads.delete(changed);
     }

@@ -11,10 +11,10 @@ import type { ReplicaView } from "../../host/driver/ports.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
 import { INTERNALS } from "../store/internals.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
+import { savedKeys } from "./testing/saved-records.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `${100 + i}`);
 const notes = (store: Store) => store.bucket<string>("notes");
-const cachedOn = (device: MemoryDevice) => [...device.values.keys()].filter((name) => name.startsWith("cache/"));
 
 async function filled(members: number) {
   const cluster = await OfflineCluster.of(members);
@@ -32,7 +32,7 @@ test("a member that has saved no cached record has all values after an offline r
   const found = await cluster.during(notes(tab.store).getMany(KEYS));
   expect(found.map(({ value }) => value)).toEqual(KEYS);
   expect(await cluster.during(notes(tab.store).list())).toHaveLength(KEYS.length);
-  expect(cachedOn(tab.device!)).toEqual([]);
+  expect(savedKeys(tab.device!)).toEqual([]);
 });
 
 test("records that an earlier visit has cached leave the disk once the nodes have confirmed them", async () => {
@@ -41,13 +41,13 @@ test("records that an earlier visit has cached leave the disk once the nodes hav
   const light = await cluster.light(device);
   await cluster.during(notes(light.store).list());
   await cluster.during(light.store.close());
-  expect(cachedOn(device)).toHaveLength(KEYS.length);
+  expect(savedKeys(device)).toHaveLength(KEYS.length);
   const tab = Object.assign(cluster.tabs[0]!, { device });
   await cluster.reload(tab);
   await cluster.pass(5_000);
   await cluster.during(notes(tab.store).get("100"));
   await cluster.pass(1_000);
-  expect(cachedOn(device)).toHaveLength(KEYS.length - 1);
+  expect(savedKeys(device)).toHaveLength(KEYS.length - 1);
 });
 
 test("a get shows the member's own copy if the holders that reply have lost the key", async () => {
@@ -87,5 +87,5 @@ test("a new tab shows another tab's records before it has a link, and reads only
   memory.hub.transports.get(nodeId(2))!.connect(nodeId(1));
   await cluster.pass(20_000);
   expect([lists[1]!.state, lists[1]!.current.filter(({ local }) => !local).length]).toEqual(["live", KEYS.length]);
-  expect([cachedOn(device), neighbour.close.mock.calls.length]).toEqual([[], 1]);
+  expect([savedKeys(device), neighbour.close.mock.calls.length]).toEqual([[], 1]);
 });

@@ -1,6 +1,6 @@
 /**
- * Reads records from the replicas on this device into the cache's memory, where the nodes' replies are merged with
- * them. A whole member saves no cached records, so these reads take their place:
+ * Reads records from the replicas on this device into `KnownRecords`, where the nodes' replies are merged with them.
+ * A whole member stores its records nowhere else.
  *
  * - A get asks only the key's holders, so it also reads the member's own copy. A list asks the member itself anyway.
  * - A new tab's replica is still empty, so for NEIGHBOUR_MS its gets and lists read the replica of another tab.
@@ -8,25 +8,25 @@
  * Limits: a list reads BYTES_MAX at most. A read that fails or is slow leaves the result to the nodes.
  */
 
-import { MalformedMessageError } from "../../base/errors.ts";
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
-import { type DvvSet, isDeleted } from "../../core/dynamo/replica/dvvset.ts";
+import { isDeleted } from "../../core/dynamo/replica/dvvset.ts";
 import { positionOf, recordAddress } from "../../core/dynamo/ring/address.ts";
 import { type WantedKeys, rangeOf } from "../../core/extensions/follow/followed.ts";
 import type { Clock, ReplicaView } from "../../host/driver/ports.ts";
 import { within } from "../../host/driver/time-limit.ts";
-import { decodeRecord } from "../../host/wire/record.ts";
-import { LOADING_MS } from "./cache-reader.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
-import { CACHE_BYTES_MAX, type RecordCache } from "./record-cache.ts";
+import { type KnownRecords, setOf } from "./known-records.ts";
+import { SAVED_LIMITS } from "./shared-records.ts";
 
+/** If the disk takes longer than this, the store goes on without its data, and loads the data when it arrives. */
+export const LOADING_MS: Millis = 3_000;
 const NEIGHBOUR_MS: Millis = 10_000;
-const BYTES_MAX = CACHE_BYTES_MAX;
+const BYTES_MAX = SAVED_LIMITS.bytes;
 /** The first batch of a list is small, because the size of its records is unknown. */
 const BATCH = { firstKeys: 16, keys: 4_096, bytes: 1_048_576 };
 
 export class ReplicaReader {
-  readonly #cache: RecordCache;
+  readonly #cache: KnownRecords;
   readonly #contact: ClusterContact;
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #loaded: (keys: readonly Key[]) => void;
@@ -36,7 +36,7 @@ export class ReplicaReader {
   hasNeighbour = false;
 
   constructor(
-    cache: RecordCache,
+    cache: KnownRecords,
     contact: ClusterContact,
     clock: Pick<Clock, "now" | "after">,
     loaded: (keys: readonly Key[]) => void,
@@ -100,7 +100,7 @@ export class ReplicaReader {
   #load(keys: readonly Key[], records: readonly (Uint8Array | undefined)[]): number {
     let present = 0;
     const changed = keys.filter((key, i) => {
-      const set = decoded(records[i]);
+      const set = records[i] && setOf(records[i]);
       if (set !== undefined && !isDeleted(set)) present++;
       return set !== undefined && this.#cache.addCopy(key, set);
     });
@@ -110,14 +110,5 @@ export class ReplicaReader {
 
   #briefly(reading: Promise<void>): Promise<void> {
     return within(this.#clock, this.#clock.now() + LOADING_MS, reading, "the device").catch(() => undefined);
-  }
-}
-
-function decoded(bytes: Uint8Array | undefined): DvvSet | undefined {
-  try {
-    return bytes && decodeRecord(bytes).set;
-  } catch (error) {
-    if (error instanceof MalformedMessageError) return undefined;
-    throw error;
   }
 }

@@ -3,8 +3,7 @@
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { GuestStoreOptions } from "../api.ts";
 import { DeviceDatabase } from "../../host/browser/device-database.ts";
-import { BLOB } from "../../host/driver/device-disk.ts";
-import { UNLISTED } from "../offline/device-files.ts";
+import { BLOB, UNLISTED } from "../../host/driver/device-disk.ts";
 import { linkDisk } from "../offline/link-disk.ts";
 import { issueGrant, personOfUser } from "../../host/wire/grant.ts";
 import { couriers } from "./couriers.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BLOB, type DeviceEntry, READ_ANYWAY_MAX, UNREAD } from "../driver/device-disk.ts";
+import { BLOB, type DeviceEntry, UNLISTED } from "../driver/device-disk.ts";
 import { DeviceDatabase, forgetDevice } from "./device-database.ts";
 
 test("a Blob is kept beside the database, and goes with its name or with the device", async () => {
@@ -24,15 +24,16 @@ test("a Blob is kept beside the database, and goes with its name or with the dev
   expect(await hasCache()).toBe(false);
 });
 
-test("a read leaves out the values under its lazy prefix only if there are many", async () => {
+test("a read of names leaves out the values, and includes Blobs among the unlisted names", async () => {
   const cluster = crypto.randomUUID();
   const disk = new DeviceDatabase(cluster);
-  const many = Array.from({ length: READ_ANYWAY_MAX }, (_, i): DeviceEntry => [`b/${1_000 + i}`, i]);
-  await disk.write([["a", "first"], ...many, ["c", "last"]], false);
-  expect(await disk.read("", "b/")).toEqual(await disk.read(""));
-  await disk.write([["b/more", 0]], false);
-  const unread = [...many, ["b/more"]].map(([name]) => [name, UNREAD]);
-  expect(await disk.read("", "b/")).toEqual([["a", "first"], ...unread, ["c", "last"]]);
+  const names = ["a", "b/1", `${UNLISTED}c`, `${UNLISTED}d${BLOB}`];
+  await disk.write(
+    names.map((name): DeviceEntry => [name, new Blob(["tea"])]),
+    false,
+  );
+  const listed = [...(await disk.read("b/", true)), ...(await disk.read(UNLISTED, true))];
+  expect(listed).toEqual(names.slice(1).map((name) => [name, null]));
   disk.close();
   await forgetDevice(cluster);
 });

@@ -4,7 +4,7 @@
  * own database, `tabring/<cluster>/device/<person>`.
  *
  * Open tabs of 0.6.0 save their unsent writes here too. An upgrade would take the database from them, so its version
- * and the format of its entries are those of that release.
+ * and the format of its outbox are those of that release.
  *
  * A page can lose IndexedDB for good, as in Safari after its network process has ended. The database counts as lost
  * while it does not answer, or a new connection rejects even an empty write. It is then checked every few seconds.
@@ -17,8 +17,7 @@ import {
   type DeviceEntry,
   type DeviceListener,
   LostDatabaseError,
-  READ_ANYWAY_MAX,
-  UNREAD,
+  UNLISTED,
 } from "../driver/device-disk.ts";
 import { TRANSACTION_MS, deleteDatabase, inTime, isBlocked, openInTime, retried } from "./database-calls.ts";
 import { blobNames, forgetBlobs, readBlob, writeBlob } from "./device-blobs.ts";
@@ -65,33 +64,24 @@ export class DeviceDatabase implements DeviceDisk {
     this.#channel.onmessage = ({ data }: MessageEvent<readonly DeviceEntry[]>) => listener.changed(data);
   }
 
-  read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
+  read(prefix: string, isNamesOnly = false): Promise<DeviceEntry[]> {
     if (prefix.endsWith(BLOB)) return readBlob(this.#name, prefix).then((blob) => (blob ? [[prefix, blob]] : []));
+    const end = `${prefix}\uffff\uffff`;
     const listing = this.#use(async (database) => {
-      const { store } = database.transaction(STORE);
-      const end = `${prefix}\uffff\uffff`;
+      const transaction = database.transaction(STORE);
       const range = IDBKeyRange.bound(prefix, end);
-      const naming = store.getAllKeys(range) as Promise<string[]>;
-      const valuesAround = async (lazy: string): Promise<unknown[]> => {
-        const skipped = (await naming).filter((name) => name.startsWith(lazy));
-        if (skipped.length <= READ_ANYWAY_MAX) return store.getAll(range);
-        const [before, after] = await Promise.all([
-          store.getAll(IDBKeyRange.bound(prefix, skipped[0], false, true)),
-          store.getAll(IDBKeyRange.bound(skipped.at(-1), end, true, false)),
-        ]);
-        return [...(before as unknown[]), ...skipped.map(() => UNREAD), ...(after as unknown[])];
-      };
-      const reading = lazyPrefix === undefined ? store.getAll(range) : valuesAround(lazyPrefix);
-      const [names, values] = await Promise.all([naming, reading, store.transaction.done]);
+      const naming = transaction.store.getAllKeys(range) as Promise<string[]>;
+      const reading = isNamesOnly ? undefined : transaction.store.getAll(range);
+      // At a reload, Chromium aborts a read that is not committed, and the page's last writes, which wait behind it.
+      transaction.commit();
+      const [names, values] = await Promise.all([naming, reading, transaction.done]);
       this.#hasRead = true;
-      return names.map((name, at): DeviceEntry => [name, values[at]]);
+      return names.map((name, at): DeviceEntry => [name, values ? values[at] : null]);
     });
-    if (lazyPrefix !== prefix) return listing;
+    if (!isNamesOnly || !prefix.startsWith(UNLISTED)) return listing;
     return Promise.all([listing, blobNames(this.#name)]).then(([entries, blobs]) => [
       ...entries,
-      ...blobs.flatMap((name): DeviceEntry[] =>
-        name >= prefix && name <= `${prefix}\uffff\uffff` ? [[name, UNREAD]] : [],
-      ),
+      ...blobs.flatMap((name): DeviceEntry[] => (name >= prefix && name <= end ? [[name, null]] : [])),
     ]);
   }
 

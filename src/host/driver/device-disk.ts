@@ -15,10 +15,8 @@ export type DeviceEntry = readonly [name: string, value: unknown];
  */
 export const BLOB = "\0blob";
 
-/** Stands for a value that `DeviceDisk.read` has left out. */
-export const UNREAD = null;
-/** Up to this many values are read in less time than a second transaction would take. */
-export const READ_ANYWAY_MAX = 256;
+/** Names with this prefix sort after the range of `read("")`, so no release loads them when a store opens. */
+export const UNLISTED = "\uffff\uffff";
 
 export const RELOAD = "Reload the page.";
 const MAKE_ROOM =
@@ -50,11 +48,10 @@ export interface DeviceListener {
 export interface DeviceDisk {
   open(listener: DeviceListener): void;
   /**
-   * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. If more than
-   * READ_ANYWAY_MAX of them begin with `lazyPrefix`, their values may be UNREAD. If the two prefixes are equal, the
-   * names of Blobs are listed too.
+   * The entries whose names begin with the prefix, except those that continue with U+FFFF twice. With `isNamesOnly`,
+   * all values are null, and the names of Blobs are listed too if the prefix begins with UNLISTED.
    */
-  read(prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]>;
+  read(prefix: string, isNamesOnly?: boolean): Promise<DeviceEntry[]>;
   /** Writes all entries or none, after all earlier writes. A strict write survives a power failure. */
   write(entries: readonly DeviceEntry[], isStrict: boolean): Promise<void>;
   /** Notifies the other open tabs of these changes. */
@@ -74,11 +71,9 @@ export class MemoryDevice {
     let own: DeviceListener | undefined;
     return {
       open: (listener) => void this.#listeners.add((own = listener)),
-      read: async (prefix, lazyPrefix) => {
+      read: async (prefix, isNamesOnly) => {
         const entries = [...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`);
-        const lazy = entries.filter(([name]) => lazyPrefix !== undefined && name.startsWith(lazyPrefix));
-        if (lazy.length > READ_ANYWAY_MAX) for (const entry of lazy) entry[1] = UNREAD;
-        return structuredClone(entries);
+        return isNamesOnly ? entries.map(([name]) => [name, null]) : structuredClone(entries);
       },
       write: async (entries) => {
         if (this.isFull && entries.some(([, value]) => value !== undefined))

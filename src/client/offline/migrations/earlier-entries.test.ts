@@ -1,28 +1,32 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { files } from "../../../files.ts";
-import { MemoryDevice } from "../../../host/driver/device-disk.ts";
+import { MemoryDevice, UNLISTED } from "../../../host/driver/device-disk.ts";
 import { testCluster } from "../../../testing.ts";
 import { CHUNK, blobOf, internalsOf, printOf } from "../../files/testing/file-world.ts";
-import { FILE, UNLISTED } from "../device-files.ts";
+import { FILE } from "../device-files.ts";
 import { nameOf } from "../outbox-row.ts";
 import type { SavedRow } from "../saved-row.ts";
+import { savedRecords } from "../testing/saved-records.ts";
 import { withEarlierEntries } from "./earlier-entries.ts";
 
 test("entries without a generation or an order get them, and nothing is written", async () => {
   const device = new MemoryDevice();
+  const record = Uint8Array.of(1);
   const saved = new Map<string, unknown>([
-    ["cache/a/1\0", { usedAt: 5 }],
-    ["cache/a/2\0", { usedAt: 5, since: 3 }],
+    ["cache/a/1\0", { record, usedAt: 5 }],
+    ["cache/a/2\0", { record, usedAt: 5, since: 3 }],
     ["outbox/a/1\0x", { key: "a/1", at: 7, isStored: false }],
     ["outbox/a/2\0x", { key: "a/2", at: 0, guessedAt: 8, order: 9, isStored: false }],
     [`${FILE}a/\0`, { size: 1 }],
   ]);
   await device.disk().write([...saved], true);
   const disk = withEarlierEntries(device.disk());
-  expect([...(await disk.read("")), ...(await disk.read(FILE))].map(([, value]) => value)).toEqual([
-    { usedAt: 5, since: 0 },
-    { usedAt: 5, since: 3 },
+  const entries = await disk.read("");
+  const read = [...savedRecords(entries), ...entries.slice(0, -1), ...(await disk.read(FILE))];
+  expect(read.map(([, value]) => value)).toEqual([
+    { record, usedAt: 5, since: 0 },
+    { record, usedAt: 5, since: 3 },
     { key: "a/1", at: 7, order: 7, isStored: false },
     { key: "a/2", at: 8, order: 9, isStored: false },
     { size: 1, since: 0 },

@@ -10,6 +10,7 @@ import { ROW, type Row } from "../outbox-row.ts";
 const CACHED = "cache/";
 /** This entry has no personal data, and stays for the other links. */
 const MET = "met";
+const KINDS = [CACHED, ROW, MET];
 
 /** Shows a link's entries of 0.3.0 as if their names began with `own`. The other arguments are those of `linkDisk`. */
 export function withUnprefixedEntries(
@@ -33,13 +34,14 @@ export function withUnprefixedEntries(
 
   return {
     open: (listener) => disk.open(listener),
-    async read(prefix, lazyPrefix) {
-      if (!prefix.startsWith(own)) return disk.read(prefix, lazyPrefix);
-      const earlierPrefixes = prefix === own ? [CACHED, ROW, MET] : [prefix.slice(own.length)];
+    async read(prefix, isNamesOnly) {
+      if (!prefix.startsWith(own)) return disk.read(prefix, isNamesOnly);
+      const rest = prefix.slice(own.length);
+      const earlierPrefixes = rest === "" ? KINDS : KINDS.some((kind) => rest.startsWith(kind)) ? [rest] : [];
       // The names without a prefix are read first, so that an entry that another tab moves in between is not missed.
       const [unprefixed, entries] = await Promise.all([
         Promise.all(earlierPrefixes.map((each) => disk.read(each))),
-        disk.read(prefix, lazyPrefix),
+        disk.read(prefix, isNamesOnly),
       ]);
       const earlier = unprefixed.flat().filter(adopts);
       // An entry below the prefix takes precedence.

@@ -17,8 +17,9 @@ import {
   type DeviceListener,
   LostDatabaseError,
   adviceAfter,
+  UNLISTED,
 } from "../../../host/driver/device-disk.ts";
-import { UNLISTED, namesOfFiles } from "../../offline/device-files.ts";
+import { namesOfFiles } from "../../offline/device-files.ts";
 import type { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
 import { ROW } from "../../offline/outbox-row.ts";
@@ -204,8 +205,8 @@ export class PersonalData {
     if (this.#leaving === undefined) return namesOfFiles((prefix) => this.#read(disk, prefix));
     // A frozen tab may get the notice after the person has signed in again, so it deletes only its own entries.
     if (!this.#leaving.isCaller) return [...this.#written].filter((name) => name !== MET);
-    // These two ranges are the whole disk. Each is also the lazy prefix, because the values are not needed.
-    const entries = [...(await this.#read(disk, "", "")), ...(await this.#read(disk, UNLISTED, UNLISTED))];
+    // These two ranges are the whole disk.
+    const entries = [...(await this.#read(disk, "", true)), ...(await this.#read(disk, UNLISTED, true))];
     return entries.map(([name]) => name);
   }
 
@@ -271,9 +272,9 @@ export class PersonalData {
   }
 
   /** A disk that has never worked, such as one that the browser blocks, counts as empty. */
-  async #read(disk: DeviceDisk | undefined, prefix: string, lazyPrefix?: string): Promise<DeviceEntry[]> {
+  async #read(disk: DeviceDisk | undefined, prefix: string, isNamesOnly?: boolean): Promise<DeviceEntry[]> {
     try {
-      return (await disk?.read(prefix, lazyPrefix)) ?? [];
+      return (await disk?.read(prefix, isNamesOnly)) ?? [];
     } catch (error) {
       // A lost disk may have the data of earlier visits, so a deletion fails. The check for unsent writes passes,
       // because they are not deleted, and a browser whose storage never recovers must be able to sign out.
@@ -290,8 +291,12 @@ export class PersonalData {
         : entries.filter(([name, value]) => value === undefined || (name.startsWith(ROW) && !this.#leaving!.discards));
     return this.#marks.attach({
       open: (listener) => void (this.#listener = listener),
-      read: async (...prefixes) => {
-        const entries = await disk.read(...prefixes);
+      read: async (prefix, isNamesOnly) => {
+        const written = isNamesOnly ? [...this.#written].filter((name) => name.startsWith(prefix)) : [];
+        const entries = await disk.read(prefix, isNamesOnly);
+        // Another tab may have deleted what this one has written, so a long visit would collect names without end.
+        const names = new Set(isNamesOnly ? entries.map(([name]) => name) : []);
+        for (const name of written) if (!names.has(name)) this.#written.delete(name);
         this.#wasStored ||= entries.some(([name]) => name === MET);
         return this.#leaving === undefined ? entries : [];
       },

@@ -39,7 +39,6 @@ export class DeviceRecords {
 
   /** Must precede the members' reads, or a write that is delivered in between could be in neither. */
   async collect({ device, followed }: Page, prefix: string): Promise<void> {
-    await device.loading(prefix, false);
     const stored = new Map(device.keys(prefix).map((key) => [key, device.cache.get(key)]));
     for (const { key, set } of followed.records()) stored.set(key, sync(stored.get(key) ?? EMPTY, set));
     for (const [key, set] of stored) {

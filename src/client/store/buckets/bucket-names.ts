@@ -92,7 +92,6 @@ class BucketSearch {
     for (const node of [...awaited, ...doubt.awaited]) this.unreached.add(node);
     if (exists || doubt.exists) this.isComplete = false;
     const { cache, outbox } = this.#device;
-    if (!this.isComplete) await this.#device.loading("", false);
     for (const key of this.isComplete ? outbox.keys() : this.#device.keys("")) {
       const known = sync(this.#confirmed.get(key) ?? EMPTY, this.isComplete ? EMPTY : cache.get(key));
       if (guest?.refusal("read", key) === undefined) this.#add(key, known);

@@ -326,9 +326,6 @@ export class FollowedKeys {
     const { signal } = (this.#run = new AbortController());
     this.#awaitMore();
     const { device } = this.#host;
-    const loading = device.loading(this.prefix, this.isOneKey);
-    if (loading !== undefined) await loading;
-    if (signal.aborted) return;
     this.showAgain(this.#knownKeys());
     const copying = device.replicas.readWindow(this.#wanted, () => signal.aborted);
     if (copying !== undefined) await copying.then(() => this.#onListedLocally());

@@ -4,6 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { ListOptions, Store } from "../../api.ts";
 import { MemoryTransport } from "../../../host/driver/memory-transport.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
+import { dropSaved } from "../../offline/testing/saved-records.ts";
 import { decodeMessage } from "../../../host/wire/codec.ts";
 import { READER, guestRoom, notes, subscribed } from "./testing/guest-room.ts";
 
@@ -47,7 +48,7 @@ test("a light client pays for the changes since its last visit, and shows exactl
   await cluster.pass(40_000);
   const own = notes(server.store);
   await cluster.during(Promise.all([own.put(keyOf(7), "new"), own.delete(keyOf(300)), own.put("last", "new")]));
-  tab.device!.values.delete(`cache/notes/${keyOf(400)}\0`);
+  dropSaved(tab.device!, `notes/${keyOf(400)}`);
   await cluster.reload(tab);
   bytes();
   expect(await cluster.during(listed(tab.store))).toEqual(await cluster.during(listed(server.store)));

@@ -41,10 +41,11 @@ export class Database {
       });
     return {
       open: (listener) => void this.#listeners.set((own = listener), page),
-      read: (prefix) =>
-        transact(() =>
-          structuredClone([...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`)),
-        ),
+      read: (prefix, isNamesOnly) =>
+        transact((): DeviceEntry[] => {
+          const entries = [...this.values].filter(([name]) => name >= prefix && name <= `${prefix}\uffff\uffff`);
+          return isNamesOnly ? entries.map(([name]) => [name, null]) : structuredClone(entries);
+        }),
       write: (entries) => {
         const copies = structuredClone(entries);
         return transact(() => this.#apply(copies));
