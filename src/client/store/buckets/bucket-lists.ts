@@ -280,7 +280,9 @@ export class BucketLists<Value> {
   #page<Listed>(keys: ListedKeys, options: ListOptions, entryOf: (shown: Shown) => Listed | undefined): Listed[] {
     const entries: Listed[] = [];
     let lastKey: string | undefined;
-    for (const address of this.#wanted(keys.addresses(), options)) {
+    // The window of a queue collects many tombstones. Those that a live list has marked as seen need no sorting.
+    const isPast = (shown: Shown) => shown.versions.every(({ value }) => value === null) && this.#entries.has(shown);
+    for (const address of this.#wanted(keys.addresses(isPast), options)) {
       const key = keyWithin(this.#name, address);
       // A key that exists under two spellings of the bucket's name is listed once, with the value that a get returns.
       const entry = key === lastKey ? undefined : entryOf(keys.shown(address)!);

@@ -77,14 +77,17 @@ export class ListedKeys {
   }
 
   /** The keys from the start of the list up to the first gap, in no particular order. */
-  addresses(): Key[] {
+  addresses(skips: (shown: Shown) => boolean): Key[] {
     const { windows, cutShort } = this;
-    const gapless = (window: FollowedKeys): Key[] =>
-      cutShort === undefined || window === cutShort
-        ? [...window.shown.keys()]
-        : [...window.shown.keys()].filter((key) => this.#compare(key, cutShort.until!) <= 0);
     // A window shared with other lists may also contain the keys of other forms, so remove duplicates.
-    return [...new Set(windows.flatMap(gapless))];
+    const addresses = new Set<Key>();
+    for (const window of windows) {
+      const end = window === cutShort ? undefined : cutShort?.until;
+      for (const shown of window.shown.values())
+        if (!skips(shown) && (end === undefined || this.#compare(shown.address, end) <= 0))
+          addresses.add(shown.address);
+    }
+    return [...addresses];
   }
 
   shown(address: Key): Shown | undefined {
