@@ -36,8 +36,8 @@ test("records are read as they were written", async () => {
   );
 });
 
-test("a record has a time of deletion exactly if it has only tombstones, and no bytes make that check throw", () => {
-  fc.assert(
+test("a record has a time of deletion exactly if it has only tombstones, and no bytes make that check throw", async () => {
+  await fc.assert(
     fc.property(storedRecord, fc.nat(), (record, cut) => {
       const [bytes, { set }] = [encodeRecord(record), record];
       expect(deletedAt(bytes)).toBe(isDeleted(set) ? Math.max(...set.siblings.map(({ at }) => at)) : undefined);
