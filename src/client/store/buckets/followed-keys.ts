@@ -8,8 +8,13 @@
  */
 
 import { OverloadedError } from "../../../base/errors.ts";
-import { type Followed, type WantedKeys, contains, isBeyond } from "../../../core/extensions/follow/followed.ts";
-import { tombstonesMax } from "../../../core/extensions/follow/omissions.ts";
+import {
+  type Followed,
+  type WantedKeys,
+  contains,
+  isBeyond,
+  tombstonesMax,
+} from "../../../core/extensions/follow/followed.ts";
 import type { Generation } from "../../../core/dynamo/horizon/horizon.ts";
 import { pruned, withoutMarkers } from "../../../core/dynamo/horizon/markers.ts";
 import type { Key, Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";

@@ -72,6 +72,14 @@ export interface Followed {
   readonly isUnloaded?: boolean | undefined;
 }
 
+/**
+ * How many tombstones a window takes before it asks for the rest to be left out (`omissions.ts`). A few are cheaper
+ * than the checks that omitting needs, but a short list should not take many more than it shows keys.
+ */
+export function tombstonesMax({ limit = Infinity }: Pick<WantedKeys, "limit">): number {
+  return Math.max(16, Math.min(limit, 128));
+}
+
 /** Whether `key` comes after `bound` in the window's order. Always false if `bound` is undefined. */
 export function isBeyond({ reverse }: WantedKeys, key: string, bound: string | undefined): boolean {
   return bound !== undefined && (reverse === true ? key < bound : key > bound);

@@ -40,11 +40,11 @@ import type { PreferenceList } from "../../dynamo/ring/ring.ts";
 import { Coverage } from "./coverage.ts";
 import { WrittenValues } from "./echoes.ts";
 import { membersFor, partitionsOf, valueSenders } from "./follow-sources.ts";
-import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond } from "./followed.ts";
+import { type Followed, type KeyedRecord, RENEWED_MAX, type WantedKeys, isBeyond, tombstonesMax } from "./followed.ts";
 import { Following, type Source } from "./following.ts";
 import { KnownRecords, MEMBER_RANGES_MAX, RANGES_MAX } from "./known-ranges.ts";
 import { LaterPages } from "./later-pages.ts";
-import { Omissions, tombstonesMax } from "./omissions.ts";
+import { Omissions } from "./omissions.ts";
 import { WindowIndex } from "./window-index.ts";
 import { REPLY_TIMEOUT_MS, canQuery, stateOf } from "./window-state.ts";
 

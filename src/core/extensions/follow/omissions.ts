@@ -12,14 +12,9 @@ import type { Key, Millis, NodeId, RequestId } from "../../dynamo/protocol/ident
 import type { FollowPage } from "../../dynamo/protocol/message.ts";
 import type { DvvSet } from "../../dynamo/replica/dvvset.ts";
 import { CLOCKS_DIFFER_MS } from "../../dynamo/replica/write-clock.ts";
-import type { KeyedRecord, WantedKeys } from "./followed.ts";
+import type { KeyedRecord } from "./followed.ts";
 
 export const KEYS_PER_CHECK = 256;
-
-/** A few tombstones are cheaper than the checks, but a short list should not take many more than it shows keys. */
-export function tombstonesMax({ limit = Infinity }: Pick<WantedKeys, "limit">): number {
-  return Math.max(16, Math.min(limit, 128));
-}
 
 /** One member's listing that has been asked to omit tombstones. */
 interface Omission {

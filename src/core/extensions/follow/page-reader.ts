@@ -17,9 +17,8 @@ import { type DvvSet, isDeleted } from "../../dynamo/replica/dvvset.ts";
 import { recordBytes } from "../../dynamo/replica/record-size.ts";
 import type { Replica } from "../../dynamo/replica/replica.ts";
 import { type KeyRange, keysIn } from "../../dynamo/ring/key-range.ts";
-import { rangeOf } from "./followed.ts";
+import { rangeOf, tombstonesMax } from "./followed.ts";
 import { PageRecords } from "./known-ranges.ts";
-import { tombstonesMax } from "./omissions.ts";
 import type { PageOrder, PageRead } from "./page-order.ts";
 
 /** Pages for light clients are larger, because their round trips are longer. This node's own need no link. */
