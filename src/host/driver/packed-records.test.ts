@@ -74,7 +74,7 @@ function version(key: string, at: number, value: Uint8Array | null = null): Stor
   return { ...write(key), value: encodeRecord({ set: { clock: dots, siblings: [sibling] }, minted: undefined }) };
 }
 
-test("a listing without deleted keys reads no page that has only tombstones, and sees the journal's writes", async () => {
+test("a listing without deleted keys reads no page of tombstones, and sees the journal", async () => {
   const [disk, limits, job] = [
     new CrashingDisk(Prng.fromNumber(1)),
     { ...JOURNAL_LIMITS, preloadedPagesMax: 0 },

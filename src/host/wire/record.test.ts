@@ -36,7 +36,7 @@ test("records are read as they were written", async () => {
   );
 });
 
-test("a record has a time of deletion exactly if it has only tombstones, and no bytes make that check throw", async () => {
+test("only a record of tombstones has a time of deletion, and a truncated one does not throw", async () => {
   await fc.assert(
     fc.property(storedRecord, fc.nat(), (record, cut) => {
       const [bytes, { set }] = [encodeRecord(record), record];
