@@ -17,23 +17,38 @@ const fieldsOf = (json: Uint8Array) => JSON.parse(utf8Decode(json)!) as { readon
 export async function cutFile(files: DeviceFiles, file: DeviceFile, row: Row): Promise<Row | undefined> {
   const blob = await files.blobOf(file);
   if (blob === undefined) return undefined;
-  const { chunkBytes } = fieldsOf(row.write!.value!);
-  const hashes = new Uint8Array(HASH_BYTES * file.count);
   await files.admit(file);
-  for (let index = 0; index < file.count; index++) {
-    const reading = blob.slice(index * chunkBytes, (index + 1) * chunkBytes).arrayBuffer();
-    const data = await reading.catch(() => undefined);
-    if (data === undefined) return undefined;
-    const hash = await hashOf(data);
-    const chunk = new Uint8Array(HASH_BYTES + data.byteLength);
-    hashes.set(hash, index * HASH_BYTES);
-    chunk.set(hash);
-    chunk.set(new Uint8Array(data), HASH_BYTES);
-    await files.put(file, index, chunk);
+  return completedRow(row, blob, (index, chunk) => files.put(file, index, chunk));
+}
+
+/** A chunk of the entry's file in its stored form. Undefined if the Blob cannot be read. */
+export async function chunkOf(row: Row, blob: Blob, index: number): Promise<Uint8Array | undefined> {
+  const { chunkBytes } = fieldsOf(row.write!.value!);
+  const reading = blob.slice(index * chunkBytes, (index + 1) * chunkBytes).arrayBuffer();
+  const data = await reading.catch(() => undefined);
+  if (data === undefined) return undefined;
+  const chunk = new Uint8Array(HASH_BYTES + data.byteLength);
+  chunk.set(await hashOf(data));
+  chunk.set(new Uint8Array(data), HASH_BYTES);
+  return chunk;
+}
+
+/** The entry with the digest of its chunks. Undefined if the Blob cannot be read. */
+export async function completedRow(
+  row: Row,
+  blob: Blob,
+  onChunk?: (index: number, chunk: Uint8Array) => Promise<void>,
+): Promise<Row | undefined> {
+  const { prefix, count, size, record } = row.file!;
+  const hashes = new Uint8Array(HASH_BYTES * count);
+  for (let index = 0; index < count; index++) {
+    const chunk = await chunkOf(row, blob, index);
+    if (chunk === undefined) return undefined;
+    hashes.set(chunk.subarray(0, HASH_BYTES), index * HASH_BYTES);
+    await onChunk?.(index, chunk);
   }
   const digest = toHex(await hashOf(hashes));
   const completed = (json: Uint8Array) => utf8Encode(JSON.stringify({ ...fieldsOf(json), digest }));
-  const { prefix, count, size, record } = row.file!;
   return {
     ...row,
     write: { ...row.write!, value: completed(row.write!.value!) },

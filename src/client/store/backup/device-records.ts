@@ -7,7 +7,9 @@
 
 import type { Key, Partition } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type DvvSet, EMPTY, descends, joinClocks, sync } from "../../../core/dynamo/replica/dvvset.ts";
+import { inRealTime } from "../../../host/driver/on-demand.ts";
 import type { ArchiveRecord } from "../../../host/wire/archive.ts";
+import { chunkOf, completedRow } from "../../offline/file-cutting.ts";
 import { type Row, isUnsentFile } from "../../offline/outbox-row.ts";
 import type { BucketHost } from "../buckets/bucket-host.ts";
 import { recordOf } from "./archived-roles.ts";
@@ -22,10 +24,16 @@ interface Entry {
   read: Clock;
 }
 
+/** The complete entry of a file that the device has only as a Blob. */
+interface Cut {
+  readonly row: Row;
+  readonly blob: Blob;
+}
+
 export type Page = Pick<BucketHost, "device" | "followed">;
 
 export class DeviceRecords {
-  /** Whether a file was left out, because the page has not cut it into chunks yet. */
+  /** Whether a file was left out, because it is not cut into chunks yet and its Blob cannot be read. */
   lacksFile = false;
   readonly #archive: string;
   readonly #partitionOf: (key: Key) => Partition | undefined;
@@ -39,11 +47,14 @@ export class DeviceRecords {
 
   /** Must precede the members' reads, or a write that is delivered in between could be in neither. */
   async collect({ device, followed }: Page, prefix: string): Promise<void> {
+    const cuts = await this.#cutFiles(device);
     const stored = new Map(device.keys(prefix).map((key) => [key, device.cache.get(key)]));
     for (const { key, set } of followed.records()) stored.set(key, sync(stored.get(key) ?? EMPTY, set));
     for (const [key, set] of stored) {
       if (this.#partitionOf(key) === undefined) continue;
-      const rows = device.outbox.rowsOf(key).filter((row) => !isUnsentFile(row) || this.#addFile(device, row));
+      const rows = device.outbox
+        .rowsOf(key)
+        .flatMap((row) => (isUnsentFile(row) ? this.#addFile(device, row, cuts.get(row.file!.prefix)) : row));
       this.#add(key, { shown: device.outbox.over(key, set, rows), unsent: device.outbox.over(key, EMPTY, rows) });
     }
   }
@@ -68,15 +79,34 @@ export class DeviceRecords {
     return records;
   }
 
-  /** Returns false if the file's manifest must be left out too. */
-  #addFile({ files }: Page["device"], { key, file }: Row): boolean {
-    const { prefix, count, record, isUncut } = file!;
-    if (isUncut) return !(this.lacksFile = true);
+  /** By the prefix of their chunks. The tab that puts a file may be frozen or closed, so this does not wait for it. */
+  async #cutFiles(device: Page["device"]): Promise<Map<string, Cut>> {
+    const { outbox, files } = device;
+    const cuts = new Map<string, Cut>();
+    for (const uncut of [...outbox.keys()].flatMap((key) => outbox.rowsOf(key))) {
+      const { key, file } = uncut;
+      if (file?.isUncut !== true || this.#partitionOf(key) === undefined) continue;
+      const blob = await files.blobOf({ ...file, key }).catch(() => undefined);
+      const row = blob && (await inRealTime(completedRow(uncut, blob)));
+      if (row !== undefined) cuts.set(file.prefix, { row, blob: blob! });
+      // Another tab may have finished the entry, and deleted the Blob.
+      else await device.refresh(key);
+    }
+    return cuts;
+  }
+
+  /** Returns the entry with the file's manifest, unless the file has to be left out. */
+  #addFile({ files }: Page["device"], saved: Row, cut: Cut | undefined): Row[] {
+    const row = cut?.row ?? saved;
+    const { prefix, count, record, isUncut } = row.file!;
+    this.lacksFile ||= isUncut === true;
+    if (isUncut) return [];
     const add = (part: Key, load: NonNullable<Entry["load"]>) => this.#add(part, { shown: EMPTY, unsent: EMPTY, load });
-    for (let index = 0; index < count; index++)
-      add(`${prefix}${index}` as Key, () => files.get({ ...file!, key }, index));
+    const chunk = (index: number) =>
+      cut ? inRealTime(chunkOf(row, cut.blob, index)) : files.get({ ...row.file!, key: row.key }, index);
+    for (let index = 0; index < count; index++) add(`${prefix}${index}` as Key, () => chunk(index));
     if (record !== undefined) add(record.key, async () => record.value);
-    return true;
+    return [row];
   }
 
   #add(key: Key, entry: Omit<Entry, "read">): void {

@@ -1,11 +1,12 @@
 /** Without a keeping server, an export has all that the page can show, and says whether others may have more. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { files } from "../../../files.ts";
 import { MemoryCluster, nodeId } from "../../../testing/memory-cluster.ts";
 import type { ExportOptions, Store } from "../../api.ts";
 import { OfflineCluster } from "../../offline/testing/offline-cluster.ts";
 import { closingDevices } from "../../testing/closing-devices.ts";
+import { extensionHost } from "../extension-host.ts";
 
 const CARDS = Array.from({ length: 60 }, (_, i) => [`k${i}`, i] as const);
 
@@ -26,7 +27,7 @@ async function restored(bytes: Uint8Array) {
 }
 
 test("a member that opens alone exports all records at once, and says who may have more", async () => {
-  const { at, run, pass, close, open } = await closingDevices(6);
+  const { at, run, pass, close, open } = await closingDevices(6, { dormantAfterMs: 45_000 });
   await run(at(2).bucket("cards").putMany(CARDS));
   await pass(5_000);
   await close(6, 5, 4, 3, 1);
@@ -63,4 +64,23 @@ test.each([false, true])("an offline light client exports its cache and outbox (
   const { store, clock, cards } = await restored(bytes);
   expect(cards).toEqual(new Map([...CARDS.filter(([key]) => key !== "k2"), ["k1", 100]]));
   expect(await (await clock.during(files(store, "files").get("note")))!.text()).toBe("unsent");
+});
+
+test("an export has a file that its page is still reading", async () => {
+  const cluster = await OfflineCluster.of(3);
+  const tab = await cluster.light();
+  await cluster.setOffline(tab, true);
+  const text = "unread ".repeat(300_000);
+  const { device } = extensionHost(tab.store, "files").files();
+  // The put stops after it has saved the Blob, and before its first chunk.
+  vi.spyOn(device.files, "put").mockReturnValue(new Promise(() => {}));
+  files(tab.store, "files")
+    .put("note", new Blob([text]))
+    .catch(() => undefined);
+  await cluster.pass(1_000);
+  expect([...device.outbox.keys()].flatMap((key) => device.outbox.rowsOf(key))).toMatchObject([
+    { file: { isUncut: true } },
+  ]);
+  const { store, clock } = await restored((await cluster.during(exported(tab.store))).bytes);
+  expect(await clock.during((await clock.during(files(store, "files").get("note")))!.text())).toBe(text);
 });
