@@ -33,8 +33,13 @@ const SOLITARY_MARK = SOLITARY.slice(0, 8);
 export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean => operation.startsWith(SOLITARY_MARK);
 
 /** The mark of a guess that is neither common nor solitary. A guest's id has it in its second half, without a time. */
-export const GUESS = "6e55ed1d";
+const GUESS = "6e55ed1d";
 const LATEST_GUESS = 2 ** 32 - 1;
+/** The rank and mark of a guest's edit that must stay above other guesses, and still below every real version. */
+export const FIRST_GUESS = 1;
+const FIRST_GUESS_MARK = "f1a56e55";
+
+export const guestGuessMark = (seconds: number): string => (seconds === FIRST_GUESS ? FIRST_GUESS_MARK : GUESS);
 
 /**
  * If the version descends from a value that was stored while an absent member might have had the key: when that was,
@@ -42,6 +47,7 @@ const LATEST_GUESS = 2 ** 32 - 1;
  */
 export function guessedAt({ operation }: Pick<Version, "operation">): number {
   if (operation.startsWith(GUESS, COMMON.length)) return LATEST_GUESS;
+  if (operation.startsWith(FIRST_GUESS_MARK, COMMON.length)) return FIRST_GUESS;
   return markOf(operation) === undefined ? 0 : Number.parseInt(operation.slice(GUESS.length, COMMON.length), 16);
 }
 

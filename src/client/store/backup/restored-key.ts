@@ -4,9 +4,9 @@ import type { RestoreOptions, SkipReason } from "../../api.ts";
 import { bytesEqual } from "../../../base/bytes.ts";
 import {
   COMMON,
-  GUESS,
   GUEST_COMMON,
   guessedAt,
+  guestGuessMark,
   SOLITARY,
   halfId,
   isCommon,
@@ -121,7 +121,7 @@ function newId({ restoredId }: KeyToRestore, version: Sibling): string {
   if (guessedAt(version) > 0)
     return author === undefined
       ? version.operation.slice(0, 16) + id.slice(16)
-      : operationPrefix(author) + GUESS + id.slice(24);
+      : operationPrefix(author) + guestGuessMark(guessedAt(version)) + id.slice(24);
   if (isSolitary(version)) return SOLITARY + id.slice(16);
   if (author === undefined) return isCommon(version) ? COMMON + id.slice(16) : id;
   return operationPrefix(author) + (isCommon(version) ? GUEST_COMMON + id.slice(24) : id.slice(16));

@@ -97,3 +97,23 @@ test.each(["update", "put"])("the fields of a default record from %s hide no rea
   await open(2, { passMs: 20_000 });
   expect((await run(cards(2).get("a"))).value).toEqual({ title: "real", votes: 1 });
 });
+
+test("a guest's edit of one of two defaults shows, and hides no real value", async () => {
+  const { cluster, at, run, pass, open, close, afterLoneVisit } = await closingDevices(3);
+  await run(at(1).setRole("pupil", { read: ["board/"], write: ["board/"] }));
+  const grant = await run(at(1).grant({ role: "pupil", expiresMs: 3_600_000 }));
+  const title = async (n: number) => (await run(at(n).bucket("board").get("title"))).value;
+  await afterLoneVisit(() => at(2).bucket("board").put("title", "real"));
+  await close(1);
+  await run((await open(3)).bucket("board").create("title", "member's default"));
+  await close(3);
+  await open(1);
+  const board = (await cluster.guest(100, grant)).bucket<string>("board");
+  await pass(5_000);
+  await run(board.create("title", "guest's default"));
+  await open(3, { passMs: 20_000 });
+  for (let i = 0; i < 2; i++) await run(board.update("title", (old) => `${old}!`));
+  expect(await title(1)).toBe("member's default!!");
+  await open(2, { passMs: 20_000 });
+  expect(await title(1)).toBe("real");
+});

@@ -8,7 +8,7 @@ import type { Dot } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { type Terms, Unrepeatable } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
-import { clockWithout, guessedAt, isCommon, unseenBy } from "../../values/version-order.ts";
+import { FIRST_GUESS, clockWithout, guessedAt, isCommon, unseenBy } from "../../values/version-order.ts";
 import type { Era } from "../../../reconcile/actor-ages.ts";
 import { encodeContext } from "../../../host/wire/context.ts";
 import {
@@ -202,7 +202,8 @@ export class Update<Value> implements WriteCall {
     if (versions.showsNewest || versions.lastWriteWins) {
       // A guest's id has no room for the time, so its result would fall below a later guess that it leaves in place.
       const hasRivals = host.guest() !== undefined && new Set(siblings.map(guessedAt)).size > 1;
-      return hasRivals ? 0 : guesses.after(versions, siblings, isInDoubt);
+      const seconds = guesses.after(versions, siblings, isInDoubt);
+      return hasRivals ? Math.min(seconds, FIRST_GUESS) : seconds;
     }
     // A merged value hides nothing, except in the fields of a record, which ranks them itself.
     const hasRealValue = siblings.some((one) => one.value !== null && guessedAt(one) === 0);

@@ -8,7 +8,15 @@ import { CODEC_CONFLICTS, type Conflict, type FieldConflicts } from "../change-t
 import { CODEC, type ChosenOptions } from "../call-options.ts";
 import { type BucketPolicy, mergeNameOf } from "../../../core/dynamo/membership/buckets.ts";
 import { FUNCTION, parseArgument } from "../../../host/driver/arguments.ts";
-import { type Version, compareAge, guessedAt, halfId, isCommon, newestOf } from "../../values/version-order.ts";
+import {
+  FIRST_GUESS,
+  type Version,
+  compareAge,
+  guessedAt,
+  halfId,
+  isCommon,
+  newestOf,
+} from "../../values/version-order.ts";
 import { expiryOf } from "../../values/expiry.ts";
 import { readsJson } from "../json.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
@@ -110,7 +118,8 @@ export class VersionReader<Value> {
     if (last === lastValue) return [last];
     // The key had been deleted when this default was stored, so the guess was right.
     const guessed = guessedAt(lastValue);
-    if (guessed > guessedAt(last) && last.at < Math.min(lastValue.at, (guessed + 1) * 1_000)) return [lastValue];
+    const storedBy = guessed === FIRST_GUESS ? lastValue.at : Math.min(lastValue.at, (guessed + 1) * 1_000);
+    if (guessed > guessedAt(last) && last.at < storedBy) return [lastValue];
     // Under last-write-wins, a single coordinator never leaves two versions. If it did, the delete was made under the
     // "siblings" policy and did not cover this value.
     const spared = last.dots?.some(({ actor }) => lastValue.dots?.some((dot) => dot.actor === actor));
