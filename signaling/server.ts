@@ -492,8 +492,9 @@ class Signaling {
   }
 
   #onClose(connection: Connection, code: number): void {
-    // Every code but 1006 comes from a close frame, which is a sign of life.
-    if (code !== 1006) connection.heardAt = performance.now();
+    // A socket that answers its pings was closed by a device that is online, even without a close frame (code 1006):
+    // the operating system does that for a browser that is killed.
+    if (code !== 1006 || connection.pingsUnanswered === 0) connection.heardAt = performance.now();
     clearTimeout(connection.joinTimer);
     clearTimeout(connection.pauseTimer);
     this.#outside.delete(connection);

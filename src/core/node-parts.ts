@@ -265,12 +265,14 @@ export class NodeParts {
       failed: (key) => {
         this.diskLists?.onStoreFailed(key);
         this.followServer.onStoreFailed(key);
+        this.witness.onStoreFailed();
       },
       floor: () => floorOf(this.membership.durableView),
       changed: (key, before, after, delta) => {
         this.access?.ledger.onRecord(key, before, after, delta);
         this.diskLists?.onStoring(before, after);
         this.copies.onChanged(key, before, after);
+        this.witness.onChanged();
       },
       allowsCopies: () => this.copies.budget.allowsCopies,
       isHidden: () => this.membership.hidden,
@@ -436,6 +438,7 @@ export class NodeParts {
       });
     this.dormancy = new Dormancy(env, {
       wall: () => host.wall(),
+      isWhole: () => this.copies.isWhole,
       keepPeers: (isKept) => this.detector.keepOnly(isKept),
       blockers: () => new Set([...this.transfer.waitsFor.values(), ...this.activation.waitsFor.values()].flat()),
       declare: (verdicts) => this.membership.declareDormant(verdicts, Math.round(host.wall())),
@@ -526,7 +529,7 @@ export class NodeParts {
       stray: (partition) => this.release.onStray(partition),
       kept: (request, isStored) => env.emit({ kind: "answer", request, what: { kind: "copied", isStored } }),
     });
-    this.witness = new Witness(env, this.copies, this.membership, this.merge);
+    this.witness = new Witness(env, this);
     this.release = new PartitionRelease(env, this.replica, this.exchange, this.membership, this.merge, {
       keepsCopies: () => budget.keepsCopies,
       handedOver: (partition) => this.interimCopies.onHandedOver(partition),

@@ -379,10 +379,11 @@ export class MemberNode {
     },
     "client-statistics": ({ request, timeoutMs = this.#config.requestTimeoutMs }) =>
       this.#parts.collector!.start(request, timeoutMs),
-    closing: () => {
+    closing: ({ farewell }) => {
       this.access?.ledger.save();
       this.#parts.announcements.flush();
       this.#parts.replica.flush();
+      if (farewell !== undefined) this.#parts.witness.sendFarewell(farewell.at);
       this.#parts.fence.onClosing();
       this.#parts.replica.sharedFlush.begin();
     },
@@ -449,7 +450,10 @@ export class MemberNode {
       this.#parts.dormancy.onOutdated();
       this.#parts.autoRemoval?.onOutdated();
     },
-    "signaling-time": ({ time, heard }) => this.#parts.witness.onSignalingTime(time, heard),
+    "signaling-time": ({ time, heard, closed }) => {
+      this.#parts.witness.onSignalingTime(time, heard);
+      if (closed !== undefined) this.#parts.dormancy.onClosed(closed, time);
+    },
     "client-copy": ({ request, records }) => this.#parts.copies.onGiven(request, records),
     "check-links": () => this.#parts.detector.pace.stir(),
     visibility: ({ hidden }) => {
@@ -784,6 +788,7 @@ export class MemberNode {
       this.#parts.witness.review();
     },
     "copy-news": (message, from) => this.#parts.copies.onNews(from, message),
+    farewell: (message, from) => this.#parts.witness.onFarewell(from, message),
     "follow-request": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
     "follow-renew": (message, from) => this.#parts.followServerFor(from).onMessage(from, message),
     "follow-page": (message, from) => this.#parts.follower.onMessage(from, message),

@@ -224,6 +224,7 @@ const messages: Formats<Message, "kind", string | undefined> = {
   "copy-compare": nothing,
   "copy-roots": ({ roots }) => (roots === undefined ? "same" : "differs"),
   "copy-news": ({ key }) => key,
+  farewell: nothing,
   "sizes-request": nothing,
   "sizes-reply": nothing,
   "reap-proof-request": nothing,

@@ -95,6 +95,7 @@ const BY_TOPIC: Readonly<Record<Topic, Family>> = {
   purge: "gossip",
   transfer: "copy",
   copy: "extra",
+  farewell: "extra",
   release: "copy",
   known: "copy",
   sizes: "copy",

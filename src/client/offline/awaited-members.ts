@@ -21,8 +21,6 @@ import type { Visits } from "../../host/wire/known-visits.ts";
 import type { Visitor } from "../../host/wire/visit-log.ts";
 import { LEFT_MS } from "./device-links.ts";
 
-/** A closing tab's link and its socket end at slightly different times. */
-const SLACK_MS: Millis = 2_000;
 /** How long a member that has entered the room may take to link and to compare its records. */
 const ARRIVING_MS: Millis = 10_000;
 /** How long the server goes on listing a dead socket, and how long the news of a departure may take to spread. */
@@ -47,6 +45,16 @@ export interface Awaited {
   readonly validMs: Millis;
 }
 
+export const heardOf = (view: View, node: NodeId): Heard | undefined =>
+  view.state?.heard?.find((entry) => entry.node === node);
+
+/** Whether the record covers the member's latest visit that has ended. Without one, that was before `since`. */
+export function covers(heard: Heard | undefined, visitor: Visitor | undefined, since: Millis): boolean {
+  if (heard === undefined) return false;
+  // A closing tab's socket ends after its links. A visit that begins later is another one, however short it is.
+  return (visitor?.leftAt ?? since) <= heard.until || (heard.isFinal && (visitor?.cameAt ?? Infinity) < heard.until);
+}
+
 export function awaitedOf(facts: DoubtFacts): Awaited {
   const { self, view, reached, apart, isIgnored } = facts;
   const partners = remainingMembers(view).filter(
@@ -69,11 +77,8 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     return at > visits!.time;
   };
 
-  const heardUntil = (node: NodeId): Millis =>
-    view.state?.heard?.find((entry) => entry.node === node)?.until ?? -Infinity;
-
   const hasUnheardVisit = (node: NodeId): boolean =>
-    (visitors.get(node)?.leftAt ?? -Infinity) > heardUntil(node) + SLACK_MS;
+    typeof visitors.get(node)?.leftAt === "number" && !covers(heardOf(view, node), visitors.get(node), visits!.since);
 
   /** Whether a quorum's reply includes whatever the member has. */
   const takesPart = (member: Member): boolean => {
@@ -90,14 +95,16 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
   const mayHaveMore = (node: NodeId, member?: Member): boolean => {
     if (visits === undefined) return true;
     const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
-    const heard = heardUntil(node);
-    const isUnheard = (leftAt ?? visits.since) > heard + SLACK_MS;
+    const heard = heardOf(view, node);
+    const until = heard?.until ?? -Infinity;
+    const isUnheard = !covers(heard, visitors.get(node), visits.since);
     if (arrivedAt === null) {
-      // A server that restarts daily would otherwise never let the week pass.
-      const lastContact = member !== undefined && isDormant(member) ? member.departure!.at : Infinity;
+      // A server that restarts daily would otherwise never let the week pass. A device has dated the verdict, and its
+      // clock may be slow.
+      const lastContact = member !== undefined && isDormant(member) ? Math.max(member.departure!.at, until) : Infinity;
       return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
     }
-    if (heard > arrivedAt + SLACK_MS) return !isBefore(heard + LEAVING_MS);
+    if (until > arrivedAt) return !isBefore(until + LEAVING_MS);
     // A member that has come after this node has had no time alone, so only its earlier visits count.
     const isArriving = arrivedAt >= ownArrival && isBefore(arrivedAt + ARRIVING_MS);
     return !isArriving || (isUnheard && (leftAt !== null || apart.has(node)));
@@ -122,8 +129,9 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
  * absent member would be awaited by the pages that open later.
  */
 export function bridgedHeard(view: View, { since, serverSince = since, visitors }: Visits): Heard[] {
-  return (view.state?.heard ?? []).flatMap(({ node, until }) => {
-    const leftAt = visitors.find((visitor) => visitor.node === node)?.leftAt ?? since;
-    return leftAt <= until + SLACK_MS && until + SLACK_MS < serverSince ? { node, until: serverSince } : [];
+  return (view.state?.heard ?? []).flatMap((heard) => {
+    const { node, until } = heard;
+    const visitor = visitors.find((each) => each.node === node);
+    return until < serverSince && covers(heard, visitor, since) ? { node, until: serverSince, isFinal: false } : [];
   });
 }

@@ -3,10 +3,17 @@
  * callers so. Writes go on regardless, and only rank their guesses lower (`store/buckets/guesses.ts`).
  */
 
-import { type View, isDormant, isKeeper, remainingMembers } from "../../core/dynamo/membership/membership.ts";
+import type { Heard } from "../../core/dynamo/membership/cluster-state.ts";
+import {
+  type View,
+  isDormant,
+  isKeeper,
+  presentMembers,
+  remainingMembers,
+} from "../../core/dynamo/membership/membership.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Visits } from "../../host/wire/known-visits.ts";
-import { type DoubtFacts, awaitedOf, bridgedHeard } from "./awaited-members.ts";
+import { type DoubtFacts, awaitedOf, bridgedHeard, covers, heardOf } from "./awaited-members.ts";
 import type { DeviceLinks } from "./device-links.ts";
 import type { NodeHost } from "./node-host.ts";
 
@@ -27,7 +34,7 @@ export class Doubt {
   #view: View | undefined;
   /** Set while the doubt may end by itself: until when that is worth a wait. */
   #passingUntil: Millis | undefined;
-  #told: { readonly driver: unknown; readonly offsetMs: Millis } | undefined;
+  #told: { readonly driver: unknown; readonly offsetMs: Millis; readonly left: string } | undefined;
   #cancelReview: (() => void) | undefined;
   #isStopped = false;
 
@@ -55,6 +62,11 @@ export class Doubt {
     return this.#host.handIn()?.isPending === true && this.waitMs > 0;
   }
 
+  get serverTime(): Millis | undefined {
+    const visits = this.#visits;
+    return typeof visits === "object" ? Math.floor(visits.time) : undefined;
+  }
+
   /** Called at once whenever the status may have changed, because a member may be dormant only for a moment. */
   onChange(): void {
     const { view } = this.#host.driver();
@@ -71,11 +83,16 @@ export class Doubt {
     const visits = this.#visits;
     if (typeof visits !== "object" || this.#host.parts().light === true) return;
     const offsetMs = visits.time - this.#host.parts().clock.now();
-    const heard = driver.view === undefined ? [] : bridgedHeard(driver.view, visits);
-    const isTold = this.#told?.driver === driver && Math.abs(this.#told.offsetMs - offsetMs) < JITTER_MS;
-    if (isTold && heard.length === 0) return;
-    this.#told = { driver, offsetMs };
-    driver.setSignalingTime(visits.time, heard.length === 0 ? undefined : heard);
+    const { view } = driver;
+    const heard = view === undefined ? [] : [...bridgedHeard(view, visits), ...this.#handedIn(view, visits, offsetMs)];
+    const closed = view === undefined ? [] : this.#closed(view, visits);
+    const left = closed.map(({ node, at }) => node + at).join();
+    const told = this.#told?.driver === driver ? this.#told : undefined;
+    if (told?.left === left && Math.abs(told.offsetMs - offsetMs) < JITTER_MS && heard.length === 0) return;
+    this.#told = { driver, offsetMs, left };
+    driver.setSignalingTime(visits.time, { heard: heard.length === 0 ? undefined : heard, closed });
+    // The link to a member that has left may have died unnoticed, and a quiet link is rarely pinged.
+    if (told?.left !== left && closed.some(({ node }) => driver.linkOf(node) !== undefined)) driver.checkLinks();
   }
 
   /** Gives up an awaited visitor that the view lacks, and so cannot remove. Returns false for any other node. */
@@ -84,7 +101,7 @@ export class Doubt {
     const isMember = driver.view?.members.some((member) => member.node === node);
     if (isMember !== false || !this.awaited.includes(node) || this.#host.parts().light === true) return false;
     const { time } = this.#visits as Visits;
-    driver.setSignalingTime(time, [{ node, until: Math.ceil(time) }]);
+    driver.setSignalingTime(time, { heard: [{ node, until: Math.ceil(time), isFinal: false }] });
     this.#host.statusChanged();
     return true;
   }
@@ -102,6 +119,29 @@ export class Doubt {
     return copyBytesMax === 0 || (view && hasKeeper(view)) ? undefined : transport.visits;
   }
 
+  /** This node has read the disks of its browser's closed tabs, so other devices need not await those. */
+  #handedIn(view: View, { visitors, since, isLost }: Visits, offsetMs: Millis): Heard[] {
+    return [...((isLost === true ? undefined : this.#host.handIn()?.closedAt) ?? [])].flatMap(([node, at]) => {
+      const heard = { node, until: Math.floor(at + offsetMs), isFinal: true };
+      const visitor = visitors.find((each) => each.node === node);
+      return covers(heard, visitor, since) && !covers(heardOf(view, node), visitor, since) ? heard : [];
+    });
+  }
+
+  /** The members of the ring that have left the signaling server, so that they may become dormant sooner. */
+  #closed(view: View, { visitors, since, isLost }: Visits): { node: NodeId; at: Millis }[] {
+    const { tables, wantsTables } = this.#host.driver();
+    // The voters of tables are replaced once they are dormant, which must not be hurried.
+    if (isLost === true || this.#host.isCut() || wantsTables || tables) return [];
+    const byNode = new Map(visitors.map((visitor) => [visitor.node, visitor]));
+    const closed = presentMembers(view).flatMap(({ node, capacity }) => {
+      const { arrivedAt = null, leftAt = null } = byNode.get(node) ?? {};
+      return capacity > 0 && arrivedAt === null ? { node, at: leftAt ?? since } : [];
+    });
+    // Among the tabs of one browser, `host/driver/hand-in.ts` decides.
+    return closed.every(({ node }) => this.#links.isHere(node)) ? [] : closed;
+  }
+
   #review(): readonly NodeId[] {
     const { node: self, clock } = this.#host.parts();
     const driver = this.#host.driver();
@@ -114,13 +154,13 @@ export class Doubt {
       this.#setPassing(isHandingIn);
       return [];
     }
-    const reached = this.#reached();
+    const visitors = visits === "unknown" ? [] : visits.visitors;
+    const online = new Set(visitors.flatMap(({ node, arrivedAt }) => (arrivedAt === null ? [] : node)));
+    const reached = this.#reached((node) => online.has(node) || visits === "unknown" || visits.isLost === true);
     const isIgnored = (node: NodeId) =>
       this.#links.isHere(node) || this.#host.isStranger(node) || driver.knowsNoCluster(node);
     const { nodes, validMs } = awaitedOf({ self, view, visits, reached, apart: this.#apart, isIgnored });
     if (validMs < Infinity && !this.#isStopped) this.#cancelReview = clock.after(validMs, this.#host.statusChanged);
-    const visitors = visits === "unknown" ? [] : visits.visitors;
-    const online = new Set(visitors.flatMap(({ node, arrivedAt }) => (arrivedAt === null ? [] : node)));
     const absent = nodes.filter((node) => !online.has(node) && !reached.has(node));
     const known = [...view.members, ...visitors].map(({ node }) => node);
     const isApart = (node: NodeId) => this.#apart.has(node) || (visits !== "unknown" && absent.includes(node));
@@ -134,11 +174,13 @@ export class Doubt {
     this.#passingUntil = isPassing ? (this.#passingUntil ?? now + PASSING_MS) : undefined;
   }
 
-  #reached(): DoubtFacts["reached"] {
+  #reached(mayBeOnline: (node: NodeId) => boolean): DoubtFacts["reached"] {
     const { peers = [], copies } = this.#host.driver().inspect() ?? {};
     const inStep = new Set(copies?.inStep);
-    // A suspect member is linked, and usually only busy.
-    const up = peers.filter(({ reachability }) => reachability === "up" || reachability === "suspect");
+    // A suspect member is linked, and usually only busy, unless it has left the signaling server.
+    const up = peers.filter(
+      ({ node, reachability }) => reachability === "up" || (reachability === "suspect" && mayBeOnline(node)),
+    );
     return new Map(up.map(({ node, linked }) => [node, inStep.has(node) ? "in-step" : linked ? "linked" : "routed"]));
   }
 }

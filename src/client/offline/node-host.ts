@@ -29,7 +29,7 @@ export interface NodeHost {
   };
   readonly driver: () => Driver;
   readonly guest: () => { readonly rights: Rights | undefined } | undefined;
-  readonly handIn: () => { readonly isPending: boolean } | undefined;
+  readonly handIn: () => { readonly isPending: boolean; readonly closedAt: ReadonlyMap<NodeId, Millis> } | undefined;
   readonly wall: () => Millis;
   readonly isCut: () => boolean;
   readonly isRefused: () => boolean;

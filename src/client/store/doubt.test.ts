@@ -1,10 +1,11 @@
 /** Reads say so while an absent member may have data that the present ones lack. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
 import { files } from "../../files.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../yjs.ts";
+import type { Store } from "../api.ts";
 import { readKey } from "../bindings/adapted-bucket.ts";
 import { LEFT_MS } from "../offline/device-links.ts";
 import { DORMANT_MS, closingDevices } from "../testing/closing-devices.ts";
@@ -129,4 +130,91 @@ test("a member that is online but unreachable is awaited once its socket cannot 
   expect(at(1).status.awaited).toBeUndefined();
   await pass(50_000);
   expect(at(1).status.awaited).toEqual([nodeId(3)]);
+});
+
+test.each([0, 500, 2_500])("a member that writes behind a dead link and closes %i ms later is awaited", async (ms) => {
+  const { cluster, at, run, pass } = await closingDevices(2);
+  await pass(30_000);
+  cluster.hub.cut(nodeId(1), nodeId(2));
+  at(2)
+    .bucket("cards")
+    .put("late", 1)
+    .catch(() => undefined);
+  await pass(ms);
+  await run(at(2).close());
+  for (const passMs of [5_000, 90_000]) {
+    await pass(passMs);
+    expect(at(1).status.awaited).toEqual([nodeId(2)]);
+  }
+  expect((await run(at(1).bucket("cards").list())).complete).toBe(false);
+});
+
+test.each([
+  ["its replica", (store: Store) => store.put("cards/late", new Uint8Array(1), { w: 1 })],
+  ["its outbox", (store: Store) => store.bucket("cards").put("late", 1)],
+])("a member whose last messages arrive is awaited if it has a write only in %s", async (where, write) => {
+  const { cluster, at, run, pass } = await closingDevices(2);
+  await pass(30_000);
+  const transport = cluster.hub.transports.get(nodeId(2))!;
+  const send = vi.spyOn(transport, "send").mockImplementation(() => undefined);
+  if (where === "its outbox") at(2).faults.fillDisk(true);
+  write(at(2)).catch(() => undefined);
+  await pass(20);
+  send.mockRestore();
+  await run(at(2).close());
+  await pass(DORMANT_MS);
+  expect(at(1).status.awaited).toEqual([nodeId(2)]);
+});
+
+test("a short visit right after an ordinary close is awaited", async () => {
+  const { cluster, at, run, pass, open } = await closingDevices(2);
+  await pass(30_000);
+  await run(at(2).close());
+  await pass(100);
+  expect(at(1).status.awaited).toBeUndefined();
+  cluster.hub.cut(nodeId(1), nodeId(2));
+  await run((await open(2, { passMs: 200 })).close());
+  await pass(DORMANT_MS);
+  expect(at(1).status.awaited).toEqual([nodeId(2)]);
+});
+
+test("a member that closes while another one keeps writing is not awaited", async () => {
+  const { at, run, pass } = await closingDevices(5);
+  await pass(30_000);
+  await run(at(2).bucket("cards").put("last", 0));
+  await pass(100);
+  const writes = at(1)
+    .bucket("cards")
+    .putMany(Array.from({ length: 20 }, (_, i) => [`k${i}`, i] as const));
+  await run(Promise.all([at(2).close(), writes]));
+  await pass(DORMANT_MS);
+  expect(at(1).status.awaited).toBeUndefined();
+});
+
+test("the device that has closed last is live soon after it opens alone", async () => {
+  const { run, pass, close, open } = await closingDevices(3);
+  await pass(30_000);
+  await close(3, 2, 1);
+  await pass(DORMANT_MS);
+  const cards = (await open(1, { passMs: 2_000 })).bucket("cards");
+  expect((await run(cards.list())).complete).toBe(true);
+});
+
+test("a whole member serves a key soon after all its holders have closed, but not after one has", async () => {
+  const { at, run, pass, close } = await closingDevices(6);
+  await pass(30_000);
+  const ownersOf = (key: string) =>
+    at(1)
+      .preferenceList(`cards/${key}`)
+      .flatMap(({ node, role }) => (role === "owner" ? Number.parseInt(node, 16) : []));
+  const key = Array.from({ length: 50 }, (_, i) => `k${i}`).find((each) => !ownersOf(each).includes(1))!;
+  const [first, ...others] = ownersOf(key);
+  await run(at(1).bucket("cards").put(key, 1));
+  await pass(5_000);
+  await close(first!);
+  await pass(20_000);
+  expect(at(1).status.dormant).toBe(0);
+  await close(...others);
+  await pass(6_000);
+  expect(await run(at(1).bucket("cards").get(key, { cache: false }))).toMatchObject({ value: 1, reached: true });
 });

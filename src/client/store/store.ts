@@ -562,12 +562,13 @@ export class TabringStore implements Store {
       this.#canary?.stop();
       this.#handIn?.close();
       this.#expectedLinks.stop();
+      const farewell = this.unspread.current === 0 ? { at: this.#host.doubt().serverTime } : undefined;
       this.#host.doubt().stop();
       this.#detachCut?.();
       this.#buckets.device.close(this.#departure !== undefined);
       await Promise.all([
         this.#personal.close(this.#departure !== undefined),
-        this.#driver.close(),
+        this.#driver.close(farewell),
         this.#parts.guest?.stop(),
         this.#spares?.then((spares) => spares?.close()),
       ]);

@@ -98,8 +98,11 @@ export type NodeEvent = {
     | { readonly kind: "change-access"; readonly request: RequestId; readonly change: AccessChange }
     /** Requests the statistics of all members; see `cluster-statistics.ts`. */
     | { readonly kind: "client-statistics"; readonly request: RequestId; readonly timeoutMs: Millis | undefined }
-    /** The host is about to stop this node, so buffered writes are sent to the disk now. */
-    | { readonly kind: "closing" }
+    /**
+     * The host is about to stop this node, so buffered writes are sent to the disk now. With `farewell`, it has no
+     * writes that the node lacks. `at` is the time at the signaling server, if there is one.
+     */
+    | { readonly kind: "closing"; readonly farewell?: { readonly at: Millis | undefined } | undefined }
     /** The caller has stopped waiting. A request that was already sent may still take effect. */
     | { readonly kind: "client-abandoned"; readonly request: RequestId }
     /** `epoch`: the epoch of this node that the sender addressed; 0 if it knew none. */
@@ -147,8 +150,14 @@ export type NodeEvent = {
     /**
      * The time at the signaling server, which dates what `extensions/copies/witness.ts` records. `heard` is
      * recorded too: the host knows from that server that these members have not been online in between.
+     * `closed` replaces the list of members that have left that server, and says when they did.
      */
-    | { readonly kind: "signaling-time"; readonly time: Millis; readonly heard?: ClusterState["heard"] }
+    | {
+        readonly kind: "signaling-time";
+        readonly time: Millis;
+        readonly heard?: ClusterState["heard"];
+        readonly closed?: readonly { readonly node: NodeId; readonly at: Millis }[] | undefined;
+      }
     /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */
     | { readonly kind: "client-copy"; readonly request: RequestId; readonly records: readonly KeyedRecord[] }
     /** These members are closed tabs of this device, and this node has all their records, so it need not wait. */

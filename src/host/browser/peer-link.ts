@@ -195,6 +195,8 @@ export class PeerLink {
 
   /** Like `close`, but does not wait for buffered data, because the page is unloading. */
   destroy(reason: string): void {
+    // The node's last messages are still queued.
+    if (!this.#ended) this.#runner?.flush();
     this.close(reason);
     this.#connection?.destroy();
   }

@@ -277,8 +277,8 @@ export class Driver {
   }
 
   /** See the event `signaling-time`. */
-  setSignalingTime(time: Millis, heard?: NonNullable<View["state"]>["heard"]): void {
-    this.#step({ kind: "signaling-time", time, heard });
+  setSignalingTime(time: Millis, news?: Pick<Happening & { kind: "signaling-time" }, "heard" | "closed">): void {
+    this.#step({ kind: "signaling-time", time, ...news });
   }
 
   /** Merges records as copies. Resolves with false if this node keeps no copies, or could not store them all. */
@@ -510,10 +510,10 @@ export class Driver {
   }
 
   /** Stops the node and rejects the requests in flight. Acknowledged writes stay on disk. Idempotent. */
-  async close(): Promise<void> {
+  async close(farewell?: (Happening & { kind: "closing" })["farewell"]): Promise<void> {
     if (this.#closed) return;
     this.#input.thaw();
-    this.#step({ kind: "closing" });
+    this.#step({ kind: "closing", ...(farewell && { farewell }) });
     this.#servers.close();
     this.#closed = true;
     this.#cancelTimer?.();

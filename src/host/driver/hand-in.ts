@@ -72,6 +72,8 @@ export interface HandInHost {
 }
 
 export class HandIn {
+  /** For each merged tab that is not frozen, a time at which it was closed. This node has all its earlier writes. */
+  readonly closedAt = new Map<NodeId, Millis>();
   readonly #host: HandInHost;
   #state: "idle" | "reviewing" | "reviewing-again" | "closed" = "idle";
   /** What the last review has found. Undefined until the first has listed the disks. */
@@ -170,8 +172,9 @@ export class HandIn {
 
   /** Resolves with whether every member of this device is now either reachable or merged. */
   async #mergeAll(): Promise<boolean> {
-    const { driver, storage, closedTabs, isCut, durability } = this.#host;
+    const { driver, storage, closedTabs, isCut, durability, clock } = this.#host;
     const isAllowed = await driver.keepCopies([]);
+    const listedAt = clock.now();
     const tabs = isAllowed && !isCut() ? (await closedTabs()).filter((tab) => this.#belongs(tab)) : [];
     const marks = tabs.length === 0 ? [] : await storage.read(tabs.map(markOf));
     for (const node of this.#lacking)
@@ -179,7 +182,7 @@ export class HandIn {
         this.#lacking.delete(node);
     const unread = tabs.filter((tab, i) => {
       const isMerged = tab.isFrozen ? this.has(tab.node) : marks[i]?.join() === markOf(tab).value.join();
-      if (isMerged) this.#onMerged(tab.node);
+      if (isMerged) this.#onMerged(tab, listedAt);
       else if (!this.#heard.has(tab.node)) this.#lacking.add(tab.node);
       return !isMerged;
     });
@@ -189,7 +192,7 @@ export class HandIn {
       await this.#merge(tab);
       // Buffered copies could be lost while the mark survives. Without a mark, the disk is only compared again.
       if (!tab.isFrozen && durability !== "buffered") await storage.commit([markOf(tab)], "relaxed").catch(() => {});
-      this.#onMerged(tab.node);
+      this.#onMerged(tab, listedAt);
     }
     this.#goOnAlone(isFirst);
     const up = driver.inspect()!.peers.flatMap(({ node, reachability }) => (reachability === "up" ? node : []));
@@ -213,7 +216,8 @@ export class HandIn {
     this.#host.onChange();
   }
 
-  #onMerged(node: NodeId): void {
+  #onMerged({ node, isFrozen }: ClosedTab, listedAt: Millis): void {
+    if (!isFrozen) this.closedAt.set(node, listedAt);
     this.#lacking.delete(node);
     this.#merged.add(node);
   }

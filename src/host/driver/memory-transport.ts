@@ -194,6 +194,8 @@ export class MemoryTransport implements Transport {
     const handlers = this.#handlers;
     if (handlers === undefined) return;
     this.#hub.transports.delete(this.#options.self);
+    // The node's last messages are still queued.
+    for (const { runner } of [...this.#sessions.values()]) runner.flush();
     for (const peer of [...this.#sessions.keys()]) if (this.#end(peer, "closed")) handlers.lost(peer, "closed");
     this.#handlers = undefined;
   }

@@ -46,6 +46,7 @@ export const memberCodec = codecOf((inner): MessageTable => ({
   "copy-compare": { id: 122, body: copies.copyCompare },
   "copy-roots": { id: 123, body: copies.copyRoots },
   "copy-news": { id: 124, body: copies.copyNews },
+  farewell: { id: 125, body: copies.farewell },
 
   "reap-watch-request": { id: 50, body: repair.reapWatchRequest },
   "reap-watch-reply": { id: 51, body: repair.reapWatchReply },

@@ -1,8 +1,8 @@
 /** The binary encoding of the messages with which whole members keep their copies equal. */
 
 import { PARTITIONS_MAX } from "../../core/dynamo/protocol/identifiers.ts";
-import type { CopyCompare, CopyNews, CopyRoots } from "../../core/dynamo/protocol/message.ts";
-import { boolean, choice, list, message, optional } from "./fields.ts";
+import type { CopyCompare, CopyNews, CopyRoots, Farewell } from "../../core/dynamo/protocol/message.ts";
+import { boolean, choice, list, message, optional, uint } from "./fields.ts";
 import { digest, dvvSet, key, request } from "./values.ts";
 
 export const copyCompare = message<CopyCompare>("copy-compare", {
@@ -19,3 +19,8 @@ export const copyRoots = message<CopyRoots>("copy-roots", {
 });
 
 export const copyNews = message<CopyNews>("copy-news", { key, set: optional("whether the record is sent", dvvSet) });
+
+export const farewell = message<Farewell>("farewell", {
+  total: digest,
+  at: optional("whether it has a time", uint("a time")),
+});

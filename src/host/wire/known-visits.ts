@@ -50,8 +50,10 @@ export class KnownVisits {
     }
     this.#offsetMs = time - this.#now();
     this.#heardAt = time;
-    for (const { node, arrivedAt, leftAt } of visitors)
-      this.#visitors.set(node, { node, arrivedAt, leftAt: leftAt ?? this.#visitors.get(node)?.leftAt ?? null });
+    for (const visitor of visitors) {
+      const { cameAt, leftAt } = visitor.leftAt === null ? (this.#visitors.get(visitor.node) ?? visitor) : visitor;
+      this.#visitors.set(visitor.node, { ...visitor, cameAt, leftAt });
+    }
   }
 
   /** Any message shows that no news has been missed so far. */
@@ -63,6 +65,7 @@ export class KnownVisits {
     if (this.#state !== "current") return;
     this.#state = "lost";
     for (const { node, arrivedAt } of [...this.#visitors.values()])
-      if (arrivedAt !== null) this.#visitors.set(node, { node, arrivedAt: null, leftAt: this.#heardAt });
+      if (arrivedAt !== null)
+        this.#visitors.set(node, { node, arrivedAt: null, cameAt: arrivedAt, leftAt: this.#heardAt });
   }
 }

@@ -61,7 +61,12 @@ const ofServer: { readonly [T in ServerMessage["type"]]: fc.Arbitrary<Extract<Se
   absent: fc.record({ type: fc.constant("absent"), node: nodeId }, { noNullPrototype: true }),
   signal: fc.record({ type: fc.constant("signal"), from: nodeId, session, payload }, { noNullPrototype: true }),
   undeliverable: fc.record({ type: fc.constant("undeliverable"), to: nodeId, session }, { noNullPrototype: true }),
-  visits: fc.constant({ type: "visits", time: 9, since: 1, visitors: [{ node: alice, arrivedAt: null, leftAt: 5 }] }),
+  visits: fc.constant({
+    type: "visits",
+    time: 9,
+    since: 1,
+    visitors: [{ node: alice, arrivedAt: null, cameAt: 2, leftAt: 5 }],
+  }),
   "other-protocol": fc.constant({ type: "other-protocol", protocol: 3 }),
   "probe-reply": fc.constant({ type: "probe-reply" }),
   "ice-servers": fc.constant({ type: "ice-servers", iceServers: [{ urls: "stun:one.test" }] }),

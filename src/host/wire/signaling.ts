@@ -84,7 +84,7 @@ const clientMessage = variant(
 );
 
 const time = integer(0);
-const visitor = object({ node, arrivedAt: or(null, time), leftAt: or(null, time) });
+const visitor = object({ node, arrivedAt: or(null, time), cameAt: or(null, time), leftAt: or(null, time) });
 const serverMessage = variant(
   {
     joined: {

@@ -354,7 +354,12 @@ export const clusterState = optional(
     heard: part(
       "members that were heard",
       inNodeOrder(
-        list("heard members", HEARD_MAX, NODE_BYTES + 1, struct<Heard>({ node: nodeId, until: uint("a time") })),
+        list(
+          "heard members",
+          HEARD_MAX,
+          NODE_BYTES + 1,
+          struct<Heard>({ node: nodeId, until: uint("a time"), isFinal: boolean("whether the visit has ended") }),
+        ),
         ({ node }) => node,
       ),
     ),

@@ -17,7 +17,8 @@ export interface Visitor {
   readonly node: NodeId;
   /** When it entered the room. Null unless it is there now. */
   readonly arrivedAt: Millis | null;
-  /** Its last sign of life in the latest visit that has ended. Null if the server remembers none. */
+  /** The start of its latest visit that has ended, and its last sign of life then. Null if the server knows none. */
+  readonly cameAt: Millis | null;
   readonly leftAt: Millis | null;
 }
 
@@ -56,13 +57,15 @@ export class VisitLog {
   }
 
   arrive(name: string, node: NodeId): VisitNews {
-    const leftAt = this.#clusters.get(name)?.visitors.get(node)?.leftAt ?? null;
-    return this.#record(name, { node, arrivedAt: this.#now(), leftAt });
+    const { cameAt = null, leftAt = null } = this.#clusters.get(name)?.visitors.get(node) ?? {};
+    return this.#record(name, { node, arrivedAt: this.#now(), cameAt, leftAt });
   }
 
   /** A dead socket is noticed a minute late. Its member has not been online during those `silentMs`. */
   leave(name: string, node: NodeId, silentMs: Millis): VisitNews {
-    return this.#record(name, { node, arrivedAt: null, leftAt: Math.max(0, this.#now() - Math.floor(silentMs)) });
+    const leftAt = Math.max(0, this.#now() - Math.floor(silentMs));
+    const cameAt = this.#clusters.get(name)?.visitors.get(node)?.arrivedAt ?? leftAt;
+    return this.#record(name, { node, arrivedAt: null, cameAt, leftAt });
   }
 
   /** Never goes back, because a visit must not seem older than what members have recorded before it. */

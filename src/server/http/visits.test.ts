@@ -23,16 +23,18 @@ test("a later tab learns when members left the room, although it was empty, and 
   }
   const [{ time, since, visitors }] = (await Client.joined(server, bob)).visits as [Client["visits"][0]];
   expect(visitors).toEqual([
-    { node: ada, arrivedAt: null, leftAt: expect.toSatisfy((at: number) => at >= since - 1 && at <= time) as number },
-    { node: bob, arrivedAt: expect.any(Number) as number, leftAt: null },
+    {
+      node: ada,
+      arrivedAt: null,
+      cameAt: expect.any(Number) as number,
+      leftAt: expect.toSatisfy((at: number) => at >= since - 1 && at <= time) as number,
+    },
+    { node: bob, arrivedAt: expect.any(Number) as number, cameAt: null, leftAt: null },
   ]);
   expect((await Client.joined(server, eve, "another-cluster")).visits[0]!.visitors).toHaveLength(1);
 });
 
-test.each([
-  ["close", true],
-  ["terminate", false],
-] as const)("a socket's %s is a sign of life: %s", async (how, isSign) => {
+test.each(["close", "terminate"] as const)("the %s of a socket that answers is a sign of life", async (how) => {
   vi.useFakeTimers({ toFake: ["Date", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
   const server = await start();
@@ -41,8 +43,7 @@ test.each([
   vi.advanceTimersByTime(20_000);
   two.socket[how]();
   expect([await one.next(), await one.next()]).toMatchObject([{ type: "present" }, { type: "absent" }]);
-  const leftAt = isSign ? Date.now() : joinedAt;
-  expect(one.visits.at(-1)!.visitors).toEqual([{ node: bob, arrivedAt: null, leftAt }]);
+  expect(one.visits.at(-1)!.visitors).toEqual([{ node: bob, arrivedAt: null, cameAt: joinedAt, leftAt: Date.now() }]);
 });
 
 test("in the server's own cluster, a stranger is neither recorded nor told", async () => {

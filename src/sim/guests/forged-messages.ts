@@ -133,6 +133,7 @@ function bodiesFrom(sources: ForgerySources): Bodies {
     "copy-compare": { request, total: 0, isNews: true },
     "copy-roots": { request, roots: undefined, budget: "exceeded", members: 0 },
     "copy-news": { key, set: known },
+    farewell: { total: 0, at: 0 },
     "sizes-request": { request, partitions },
     "sizes-reply": { request, sizes: [] },
     "statistics-request": { request },

@@ -25,13 +25,22 @@ export const daysMutants = mutantsIn<Mutant>({
       replace: "!this.allowsCopies",
     },
   },
+  "core/extensions/copies/witness.ts": {
+    "silence-counts-as-heard": {
+      trap: "A device writes behind a dead link and closes, and the others call their lists complete.",
+      bug: "A member counts as heard until its loss is noticed, instead of until its last message.",
+      ...BELOW,
+      find: "this.#env.now - silentMs + this.#offsetMs",
+      replace: "this.#env.now + this.#offsetMs",
+    },
+  },
   "client/offline/awaited-members.ts": {
     "lone-visit-is-overlooked": {
       trap: "A key that another device wrote alone reads as missing, with `reached: true`.",
       bug: "An absent member is not awaited if the ring has ever had its writes.",
       ...BELOW,
-      find: "const isUnheard = (leftAt ?? visits.since) > heard + SLACK_MS;",
-      replace: "const isUnheard = heard === -Infinity;",
+      find: "const isUnheard = !covers(heard, visitors.get(node), visits.since);",
+      replace: "const isUnheard = heard === undefined;",
     },
   },
   "client/offline/device-links.ts": {

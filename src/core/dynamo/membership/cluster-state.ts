@@ -60,6 +60,8 @@ export interface PurgeRequest {
 export interface Heard {
   readonly node: NodeId;
   readonly until: Millis;
+  /** The member had stopped writing by then, so its visit counts as heard however late the server saw it end. */
+  readonly isFinal: boolean;
 }
 
 /** The state keeps the latest entries. A member without one counts as never heard. */
@@ -92,7 +94,7 @@ function ranksOf({ merge, restart, soleServer: sole, forgetting, horizon, purge,
     forgetting: forgetting && [forgetting.version, forgetting.setBy, forgetting.afterMs],
     horizon: horizon && [horizon.begun, horizon.generation, horizon.floor],
     purge: purge && [purge.asked, purge.unpurged?.server ?? "", purge.unpurged?.count ?? 0],
-    heard: heard?.flatMap(({ node, until }) => [node, until]),
+    heard: heard?.flatMap(({ node, until, isFinal }) => [node, until, Number(isFinal)]),
   } satisfies Record<keyof ClusterState, Rank | undefined>;
 }
 
@@ -124,7 +126,8 @@ function higherHorizon(a: Horizon | undefined, b: Horizon | undefined): Horizon 
 function laterHeard(ours: ClusterState["heard"], news: ClusterState["heard"]): ClusterState["heard"] {
   if (news === undefined) return ours;
   const latest = new Map(ours?.map((entry) => [entry.node, entry]));
-  for (const entry of news) if (entry.until > (latest.get(entry.node)?.until ?? -1)) latest.set(entry.node, entry);
+  const rankOf = (entry: Heard | undefined) => entry && [entry.until, Number(entry.isFinal)];
+  for (const entry of news) if (outranks(rankOf(entry), rankOf(latest.get(entry.node)))) latest.set(entry.node, entry);
   const byNode = (a: Heard, b: Heard) => (a.node < b.node ? -1 : 1);
   const kept = [...latest.values()].sort((a, b) => b.until - a.until || byNode(a, b)).slice(0, HEARD_MAX);
   return kept.sort(byNode).every((entry, i) => entry === ours?.[i]) ? ours : kept;

@@ -20,7 +20,7 @@ import type { Environment } from "../protocol/environment.ts";
 import type { Millis, NodeId } from "../protocol/identifiers.ts";
 import type { ProbeReply } from "../protocol/message.ts";
 import { type Verdict, dormantMembers } from "./dormant-entries.ts";
-import { type Member, type View, isKeeper, isServer, memberOf, presentMembers, stays } from "./membership.ts";
+import { type Member, type View, holds, isKeeper, isServer, memberOf, presentMembers, stays } from "./membership.ts";
 
 /**
  * Long enough for a reload on a slow phone, a ride through a tunnel, or a network partition that a user is observing.
@@ -32,7 +32,7 @@ export const USUAL_MS: Millis = 45_000;
 export const BLOCKING_MS: Millis = 15_000;
 /** The wait if nothing is at risk: the member holds no data, or a server has the data and waiting saves no copying. */
 export const PROMPT_MS: Millis = 2_000;
-/** The wait for a tab of this device that has closed, once this node has merged its disk. */
+/** The wait for a member that is known to have closed, if this node has its data and cannot serve without it. */
 const CLOSED_MS: Millis = 4_000;
 /** In larger rings the short waits do not apply: new links take longer, and one absent member blocks little. */
 const SMALL_RING = 32;
@@ -51,6 +51,8 @@ const SOUGHT_MAX = 8;
 export interface DormancyActions {
   /** The current wall-clock time. */
   wall(): Millis;
+  /** Whether this node keeps a copy of all records. */
+  isWhole(): boolean;
   /** Unreachable members without which this node cannot finish joining. */
   blockers(): ReadonlySet<NodeId>;
   declare(verdicts: readonly Verdict[]): void;
@@ -82,6 +84,8 @@ export class Dormancy {
   readonly #probes = new Map<NodeId, ProbeRound>();
   /** Until when a simulated partition explains a silence. At most one entry for each member or node in the room. */
   readonly #cutUntil = new Map<NodeId, Millis>();
+  /** When the members that have left the signaling server did so. */
+  #closedAt: ReadonlyMap<NodeId, Millis> = new Map();
   /** The present members at the last change of the ring. */
   #present: ReadonlySet<NodeId> | undefined;
   /** When a member last joined or returned. */
@@ -99,7 +103,15 @@ export class Dormancy {
   }
 
   get memory(): unknown {
-    return [this.#absences, this.#probes, this.#cutUntil, this.#present, this.#arrivalAt, this.#roundAt];
+    return [
+      this.#absences,
+      this.#probes,
+      this.#cutUntil,
+      this.#closedAt,
+      this.#present,
+      this.#arrivalAt,
+      this.#roundAt,
+    ];
   }
 
   get #isOn(): boolean {
@@ -143,6 +155,14 @@ export class Dormancy {
       });
     this.#arm();
     timers.set("dormancy", now);
+  }
+
+  /** See the event `signaling-time`. */
+  onClosed(closed: readonly { readonly node: NodeId; readonly at: Millis }[], time: Millis): void {
+    const { now, timers } = this.#env;
+    this.#closedAt = new Map(closed.map(({ node, at }) => [node, now - (time - at)]));
+    if (timers.has("dormancy") && [...this.#closedAt.values()].some((at) => now - at >= CLOSED_MS))
+      timers.set("dormancy", now);
   }
 
   onPeerCut(node: NodeId, isCut: boolean): void {
@@ -221,9 +241,17 @@ export class Dormancy {
     const ofServers = present.filter(isServer).flatMap(({ profile }) => profile?.dormantAfterMs ?? []);
     const ofCluster = ofServers.length > 0 ? Math.max(...ofServers) : config.dormantAfterMs;
     const blockers = present.length <= SMALL_RING ? this.#node.blockers() : undefined;
+    const closedBy = this.#env.now - this.#closedWaitMs(view, reached);
     const isOverdue = (member: Member, absence: Absence): boolean => {
       const chosenMs = member.profile?.dormantAfterMs ?? ofCluster;
       if (typeof chosenMs === "number") return absence.silentMs >= chosenMs + turnMs;
+      const isCut = this.#env.now < (this.#cutUntil.get(member.node) ?? -Infinity);
+      // A member that this node has reached since then has only lost the signaling server.
+      const closedAt = Math.max(
+        this.#closedAt.get(member.node) ?? Infinity,
+        absence.wasReached ? absence.since : -Infinity,
+      );
+      if (closedAt <= closedBy && !isCut) return true;
       const shortMs = blockers && this.#shortWaitMs(member, absence, reached, blockers);
       return absence.silentMs >= (shortMs ?? USUAL_MS + turnMs);
     };
@@ -232,6 +260,18 @@ export class Dormancy {
       return member !== undefined && isOverdue(member, absence) ? [member] : [];
     });
     return overdue.slice(0, VERDICTS_MAX);
+  }
+
+  /**
+   * The wait for a member that has left the signaling server, counted from then. While fallbacks can stand in for it,
+   * that is the usual one, so a short absence still makes hints and moves no data. Only a whole member goes by this,
+   * because it takes over partitions without copying them.
+   */
+  #closedWaitMs({ claims, parameters }: View, reached: readonly Member[]): Millis {
+    if (this.#closedAt.size === 0 || !this.#node.isWhole()) return Infinity;
+    const hasQuorum = reached.filter(({ capacity }) => capacity > 0).length >= parameters.r;
+    const hasHolders = claims.every((_, partition) => reached.some((member) => holds(member, partition)));
+    return hasQuorum && hasHolders ? USUAL_MS : CLOSED_MS;
   }
 
   /** A shorter wait that applies to this member, or undefined for the usual wait. */

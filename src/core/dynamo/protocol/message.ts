@@ -541,6 +541,14 @@ export interface CopyNews {
   /** Undefined for a large record, which the receiver fetches. */
   readonly set: DvvSet | undefined;
 }
+/** The last message of a member that closes with an empty outbox; see `extensions/copies/witness.ts`. */
+export interface Farewell {
+  readonly kind: "farewell";
+  /** The sum of the roots of the sender's Merkle trees. */
+  readonly total: Digest;
+  /** The time at the signaling server, if there is one. */
+  readonly at: Millis | undefined;
+}
 
 /** Narrows a prefix; see `KeyWindow`. The follower chooses the `id`, which names its lease. */
 export interface WindowBounds {
@@ -730,6 +738,7 @@ export type Message =
   | CopyCompare
   | CopyRoots
   | CopyNews
+  | Farewell
   | FollowRequest
   | FollowPage
   | FollowNews

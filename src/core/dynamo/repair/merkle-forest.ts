@@ -78,6 +78,7 @@ export class MerkleForest {
   /** Writes in flight, oldest first. */
   readonly #stores = new Map<number, Leaf>();
   #begun = 0;
+  #total: Digest = 0;
   /** The number of writes in flight in each leaf. */
   readonly #pending = new Map<Leaf, number>();
   /** For each partition, how often since startup the sums included something that turned out not to be on disk. */
@@ -104,6 +105,11 @@ export class MerkleForest {
   digest(level: number, index: number): Digest {
     const partition = Math.floor(index / WIDTHS[level]!);
     return this.#trees.get(partition)?.[place(level, index, partition)] ?? 0;
+  }
+
+  /** The sum of all roots. */
+  get total(): Digest {
+    return this.#total;
   }
 
   root(partition: Partition): Digest {
@@ -141,6 +147,7 @@ export class MerkleForest {
   /** A record of the leaf was added, removed or changed. `delta` is its new digest minus the old one. */
   add(leaf: Leaf, delta: Digest): void {
     if (delta === 0) return;
+    this.#total = addDigests(this.#total, delta);
     const partition = partitionOfLeaf(leaf);
     let tree = this.#trees.get(partition);
     if (tree === undefined) {

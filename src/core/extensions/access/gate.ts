@@ -217,6 +217,7 @@ export class Gate {
       case "copy-compare":
       case "copy-roots":
       case "copy-news":
+      case "farewell":
       case "follow-page":
       case "follow-news":
       case "follow-renewed":

@@ -128,6 +128,11 @@ export class Copies {
     return this.#peers.get(node)?.hasSynced === true;
   }
 
+  /** The sum of the peer's roots when this node last had all its records. */
+  pulledFrom(node: NodeId): Digest | undefined {
+    return this.#peers.get(node)?.pulled;
+  }
+
   /** Whether this node has everything that the peer is known to have. */
   isCurrent(node: NodeId): boolean {
     const peer = this.#peers.get(node);
@@ -271,7 +276,7 @@ export class Copies {
   }
 
   get #total(): Digest {
-    return this.#roots.reduce(addDigests, 0);
+    return this.#forest.total;
   }
 
   get #report(): CopyRoots["budget"] {

@@ -60,6 +60,7 @@ const ROLES = {
   "copy-compare": undefined,
   "copy-roots": undefined,
   "copy-news": undefined,
+  farewell: undefined,
   "coordinate-get": undefined,
   "coordinate-put": undefined,
   "still-working": undefined,

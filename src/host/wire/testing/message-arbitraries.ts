@@ -196,7 +196,7 @@ export const clusterState: fc.Arbitrary<ClusterState | undefined> = maybe(
     forgetting: maybe(record({ ...versioned, afterMs: unbounded })),
     horizon: maybe(record({ begun: fromOne, generation: uint, floor: uint })),
     purge: maybe(record({ asked: uint, unpurged: maybe(record({ server: nodeId, count: uint })) })),
-    heard: maybe(fc.tuple(record({ node: nodeId, until: uint }))),
+    heard: maybe(fc.tuple(record({ node: nodeId, until: uint, isFinal: fc.boolean() }))),
   }),
 );
 
@@ -576,6 +576,7 @@ const bodies: { readonly [Kind in Message["kind"]]: fc.Arbitrary<Body<Kind>> } =
     members: fc.nat(),
   }),
   "copy-news": record({ key, set: maybe(dvvSet) }),
+  farewell: record({ total: fc.nat(), at: maybe(uint) }),
   "sizes-request": record({ request: uint, partitions }),
   "sizes-reply": record({
     request: uint,
