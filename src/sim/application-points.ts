@@ -3,11 +3,14 @@
 export const daysPoints = [
   "data is spread beyond the budget",
   "default is guessed",
+  "device is killed",
+  "links die silently",
   "members become equal",
   "new device joins a meeting",
   "read says that it may lack a write, and does",
   "reads are confident after a week",
   "reads are confident after goOnWithout",
+  "signaling server restarts",
 ] as const;
 
 export type DaysPoint = (typeof daysPoints)[number];

@@ -25,6 +25,8 @@ export class Line {
   silence: "none" | "both" | "incoming" = "none";
   /** True during a silence that the operating system knows of, so that the signaling socket fails at once. */
   isUnplugged = false;
+  /** A silence of the links to other computers alone, while the signaling socket works. */
+  linkSilence: "none" | "both" | "incoming" | "outgoing" = "none";
   /** Computers on different sides of a partition cannot link. */
   side = 0;
   latencyMs: Millis = 1;
@@ -58,8 +60,11 @@ class End {
   }
 }
 
-const passes = (from: Line, to: Line): boolean =>
-  from === to || (from.side === to.side && from.silence !== "both" && to.silence === "none");
+const sends = ({ silence, linkSilence }: Line): boolean =>
+  silence !== "both" && (linkSilence === "none" || linkSilence === "incoming");
+const receives = ({ silence, linkSilence }: Line): boolean =>
+  silence === "none" && (linkSilence === "none" || linkSilence === "outgoing");
+const passes = (from: Line, to: Line): boolean => from === to || (from.side === to.side && sends(from) && receives(to));
 const isClear = (a: Line, b: Line): boolean => passes(a, b) && passes(b, a);
 const allows = (a: Endpoint, b: Endpoint): boolean => a.line === b.line || (a.line.onlyPeer ?? b.self) === b.self;
 

@@ -8,7 +8,7 @@ import type { Bucket, Entry, LiveList } from "../../../client/api.ts";
 import { TabringError } from "../../../base/errors.ts";
 import { ArchiveReader } from "../../../host/wire/archive.ts";
 import { TabringProvider } from "../../../yjs.ts";
-import { type Cards, type Moment, type Write, describe, idsIn, tokenOf } from "./ledger.ts";
+import { type Cards, LAG_MS, type Moment, type Write, describe, idsIn, tokenOf } from "./ledger.ts";
 import type { Tab, Team } from "./team.ts";
 
 /** A real setting has the token of its write. A default has none. */
@@ -17,6 +17,8 @@ interface Setting {
   readonly edits: number;
 }
 
+/** A quiet link is pinged every 20 seconds, so a page may need this long to notice that its links have died. */
+const NOTICE_MS = 25_000;
 const DEFAULT: Setting = { edits: 0 };
 const edited = (setting = DEFAULT): Setting => ({ ...setting, edits: setting.edits + 1 });
 
@@ -161,7 +163,9 @@ export class BoardPage {
   }
 
   get #now(): Moment {
-    return { at: this.#team.clock.now(), openedAt: this.tab.openedAt };
+    const [now, { openedAt, slot }] = [this.#team.clock.now(), this.tab];
+    const { from = -Infinity, until = -Infinity } = slot.device.silence ?? {};
+    return { at: now < Math.min(from + NOTICE_MS, until + LAG_MS) ? from : now, openedAt };
   }
 
   get #words(): string[] {

@@ -70,6 +70,7 @@ async function run(team: Team): Promise<void> {
   await meetings.closeAll();
   for (let left = prng.between(4, 7); left > 0; left--) {
     await team.skip(prng.pick([0, 1, 14, 14])! * HOUR_MS);
+    if (prng.chance(0.1)) team.restartServer();
     const present = Array.from({ length: prng.pick([1, 1, 2, 2, 3, 4])! }, () => prng.pick(devices)!);
     await meetings.hold(present, prng.between(5, 12));
     if (team.budget === undefined && prng.chance(0.5)) await meetings.expectEqual();

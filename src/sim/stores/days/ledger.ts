@@ -3,13 +3,14 @@
  * and the lines, and shares no code with the store's own doubt.
  *
  * A write is **owed** to every reader once it is on the disks of two devices, or on the disk of a device that the
- * signaling server sees as the only one. An open page may need LAG_MS to get it, but not one that opens later.
+ * signaling server sees as the only one, or on that of a tab whose end the server has seen. An open page may need LAG_MS
+ * to get it, but not one that opens later.
  */
 
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, sync } from "../../../core/dynamo/replica/dvvset.ts";
 
-const LAG_MS: Millis = 5_000;
+export const LAG_MS: Millis = 5_000;
 
 export interface Write {
   /** Writes are numbered in the order of their calls, so a write can be replaced only by a higher number. */
@@ -19,6 +20,8 @@ export interface Write {
   readonly key: string;
   /** The devices whose nodes have stored it. */
   readonly devices: Set<string>;
+  /** The same by tab. */
+  readonly slots: Set<string>;
   owedAt: Millis | undefined;
 }
 
@@ -46,7 +49,7 @@ export class Ledger {
   }
 
   add(kind: Write["kind"], key: string): Write {
-    this.writes.push({ id: this.writes.length, kind, key, devices: new Set(), owedAt: undefined });
+    this.writes.push({ id: this.writes.length, kind, key, devices: new Set(), slots: new Set(), owedAt: undefined });
     return this.writes.at(-1)!;
   }
 
@@ -64,9 +67,16 @@ export class Ledger {
     );
   }
 
-  onStored(device: string, key: string, set: DvvSet): void {
+  onStored(device: string, slot: string, key: string, set: DvvSet): void {
     this.#merged.set(key, sync(this.#merged.get(key) ?? EMPTY, set));
-    for (const write of this.writesIn(key, set)) if (write.devices.add(device).size > 1) write.owedAt ??= this.#now();
+    for (const write of this.writesIn(key, set)) {
+      write.slots.add(slot);
+      if (write.devices.add(device).size > 1) write.owedAt ??= this.#now();
+    }
+  }
+
+  onLeft(slot: string): void {
+    for (const write of this.writes) if (write.slots.has(slot)) write.owedAt ??= this.#now();
   }
 
   onAlone(device: string): void {
@@ -78,6 +88,7 @@ export class Ledger {
     for (const write of this.writes) {
       if (kept.includes(write)) continue;
       write.devices.clear();
+      write.slots.clear();
       write.owedAt = undefined;
     }
   }

@@ -62,11 +62,14 @@ export class Meetings {
       const device = prng.pick(devices)!;
       const page = prng.pick(this.pages.filter(({ tab }) => tab.slot.device === device));
       const closed = prng.pick(device.slots.filter(({ tab }) => tab === undefined));
-      // A page cannot know at once that its link has died, so a device goes offline only while it is closed.
+      const isLinked = device.line.silence === "none" && device.line.linkSilence === "none";
+      if (prng.chance(0.015)) team.restartServer();
       if (page === undefined) team.setOnline(device, prng.chance(0.88));
       if (closed !== undefined && (page === undefined || prng.chance(0.25))) (await this.open(closed)).read();
       else if (prng.chance(0.12)) team.close(page!.tab, prng.chance(0.3));
-      else if (device.line.silence !== "none" && prng.chance(0.25)) team.setOnline(device, true);
+      else if (!isLinked && prng.chance(0.25)) team.setOnline(device, true);
+      else if (prng.chance(0.04)) team.kill(device, prng.pick(["is killed", "loses power"] as const)!);
+      else if (isLinked && page!.isMember && prng.chance(0.1)) await this.#writeBehindDeadLinks(page!);
       else if (page!.isMember) await this.#act(page!);
       await team.pass(this.pages.length <= 3 && prng.chance(0.04) ? DORMANT_MS : prng.pick(PAUSES_MS)!);
       for (const each of this.pages) each.judgeShown();
@@ -92,16 +95,8 @@ export class Meetings {
     if (pages.some(({ isMember }) => !isMember)) team.reached("new device joins a meeting");
     const records = (page: BoardPage) => Object.fromEntries(digestsOf(page.tab.slot.disk));
     const shown = () => differenceOf(pages, (page) => page.shown);
-    // A page shows its unsent writes. A guess is sent only once a holder of its key can be read, and so may stay in the
-    // outbox until the absent holders are dormant.
-    const isSent = () => pages.every(({ tab }) => tab.store.unspread.current === 0);
-    if (team.budget === undefined)
-      await team.expect(
-        "convergence",
-        EQUAL_MS,
-        () => differenceOf(pages, records) ?? (isSent() ? shown() : undefined),
-      );
-    await team.expect("convergence", team.budget === undefined ? DORMANT_MS : SETTLED_MS, shown);
+    if (team.budget !== undefined) await team.expect("convergence", SETTLED_MS, shown);
+    else await team.expect("convergence", EQUAL_MS, () => differenceOf(pages, records) ?? shown());
     team.reached("members become equal");
   }
 
@@ -116,6 +111,21 @@ export class Meetings {
       return key && `${key} is on ${count} of ${disks.length} disks`;
     });
     if (disks.length > PARAMETERS.n) team.reached("data is spread beyond the budget");
+  }
+
+  /** The page may close before anybody has noticed, or stay open. */
+  async #writeBehindDeadLinks(page: BoardPage): Promise<void> {
+    const team = this.#team;
+    const { prng } = team;
+    const { device } = page.tab.slot;
+    await team.pass(prng.pick([0, 3_000, 3_000])!);
+    team.cutLinks(device, prng.pick(["both", "both", "incoming", "outgoing"] as const)!);
+    await team.pass(prng.pick([5, 300, 2_500])!);
+    page.put(`c${prng.below(CARDS)}`);
+    await team.pass(prng.pick([50, 500, 2_500])!);
+    if (prng.chance(0.2)) team.kill(device, "is killed");
+    else if (prng.chance(0.7)) team.close(page.tab);
+    await team.pass(prng.pick([0, 7_000, 15_000])!);
   }
 
   async #act(page: BoardPage): Promise<void> {

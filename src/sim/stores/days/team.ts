@@ -27,6 +27,7 @@ import { Ledger } from "./ledger.ts";
 const SECRET = new Uint8Array(32);
 export const PARAMETERS = { ...defaultParameters, partitions: 8 };
 const ALONE_CHECK_MS: Millis = 250;
+const CLOCK_ERRORS_MS = [-10 * 86_400_000, -3_600_000, -180_000, 180_000, 3_600_000, 10 * 86_400_000];
 const PATIENCE_MS: Millis = 120_000;
 
 export interface Device {
@@ -35,6 +36,9 @@ export interface Device {
   readonly database: Database;
   readonly locks: Locks;
   readonly slots: Slot[];
+  readonly clockAheadMs: Millis;
+  /** When its links last died without its pages being told, and when they worked again. */
+  silence: { readonly from: Millis; until: Millis } | undefined;
 }
 
 export interface Slot {
@@ -82,7 +86,16 @@ export class Team {
     let nodes = 0;
     this.devices = tabs.map((count, i) => {
       const [name, database] = [String.fromCharCode(65 + i), new Database(clock, prng.pick([1, 5])!)];
-      const device: Device = { name, line: new Line(), database, locks: new Locks(), slots: [] };
+      const clockAheadMs = prng.chance(0.2) ? prng.pick(CLOCK_ERRORS_MS)! : 0;
+      const device: Device = {
+        name,
+        line: new Line(),
+        database,
+        locks: new Locks(),
+        slots: [],
+        clockAheadMs,
+        silence: undefined,
+      };
       device.line.latencyMs = prng.pick([1, 10, 40])!;
       for (let n = 1; n <= count; n++)
         device.slots.push({ name: name + n, device, node: nodeId(++nodes), disk: new MemoryDisk(), tab: undefined });
@@ -97,15 +110,15 @@ export class Team {
 
   async open(slot: Slot, founds = false): Promise<Tab> {
     const { device, node, disk } = slot;
-    this.note(`${slot.name} opens as node ${Number.parseInt(node, 16)}`);
+    this.note(`${slot.name} opens as node ${Number.parseInt(node, 16)}, its clock ${device.clockAheadMs} ms ahead`);
     const transport = new VirtualTransport(this.network, { self: node, line: device.line });
-    const page = { clock: new PageClock(this.clock), hasCrashed: false };
+    const page = { clock: new PageClock(this.clock, device.clockAheadMs), hasCrashed: false };
     const store = new TabringStore({
       node,
       cluster: CLUSTER,
       secretBytes: SECRET,
       memberCode,
-      storage: this.#watched(new MemoryStorage({ disk }), device),
+      storage: this.#watched(new MemoryStorage({ disk }), slot),
       transport,
       clock: page.clock,
       random: randomBytes(this.prng.uint32()),
@@ -123,6 +136,7 @@ export class Team {
   /** A tab that is closed runs only until its current task ends. One that crashes does not call `close`. */
   close(tab: Tab, crashes = false): void {
     this.note(`${tab.slot.name} ${crashes ? "crashes" : "closes"}`);
+    if (isSeenByServer(tab)) this.ledger.onLeft(tab.slot.name);
     tab.slot.tab = undefined;
     tab.hasCrashed = crashes;
     if (!crashes) tab.store.close().catch(this.onError);
@@ -131,7 +145,39 @@ export class Team {
     tab.slot.device.locks.release(tab);
   }
 
-  setOnline({ name, line }: Device, isOnline: boolean): void {
+  /** The operating system closes the sockets of a killed browser. Its links just fall silent. */
+  kill(device: Device, how: "is killed" | "loses power"): void {
+    this.note(`${device.name} ${how}`);
+    if (how === "loses power") device.line.silence = "both";
+    device.line.linkSilence = "both";
+    this.network.applyLines();
+    for (const { tab } of device.slots) if (tab !== undefined) this.close(tab, true);
+    this.reached("device is killed");
+  }
+
+  /** Silences the links of a device that the signaling server goes on seeing. */
+  cutLinks(device: Device, direction: Line["linkSilence"]): void {
+    this.note(`the links of ${device.name} die: ${direction}`);
+    device.line.linkSilence = direction;
+    device.silence = { from: this.clock.now(), until: Infinity };
+    this.network.applyLines();
+    this.reached("links die silently");
+  }
+
+  restartServer(): void {
+    this.note("the signaling server restarts");
+    this.network.room!.restart();
+    this.reached("signaling server restarts");
+  }
+
+  /** Also ends `cutLinks`. */
+  setOnline({ name, line, silence }: Device, isOnline: boolean): void {
+    if (line.linkSilence !== "none") {
+      this.note(`the links of ${name} work again`);
+      line.linkSilence = "none";
+      if (silence !== undefined) silence.until = Math.min(silence.until, this.clock.now());
+      this.network.applyLines();
+    }
     if (isOnline === (line.silence === "none")) return;
     this.note(`${name} is ${isOnline ? "online" : "offline"}`);
     line.isUnplugged = !isOnline;
@@ -190,13 +236,13 @@ export class Team {
     this.#failure ??= asError(error);
   };
 
-  #watched(storage: MemoryStorage, { name }: Device): MemoryStorage {
+  #watched(storage: MemoryStorage, { name, device }: Slot): MemoryStorage {
     const commit = storage.commit.bind(storage);
     storage.commit = (writes, durability) => {
       for (const { store, key, value } of writes) {
         if (value === null || (store !== "records" && store !== "hints")) continue;
         const own = store === "hints" ? parseHintAddress(key).key : keyOfRecord(key);
-        this.ledger.onStored(name, own, decodeRecord(value).set);
+        this.ledger.onStored(device.name, name, own, decodeRecord(value).set);
       }
       return commit(writes, durability);
     };
@@ -211,6 +257,9 @@ export class Team {
     this.clock.after(ALONE_CHECK_MS, () => this.#watchAlone());
   }
 }
+
+const isSeenByServer = ({ transport }: Tab): boolean =>
+  transport.line.silence === "none" && transport.seedState === "connected";
 
 function closedTabOf({ node, disk, tab }: Slot): ClosedTab[] {
   const meta = tab === undefined ? disk.stores.meta.get(META_KEY) : undefined;
