@@ -3,8 +3,14 @@
   import type { SalesState } from "../state/sales.svelte.ts";
   import { unreadWords } from "./status-words.ts";
 
-  type Props = { sales: SalesState | undefined; titleOf: (id: string) => string; look: (id: string) => void };
-  let { sales, titleOf, look }: Props = $props();
+  interface Props {
+    sales: SalesState | undefined;
+    /** Whether a device that is away may know of more sales. */
+    mayLackSales: boolean;
+    titleOf: (id: string) => string;
+    look: (id: string) => void;
+  }
+  let { sales, mayLackSales, titleOf, look }: Props = $props();
 </script>
 
 <section class="card stack" aria-labelledby="best-title" data-testid="bestsellers">
@@ -18,7 +24,9 @@
       {/if}
     </p>
   {:else if sales.bestsellers.length === 0}
-    <p class="soft small" data-testid="nothing-sold">Nothing sold yet. The first purchase starts the list.</p>
+    <p class="soft small" data-testid="nothing-sold">
+      {mayLackSales ? "The open devices know of no sale." : "Nothing sold yet."} The first purchase starts the list.
+    </p>
   {:else}
     <ol>
       {#each sales.bestsellers as [id, copies] (id)}

@@ -126,7 +126,9 @@
     {/if}
     {#if rows.length === 0}
       {#if cart.known && cart.readable.length === cart.versions.length}
-        <p class="soft" data-testid="cart-empty">Nothing in it yet.</p>
+        <p class="soft" data-testid="cart-empty">
+          {cluster.status?.awaited === undefined ? "Nothing in it yet." : "Nothing in it on the devices that are open."}
+        </p>
       {/if}
     {:else}
       <ul>

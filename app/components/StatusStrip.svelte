@@ -72,6 +72,10 @@
     (status.state === "waiting" || status.state === "leaving" || status.diskRefusal !== undefined)
   }
     <p data-testid="status-reason">{status.reason}</p>
+  {:else if status?.awaited !== undefined && !isStopped}
+    <p data-testid="status-awaited">
+      A device that is away may have later changes. They appear when it is back, and you can go on meanwhile.
+    </p>
   {/if}
 </section>
 

@@ -314,7 +314,7 @@
       {/if}
       <div class="stack">
         {#if session !== undefined}<ShopperBox {session} {titleOf} {look} />{/if}
-        <Bestsellers {sales} {titleOf} {look} />
+        <Bestsellers {sales} mayLackSales={cluster.status?.awaited !== undefined} {titleOf} {look} />
       </div>
     </div>
   {/if}

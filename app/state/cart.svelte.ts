@@ -183,7 +183,9 @@ export class CartState {
     if (!isFromOwner(read) || this.#owed.size > 0) return false;
     const isRead = (told: Uint8Array): boolean =>
       read.values.some(([value]) => value!.length === told.length && value!.every((byte, i) => byte === told[i]));
-    return this.#subscription?.state === "live" && (this.#subscription.current ?? []).every(isRead);
+    // A member can be awaited for days. The subscription reports changes meanwhile, although it is not "live".
+    const isFollowed = this.#subscription?.state === "live" || this.#store.status.awaited !== undefined;
+    return isFollowed && (this.#subscription?.current ?? []).every(isRead);
   }
 
   setQuorum(name: "r" | "w", nodes: number | undefined): void {

@@ -82,6 +82,18 @@ async function cartThatIs(owned: boolean, tab: Tab): Promise<string> {
   throw new Error("No cart is like that.");
 }
 
+test("a cut-off tab says that it cannot read a cart that it does not own, until the cut is healed", async () => {
+  const tab = cluster.tabs[0]!;
+  const id = await cartThatIs(false, tab);
+  await click(tab, tab.page.getByTestId("fault-cut-off"));
+  await openCart(tab, id);
+  await expect(tab.page.getByTestId("cart-unread")).toContainText("cannot be read right now");
+  await expect(tab.page.getByTestId("cart-empty")).toHaveCount(0);
+  await click(tab, tab.page.getByTestId("fault-heal"));
+  await expect(tab.page.getByTestId("cart-unread")).toHaveCount(0, PATIENT);
+  await cluster.settled();
+});
+
 test("one of five tabs alone shows a cart that it does not own, and has all when others return @long", async () => {
   // A former owner keeps and serves its copy until the new owners have all the data, so wait for transfers to finish.
   const haveLetGo = async (): Promise<boolean> => {

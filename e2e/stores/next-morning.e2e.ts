@@ -58,7 +58,7 @@ async function open(device: number, options: object): Promise<Page> {
 
 async function quit(...devices: number[]): Promise<void> {
   for (const device of devices) {
-    // Playwright ends a browser without `pagehide`, and its peers would take seconds to miss it.
+    // Playwright ends a browser without `pagehide`, like a crash, so its peers would await it.
     for (const page of browsers.get(device)!.pages()) if (page.url() !== "about:blank") await page.close();
     await browsers.get(device)!.close();
     browsers.delete(device);
@@ -99,8 +99,7 @@ async function exported(page: Page) {
   return { keys: new Set(keys).size, complete };
 }
 
-/** A lone device is no quorum until the others are dormant. The short form does not wait 45 seconds for that. */
-async function nextMorning(size: number, count: number, changes: number, dormantAfterMs?: number): Promise<void> {
+async function nextMorning(size: number, count: number, changes: number): Promise<void> {
   const board = { ...newCluster(), seeds: server.invite.seeds };
   const [ada, bela, late] = [0, 1, size - 1];
   const pages = [await open(ada, { ...board, found: true, quorum: { partitions: 16 } })];
@@ -123,7 +122,7 @@ async function nextMorning(size: number, count: number, changes: number, dormant
   }
 
   await test.step("the last device of yesterday opens alone, and shows and exports every card", async () => {
-    const page = (pages[ada] = await open(ada, { ...board, dormantAfterMs }));
+    const page = (pages[ada] = await open(ada, board));
     await expectLive(page, cards);
     expect(await exported(page)).toEqual({ keys: count, complete: true });
     await write(page, { early: "to do" });
@@ -140,7 +139,7 @@ async function nextMorning(size: number, count: number, changes: number, dormant
   });
 
   await test.step("a device without a cache has yesterday's cards, and says that it may lack others", async () => {
-    const page = (pages[bela] = await open(bela, { ...board, dormantAfterMs, cache: false }));
+    const page = (pages[bela] = await open(bela, { ...board, cache: false }));
     // The ring now consists of this device alone, so its reads have their quorums.
     await expect.poll(() => page.evaluate(() => window.tabring!.store.status.dormant), PATIENT).toBe(size - 1);
     await expect.poll(() => shown(page), PATIENT).toEqual({ state: "offline", cards });
@@ -161,7 +160,7 @@ async function nextMorning(size: number, count: number, changes: number, dormant
 }
 
 test("the next morning, four devices that meet in turn have the whole board, or say that they may not @smoke", () =>
-  nextMorning(4, 40, 10, 2_000));
+  nextMorning(4, 40, 10));
 
 test("the next morning, six devices that meet in turn have all 500 cards, or say that they may not @long", () =>
   nextMorning(6, 500, 80));
