@@ -11,8 +11,11 @@ afterEach(() => cluster?.close());
 
 const value = new Uint8Array([1]);
 
-async function clusterOf(size: number): Promise<TabringStore[]> {
-  cluster = await MemoryCluster.of(size);
+/** Without `dormantAfterMs`, a member that is left alone soon goes on without those that have closed. */
+const WAITING = { dormantAfterMs: 45_000 };
+
+async function clusterOf(size: number, config = {}): Promise<TabringStore[]> {
+  cluster = await MemoryCluster.of(size, "test", {}, config);
   return cluster.stores;
 }
 
@@ -81,7 +84,7 @@ test("a new node that reaches no other node reports that it is waiting, not copy
 });
 
 test("a node that is alone, or is leaving while others are down, reports that", async () => {
-  const [first, second] = (await clusterOf(2)) as [TabringStore, TabringStore];
+  const [first, second] = (await clusterOf(2, WAITING)) as [TabringStore, TabringStore];
   await second.close();
   await cluster!.clock.pass(30_000);
   expect(stateOf(first)).toEqual(["alone", "The other node is unreachable."]);

@@ -13,8 +13,11 @@ import { InvalidClusterOptionsError } from "./open-options.ts";
 const bytes = (n: number) => new Uint8Array([n]);
 
 /** Without a size, no node is open yet. */
-async function worldOf(size?: number): Promise<MemoryCluster> {
-  const world = size === undefined ? new MemoryCluster("test") : await MemoryCluster.of(size);
+/** Without `dormantAfterMs`, a member that is left alone soon goes on without those that have closed. */
+const WAITING = { dormantAfterMs: 45_000 };
+
+async function worldOf(size?: number, config = {}): Promise<MemoryCluster> {
+  const world = size === undefined ? new MemoryCluster("test") : await MemoryCluster.of(size, "test", {}, config);
   onTestFinished(() => world.close());
   return world;
 }
@@ -69,7 +72,7 @@ test("clusterStatistics names members that do not answer, and can be aborted", a
 
 // Paper: E17.
 test("a canary measures the store as a client does, in a bucket that is closed to clients", async () => {
-  const world = await worldOf(3);
+  const world = await worldOf(3, WAITING);
   const [a, b, c] = world.stores;
   const canary = a!.startCanary({ intervalMs: 1_000 });
   expect(a!.startCanary()).toBe(canary);

@@ -11,8 +11,11 @@ import type { TabringStore } from "../store.ts";
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());
 
-async function open(size: number): Promise<readonly [TabringStore, TabringStore, TabringStore]> {
-  cluster = await MemoryCluster.of(size);
+/** Without `dormantAfterMs`, a member that is left alone soon goes on without those that have closed. */
+const WAITING = { dormantAfterMs: 45_000 };
+
+async function open(size: number, config = {}): Promise<readonly [TabringStore, TabringStore, TabringStore]> {
+  cluster = await MemoryCluster.of(size, "test", {}, config);
   return cluster.stores as unknown as readonly [TabringStore, TabringStore, TabringStore];
 }
 const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
@@ -102,7 +105,7 @@ test("a light client follows changes like a member", async () => {
 });
 
 test("with the other nodes down, a list shows local data, and catches up when they return", async () => {
-  const [ada, bob, eve] = await open(3);
+  const [ada, bob, eve] = await open(3, WAITING);
   await during(ada.bucket<string>("notes").put("one", "tea"));
   await during(Promise.all([bob.close(), eve.close()]));
   await cluster.clock.pass(20_000);
@@ -173,7 +176,7 @@ test("modifying a returned list affects no later list, and consecutive writes em
 });
 
 test("a list that cannot be read fails instead of appearing empty", async () => {
-  const [ada, bob, eve] = await open(3);
+  const [ada, bob, eve] = await open(3, WAITING);
   const phone = await cluster.open(9, true);
   await during(Promise.all([bob.close(), eve.close()]));
   await cluster.clock.pass(20_000);

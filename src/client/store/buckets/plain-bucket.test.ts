@@ -10,8 +10,11 @@ import type { TabringStore } from "../store.ts";
 let cluster: MemoryCluster;
 afterEach(() => cluster.close());
 
-async function open(size: number): Promise<readonly [TabringStore, TabringStore, TabringStore]> {
-  cluster = await MemoryCluster.of(size);
+/** Without `dormantAfterMs`, a member that is left alone soon goes on without those that have closed. */
+const WAITING = { dormantAfterMs: 45_000 };
+
+async function open(size: number, config = {}): Promise<readonly [TabringStore, TabringStore, TabringStore]> {
+  cluster = await MemoryCluster.of(size, "test", {}, config);
   return cluster.stores as unknown as readonly [TabringStore, TabringStore, TabringStore];
 }
 const during = <Result>(result: Promise<Result>): Promise<Result> => cluster.clock.during(result);
@@ -139,7 +142,7 @@ test("a key is found in either Unicode form, and an existing key keeps its form"
 });
 
 test("with the other nodes down, reads and writes work, and the writes replicate when they return", async () => {
-  const [store, second, third] = await open(3);
+  const [store, second, third] = await open(3, WAITING);
   const notes = store.bucket<string>("notes");
   await during(notes.put("today", "tea"));
   await cluster.clock.pass(1_000);
