@@ -15,7 +15,7 @@ import { type Device, PARAMETERS, type Slot, type Team } from "./team.ts";
 const PAUSES_MS = [5, 5, 50, 300, 300, 1_000, 2_500, 7_000];
 /** The ring continues without the members that it misses for this long. */
 const DORMANT_MS: Millis = 55_000;
-/** Less than that, so members must become equal while the ring still waits for the others. */
+/** Less than that, so members must become equal even if the ring still waits for the others. */
 const EQUAL_MS: Millis = 20_000;
 const SETTLED_MS: Millis = 120_000;
 const CARDS = 24;
