@@ -216,5 +216,5 @@ test("a whole member serves a key soon after all its holders have closed, but no
   expect(at(1).status.dormant).toBe(0);
   await close(...others);
   await pass(6_000);
-  expect(await run(at(1).bucket("cards").get(key, { cache: false }))).toMatchObject({ value: 1, reached: true });
+  expect(await run(at(1).bucket("cards").get(key))).toMatchObject({ value: 1, reached: true });
 });
