@@ -65,6 +65,8 @@ export interface Calls {
   read(keys: readonly string[]): (Uint8Array | undefined)[];
   scan(after: string, before: string, countMax: number, bytesMax: number): { rows: Row[]; done: boolean };
   list(from: string, before: string, reverse: boolean, countMax: number): string[];
+  /** Like `list`, but returns whole rows, without their values if those are above a kilobyte. */
+  listSmall(...range: Parameters<Calls["list"]>): [key: string, value: Uint8Array | undefined][];
   commit(writes: readonly RowWrite[]): { state: DatabaseState; fileBytes: number };
   /** Checks the next rows. Returns the digit of the store that it has reached, or undefined after the last row. */
   verify(countMax: number, bytesMax: number): number | undefined;
@@ -101,6 +103,7 @@ export function serveDatabase(load: NodeJS.Require): void {
     PRAGMA user_version = ${FORMAT}; PRAGMA application_id = ${FORMAT};
     CREATE TABLE entries (sum INTEGER NOT NULL, key TEXT NOT NULL UNIQUE, value BLOB NOT NULL);
     CREATE INDEX names ON entries (substr(key, 10)) WHERE substr(key, 1, 1) = '2'`;
+  const NAME = "substr(key, 10)";
   const NAMES = "entries INDEXED BY names WHERE substr(key, 1, 1) = '2'";
   // The index is named, so that the outdated statistics of somebody's ANALYZE cannot lead to a sort of all rows.
   const RANGE = "FROM entries AS entry INDEXED BY sqlite_autoindex_entries_1 WHERE key > ? AND key < ? ORDER BY key";
@@ -141,6 +144,13 @@ export function serveDatabase(load: NodeJS.Require): void {
   function get(key: string): Uint8Array | undefined {
     const row = sql("SELECT sum, key, value FROM entries WHERE key = ?").get(key) as Stored | undefined;
     return row && verified([row[0], key, row[2]]);
+  }
+
+  function named(columns: string, ...[from, before, reverse, countMax]: Parameters<Calls["list"]>): unknown[] {
+    checkState();
+    const order = `ORDER BY ${NAME} ${reverse ? "DESC" : "ASC"} LIMIT ?`;
+    const select = sql(`SELECT ${columns} FROM ${NAMES} AND ${NAME} >= ? AND ${NAME} < ? ${order}`);
+    return select.all(from, before, Math.min(countMax, 2 ** 31 - 1));
   }
 
   function count(totals: readonly Totals[], key: string, sign: 1 | -1, sum: number, length: number): void {
@@ -302,13 +312,12 @@ export function serveDatabase(load: NodeJS.Require): void {
       return { rows, done: true };
     },
 
-    list(from, before, reverse, countMax) {
-      checkState();
-      const name = "substr(key, 10)";
-      const order = `ORDER BY ${name} ${reverse ? "DESC" : "ASC"} LIMIT ?`;
-      const select = sql(`SELECT ${name} FROM ${NAMES} AND ${name} >= ? AND ${name} < ? ${order}`);
-      return (select.all(from, before, Math.min(countMax, 2 ** 31 - 1)) as [string][]).map(([key]) => key);
-    },
+    list: (...range) => (named(NAME, ...range) as [string][]).map(([key]) => key),
+
+    listSmall: (...range) =>
+      (
+        named("sum, key, iif(length(value) <= 1024, value, NULL)", ...range) as [number, string, Uint8Array | null][]
+      ).map(([sum, key, value]) => [key, value === null ? undefined : verified([sum, key, value])]),
 
     commit(writes) {
       const copy = (totals: readonly Totals[]) => totals.map((total) => ({ ...total }));

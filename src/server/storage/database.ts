@@ -20,6 +20,7 @@ import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 import type { ScanPage, ScanRange, Storage, StorageRead, StorageWrite, StoreName } from "../../host/driver/ports.ts";
 import { type Calls, type DatabaseState, type Failure, type Mode, type ThreadOptions } from "./database-thread.ts";
 import { serveDatabase } from "./database-thread.ts";
+import { DeletedRuns, type Listed } from "./deleted-runs.ts";
 import { createPrivate, hasCode, messageOf } from "./private-files.ts";
 import { STORES, decodeKey, encodeKey, rowKeyOf } from "./row-key.ts";
 
@@ -36,6 +37,7 @@ const LOCK = { waitMs: 10_000, reportMs: 2_000, retryMs: 5 };
 export type Readable = Pick<Storage, "read" | "scan">;
 
 export class Database {
+  readonly deletedRuns = new DeletedRuns((range) => this.listSmall(range));
   readonly #worker: Worker;
   readonly #waiting: { resolve(result: unknown): void; reject(error: Error): void }[] = [];
   #ended: Error | undefined;
@@ -105,6 +107,11 @@ export class Database {
     return (await this.#call("list", encodeKey(from), encodeKey(before), reverse, countMax)).map(decodeKey);
   }
 
+  async listSmall({ from, before, reverse, countMax }: KeyRange): Promise<readonly Listed[]> {
+    const rows = await this.#call("listSmall", encodeKey(from), encodeKey(before), reverse, countMax);
+    return rows.map(([key, value]) => [decodeKey(key.slice(1)), value]);
+  }
+
   /** One transaction, which is flushed unless this is a draft. Later calls overtake it while it waits for a lock. */
   async commit(writes: readonly StorageWrite[], onLongWait?: () => void): Promise<void> {
     const rows = writes.map(({ store, key, value }) => [rowKeyOf(store, key), value && unshared(value)] as const);
@@ -112,6 +119,8 @@ export class Database {
     for (const since = performance.now(); ; await pause(LOCK.retryMs))
       try {
         ({ state: this.#state, fileBytes: this.fileBytes } = await this.#call("commit", rows));
+        for (const { store, key, value } of writes)
+          if (store === "records" && value !== null) this.deletedRuns.onWritten(key);
         return;
       } catch (error) {
         const waitedMs = performance.now() - since;

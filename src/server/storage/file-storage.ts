@@ -18,7 +18,7 @@ import type { KeyRange } from "../../core/dynamo/ring/key-range.ts";
 import { NoRoomError } from "../../host/driver/no-room.ts";
 import { META_KEY } from "../../host/driver/node-disk.ts";
 import type { Durability, ScanPage, ScanRange, Storage, StorageRead } from "../../host/driver/ports.ts";
-import type { StorageWrite, StoreName } from "../../host/driver/ports.ts";
+import type { RecordFilter, StorageWrite, StoreName } from "../../host/driver/ports.ts";
 import { BUCKET_STORES, type Change, DataLimit, bytesOf, isAccessList, judgeCommits } from "./data-limit.ts";
 import { type DatabaseOwner, SALVAGE_ADVICE, openDatabase } from "./database-opening.ts";
 import { type Database, hasTables } from "./database.ts";
@@ -184,8 +184,8 @@ export class FileStorage implements Storage {
     return this.#reading((database) => database.scan(store, range));
   }
 
-  listKeys(range: KeyRange): Promise<readonly string[]> {
-    return this.#reading((database) => database.listKeys(range));
+  listKeys(range: KeyRange, filter?: RecordFilter): Promise<readonly string[]> {
+    return this.#reading((database) => (filter ? database.deletedRuns.list(range, filter) : database.listKeys(range)));
   }
 
   refusals(commits: readonly (readonly StorageWrite[])[]): Promise<readonly (StorageError | undefined)[]> | undefined {

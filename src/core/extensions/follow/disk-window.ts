@@ -157,7 +157,7 @@ export class DiskWindow implements WindowContent {
       const set = pruned(joined(stored, lacking.get(key)) ?? EMPTY, this.#floor);
       return set === EMPTY || (omitsDeleted && isDeleted(set)) ? undefined : set;
     };
-    return { asked, window, changes, client: { otherKeys: [...lacking.keys()], recordOf } };
+    return { asked, window, changes, client: { otherKeys: [...lacking.keys()], recordOf, omitsDeleted } };
   }
 
   onRead(job: PageJob, window: KeyWindow, { content, found, next, upTo, until = window.until }: PageRead): void {

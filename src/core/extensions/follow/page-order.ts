@@ -24,6 +24,8 @@ export interface PageOrder {
   readonly client?: {
     /** Keys that belong to the window although the disk may lack them. */
     readonly otherKeys: readonly Key[];
+    /** Whether `recordOf` leaves out every deleted key. */
+    readonly omitsDeleted: boolean;
     /** What to send for a key, given this node's record. */
     recordOf(key: Key, own: DvvSet | undefined): DvvSet | undefined;
   };

@@ -51,7 +51,7 @@ interface Page<Order> extends PageRead {
   readonly read: Map<Key, DvvSet | undefined>;
   /** How many more keys that are not deleted fill the window. */
   missing: number;
-  /** How many deleted keys a listing for this node has. */
+  /** How many deleted keys a listing for this node has, or one for a light client has left out. */
   tombstones: number;
 }
 
@@ -133,7 +133,10 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
   }
 
   #list(ticket: Ticket, page: Page<Order>, after: string): void {
-    const { asked, window, client, isOwn, omits, omitsDeletedIn } = page.order;
+    const { asked, window, client, isOwn, omits } = page.order;
+    // Filtering makes a server's disk read the records that it lists, which pays off only once there are tombstones.
+    const isFiltered = client?.omitsDeleted === true && page.tombstones >= tombstonesMax(window);
+    const omitsDeletedIn = isFiltered ? [true] : page.order.omitsDeletedIn;
     const isCompared = client === undefined && (asked.known?.ranges.length ?? 0) > 0;
     page.reading = 0;
     // The disk decodes the small records that it lists, and this node's own follower may need only a few more.
@@ -150,7 +153,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
     const isListing = order.isOwn === true && order.changes === undefined;
     const isFull = () =>
       // This node's own pages are large, and its follower may want to do without tombstones from here on.
-      (page.tombstones >= tombstonesMax(order.window) && order.asked.window.limit !== undefined) ||
+      (isListing && page.tombstones >= tombstonesMax(order.window) && order.asked.window.limit !== undefined) ||
       content.records.length >= size.records ||
       found.count >= size.readKeys ||
       Math.max(content.bytes / size.sendFactor, found.bytes / size.readFactor) >= transferPageBytesMax;
@@ -163,6 +166,7 @@ export class PageReader<Order extends PageOrder> implements DiskOwner {
         found.bytes += recordBytes(own);
       }
       const set = order.client === undefined ? own : order.client.recordOf(key, own);
+      if (set === undefined && own !== undefined) page.tombstones++;
       const isTombstone = set !== undefined && isDeleted(set);
       if (isTombstone && order.omits?.(key) === true)
         page.omittedUntil = Math.max(page.omittedUntil ?? 0, ...set.siblings.map(({ at }) => Math.ceil(at)));
