@@ -32,7 +32,7 @@ test("a member that has saved no cached record has all values after an offline r
   const found = await cluster.during(notes(tab.store).getMany(KEYS));
   expect(found.map(({ value }) => value)).toEqual(KEYS);
   expect(await cluster.during(notes(tab.store).list())).toHaveLength(KEYS.length);
-  expect(savedKeys(tab.device!)).toEqual([]);
+  expect(savedKeys(tab.device)).toEqual([]);
 });
 
 test("records that an earlier visit has cached leave the disk once the nodes have confirmed them", async () => {

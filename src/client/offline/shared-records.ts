@@ -1,7 +1,7 @@
 /**
  * The records that the tabs of a browser store outside their replicas: all that a light client or a guest has used, and
- * what a member that is not whole has used. Like a node's records, they go into a journal, from which a checkpoint packs
- * them into pages (`shared-runs.ts`). A store reads all runs when it opens, and decodes a page when it needs it.
+ * what a member that is not whole has used. Like a node's records, they go into a journal, and a checkpoint packs them
+ * into pages (`shared-runs.ts`). A store reads all runs when it opens, and decodes a page when it needs it.
  *
  * A journal entry shares its transaction with the outbox's changes, so a delivered write is always in one of the two.
  * No transaction both reads and writes: at a reload, Chromium aborts such a one together with the page's last writes,

@@ -372,8 +372,11 @@ test.each(["close", "abandon"] as const)("%s flushes relaxed writes, and only th
 });
 
 test("a record and its leaf sum take one put in one store, and an empty flush writes a dummy value", async () => {
-  const storage = new GroupCommit(new Journal(new IndexedDbStorage({ databaseName: freshName() }), pageClock));
+  const journal = new Journal(new IndexedDbStorage({ databaseName: freshName() }), pageClock);
+  const storage = new GroupCommit(journal);
   await storage.open();
+  // A new database builds its index in the background, and a listing waits for that.
+  await journal.listKeys({ from: "", before: "z", reverse: false, countMax: 1 });
   const transactions = vi.spyOn(IDBDatabase.prototype, "transaction");
   const puts = vi.spyOn(IDBObjectStore.prototype, "put");
   await storage.commit(put("a", 1), "relaxed", [{ leaf: 1, change: "add", digest: 1 }]);

@@ -22,7 +22,7 @@ async function newFolder(): Promise<string> {
 async function queue() {
   const server = await startServer({ port: 0, host: "127.0.0.1", keep: true, dataFolder: await newFolder() });
   onTestFinished(() => server.close());
-  const store = server.store!;
+  const store = server.store;
   await store.ready();
   const keys = Array.from({ length: 2_000 }, (_, i) => `job-${1_000 + i}`);
   await Promise.all(keys.map((key) => store.delete(`jobs/${key}`)));
@@ -41,7 +41,9 @@ test("a server reads a queue's tombstones once, and lists a job that is put amon
   onTestFinished(() => void vi.restoreAllMocks());
   await store.bucket("jobs").put("job-2500", "again");
   expect([await listed(store, 21), await listed(client, 22)]).toEqual([0, 1].map(() => ["job-2500", "last"]));
-  const results = await Promise.all(spies.flatMap(({ mock }) => mock.results.map(({ value }) => value as unknown[])));
+  const results = await Promise.all(
+    spies.flatMap(({ mock }) => mock.results.map(({ value }) => value as Promise<unknown[]>)),
+  );
   expect(results.flat().length).toBeLessThan(1_000);
 });
 
