@@ -28,10 +28,10 @@ export const daysMutants = mutantsIn<Mutant>({
   "core/extensions/copies/witness.ts": {
     "silence-counts-as-heard": {
       trap: "A device writes behind a dead link and closes, and the others call their lists complete.",
-      bug: "A member counts as heard until its loss is noticed, instead of until its last message.",
+      bug: "A member counts as heard until just after its loss is noticed, instead of until its last message.",
       ...BELOW,
       find: "this.#env.now - silentMs + this.#offsetMs",
-      replace: "this.#env.now + this.#offsetMs",
+      replace: "this.#env.now + 3_000 + this.#offsetMs",
     },
   },
   "client/offline/awaited-members.ts": {

@@ -73,7 +73,10 @@ async function run(team: Team): Promise<void> {
     if (prng.chance(0.1)) team.restartServer();
     const present = Array.from({ length: prng.pick([1, 1, 2, 2, 3, 4])! }, () => prng.pick(devices)!);
     await meetings.hold(present, prng.between(5, 12));
-    if (team.budget === undefined && prng.chance(0.5)) await meetings.expectEqual();
+    if (team.budget === undefined && prng.chance(0.5)) {
+      await meetings.expectEqual();
+      if (prng.chance(0.5)) await meetings.loseLinks();
+    }
     await meetings.closeAll();
   }
   await reunite(team, meetings);

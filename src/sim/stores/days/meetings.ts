@@ -17,6 +17,8 @@ const PAUSES_MS = [5, 5, 50, 300, 300, 1_000, 2_500, 7_000];
 const DORMANT_MS: Millis = 55_000;
 /** Less than that, so members must become equal even if the ring still waits for the others. */
 const EQUAL_MS: Millis = 20_000;
+/** After this long without a write, links are rarely pinged. */
+const QUIET_MS: Millis = 12_000;
 const SETTLED_MS: Millis = 120_000;
 const CARDS = 24;
 
@@ -76,6 +78,16 @@ export class Meetings {
     }
   }
 
+  /** Members that are in step have the most trust in each other, so a dead link is the most dangerous among them. */
+  async loseLinks(): Promise<void> {
+    const page = this.#team.prng.pick(this.pages.filter(({ isMember }) => isMember));
+    if (page === undefined || this.pages.length < 2) return;
+    await this.#writeBehindDeadLinks(page);
+    for (const each of this.pages) each.read();
+    await this.#team.pass(1_000);
+    for (const each of this.pages) each.judgeShown();
+  }
+
   async closeAll(): Promise<void> {
     const team = this.#team;
     for (let page; (page = team.prng.pick(this.pages));) {
@@ -118,7 +130,7 @@ export class Meetings {
     const team = this.#team;
     const { prng } = team;
     const { device } = page.tab.slot;
-    await team.pass(prng.pick([0, 3_000, 3_000])!);
+    await team.pass(prng.pick([0, 3_000, QUIET_MS])!);
     team.cutLinks(device, prng.pick(["both", "both", "incoming", "outgoing"] as const)!);
     await team.pass(prng.pick([5, 300, 2_500])!);
     page.put(`c${prng.below(CARDS)}`);
