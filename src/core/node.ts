@@ -450,9 +450,9 @@ export class MemberNode {
       this.#parts.dormancy.onOutdated();
       this.#parts.autoRemoval?.onOutdated();
     },
-    "signaling-time": ({ time, heard, closed }) => {
-      this.#parts.witness.onSignalingTime(time, heard);
-      if (closed !== undefined) this.#parts.dormancy.onClosed(closed, time);
+    "signaling-time": ({ time, heard, closed, isEstimate }) => {
+      if (isEstimate !== true) this.#parts.witness.onSignalingTime(time, heard);
+      this.#parts.dormancy.onSignalingTime(time, closed);
     },
     "client-copy": ({ request, records }) => this.#parts.copies.onGiven(request, records),
     "check-links": () => this.#parts.detector.pace.stir(),

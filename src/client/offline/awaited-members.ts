@@ -99,9 +99,8 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     const until = heard?.until ?? -Infinity;
     const isUnheard = !covers(heard, visitors.get(node), visits.since);
     if (arrivedAt === null) {
-      // A server that restarts daily would otherwise never let the week pass. A device has dated the verdict, and its
-      // clock may be slow.
-      const lastContact = member !== undefined && isDormant(member) ? Math.max(member.departure!.at, until) : Infinity;
+      // A server that restarts daily would otherwise never let the week pass.
+      const lastContact = member !== undefined && isDormant(member) ? member.departure!.at : Infinity;
       return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
     }
     if (until > arrivedAt) return !isBefore(until + LEAVING_MS);

@@ -58,6 +58,8 @@ const DELETED =
   "Reload the page once all changes have been sent.";
 /** This entry exists once a node of this browser has met the cluster. It lists the buckets that set pr, pw or dw. */
 const MET = "met";
+/** See `Doubt.clockErrorMs`. A device whose clock has always been right has no such entry. */
+const CLOCK_ERROR = "clock-error";
 
 /** The `KnownRecords.tick` as of which the nodes' reply is complete. Undefined if the reply is incomplete. */
 export type CompleteSince = number | undefined;
@@ -309,6 +311,8 @@ export class Device {
     if (!this.#defersIncoming) this.#catchUp();
     this.contact.links.watch();
     this.receipts.begin();
+    const errorMs = this.#disk && this.contact.doubt.measureClock();
+    if (errorMs !== undefined) this.#writer.set(CLOCK_ERROR, { value: () => errorMs });
     const strict = this.contact.view?.buckets.filter(({ properties }) => asksForOwners(properties));
     const names = strict?.map(({ name }) => name);
     if (names === undefined || names.join("/") === this.#strictBuckets?.join("/")) return;
@@ -606,6 +610,7 @@ export class Device {
   #load(entries: readonly DeviceEntry[], isAnnounced: boolean, changed: readonly Key[] = []): void {
     if (isAnnounced) this.#reads.onChange(entries);
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
+    this.contact.doubt.clockErrorMs ??= entries.find(([name]) => name === CLOCK_ERROR)?.[1] as Millis | undefined;
     const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
     this.outbox.load(entries);
     if (keys.length > 0) this.#notify(keys);

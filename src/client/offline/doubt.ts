@@ -21,10 +21,14 @@ import type { NodeHost } from "./node-host.ts";
 const PASSING_MS: Millis = 5_000;
 /** A smaller change of the server's clock against this one is only the jitter of its messages. */
 const JITTER_MS: Millis = 250;
+/** A smaller error of the device's clock may be the delay of the server's messages. */
+const CLOCK_ERROR_MS: Millis = 2_000;
 
 export const hasKeeper = (view: View): boolean => remainingMembers(view).some(isKeeper);
 
 export class Doubt {
+  /** How far the device's clock was behind the signaling server's when it was last online. `Device` saves it. */
+  clockErrorMs: Millis | undefined;
   readonly #host: NodeHost;
   readonly #links: Pick<DeviceLinks, "isHere">;
   /** Undefined if the facts may have changed. */
@@ -67,6 +71,11 @@ export class Doubt {
     return typeof visits === "object" ? Math.floor(visits.time) : undefined;
   }
 
+  /** The time for dates that other devices compare with theirs: the signaling server's, or else an estimate of it. */
+  get sharedTime(): Millis {
+    return this.serverTime ?? this.#host.wall() + (this.#visits === "unknown" ? (this.clockErrorMs ?? 0) : 0);
+  }
+
   /** Called at once whenever the status may have changed, because a member may be dormant only for a moment. */
   onChange(): void {
     const { view } = this.#host.driver();
@@ -81,7 +90,12 @@ export class Doubt {
     this.#isStopped = false;
     const driver = this.#host.driver();
     const visits = this.#visits;
-    if (typeof visits !== "object" || this.#host.parts().light === true) return;
+    if (visits === undefined || this.#host.parts().light === true) return;
+    if (visits === "unknown") {
+      if (this.clockErrorMs === undefined || this.#told?.driver === driver) return;
+      this.#told = { driver, offsetMs: NaN, left: "" };
+      return driver.setSignalingTime(this.sharedTime, { isEstimate: true });
+    }
     const offsetMs = visits.time - this.#host.parts().clock.now();
     const { view } = driver;
     const heard = view === undefined ? [] : [...bridgedHeard(view, visits), ...this.#handedIn(view, visits, offsetMs)];
@@ -93,6 +107,13 @@ export class Doubt {
     driver.setSignalingTime(visits.time, { heard: heard.length === 0 ? undefined : heard, closed });
     // The link to a member that has left may have died unnoticed, and a quiet link is rarely pinged.
     if (told?.left !== left && closed.some(({ node }) => driver.linkOf(node) !== undefined)) driver.checkLinks();
+  }
+
+  /** Returns the new `clockErrorMs` if it has changed enough to be saved. */
+  measureClock(): Millis | undefined {
+    const { serverTime, clockErrorMs = 0 } = this;
+    const errorMs = serverTime === undefined ? clockErrorMs : Math.round(serverTime - this.#host.wall());
+    return Math.abs(errorMs - clockErrorMs) < CLOCK_ERROR_MS ? undefined : (this.clockErrorMs = errorMs);
   }
 
   /** Gives up an awaited visitor that the view lacks, and so cannot remove. Returns false for any other node. */

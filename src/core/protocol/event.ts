@@ -150,12 +150,14 @@ export type NodeEvent = {
     /**
      * The time at the signaling server, which dates what `extensions/copies/witness.ts` records. `heard` is
      * recorded too: the host knows from that server that these members have not been online in between.
-     * `closed` replaces the list of members that have left that server, and says when they did.
+     * `closed` replaces the list of members that have left that server, and says when they did. An estimate
+     * comes from a host that is offline, and dates only verdicts of dormancy.
      */
     | {
         readonly kind: "signaling-time";
         readonly time: Millis;
         readonly heard?: ClusterState["heard"];
+        readonly isEstimate?: true;
         readonly closed?: readonly { readonly node: NodeId; readonly at: Millis }[] | undefined;
       }
     /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */

@@ -277,7 +277,10 @@ export class Driver {
   }
 
   /** See the event `signaling-time`. */
-  setSignalingTime(time: Millis, news?: Pick<Happening & { kind: "signaling-time" }, "heard" | "closed">): void {
+  setSignalingTime(
+    time: Millis,
+    news?: Pick<Happening & { kind: "signaling-time" }, "heard" | "closed" | "isEstimate">,
+  ): void {
     this.#step({ kind: "signaling-time", time, ...news });
   }
 

@@ -200,7 +200,7 @@ export function bucketHost(
     expired,
     sealedBuckets: new Set(),
     seen,
-    guesses: new Guesses(wall),
+    guesses: new Guesses(() => device.contact.doubt.sharedTime),
     device,
     drafts,
     kept: new DeviceReads(requests, storeHost, device, drafts),

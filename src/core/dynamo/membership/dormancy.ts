@@ -86,6 +86,8 @@ export class Dormancy {
   readonly #cutUntil = new Map<NodeId, Millis>();
   /** When the members that have left the signaling server did so. */
   #closedAt: ReadonlyMap<NodeId, Millis> = new Map();
+  /** The signaling server's time minus this node's. */
+  #offsetMs: Millis = -Infinity;
   /** The present members at the last change of the ring. */
   #present: ReadonlySet<NodeId> | undefined;
   /** When a member last joined or returned. */
@@ -108,6 +110,7 @@ export class Dormancy {
       this.#probes,
       this.#cutUntil,
       this.#closedAt,
+      this.#offsetMs,
       this.#present,
       this.#arrivalAt,
       this.#roundAt,
@@ -158,8 +161,10 @@ export class Dormancy {
   }
 
   /** See the event `signaling-time`. */
-  onClosed(closed: readonly { readonly node: NodeId; readonly at: Millis }[], time: Millis): void {
+  onSignalingTime(time: Millis, closed: readonly { readonly node: NodeId; readonly at: Millis }[] | undefined): void {
     const { now, timers } = this.#env;
+    this.#offsetMs = time - now;
+    if (closed === undefined) return;
     this.#closedAt = new Map(closed.map(({ node, at }) => [node, now - (time - at)]));
     if (timers.has("dormancy") && [...this.#closedAt.values()].some((at) => now - at >= CLOSED_MS))
       timers.set("dormancy", now);
@@ -314,7 +319,9 @@ export class Dormancy {
       this.#absences.delete(node);
       this.#probes.delete(node);
       this.#env.note({ what: "dormant", node, silentMs });
-      return { member, lastContact: Math.max(1, Math.round(this.#node.wall() - (this.#env.now - since))) };
+      // With the date of a slow clock, the others would give up waiting for the member's writes too early.
+      const lastContact = Math.max(1, this.#node.wall() - (this.#env.now - since), since + this.#offsetMs);
+      return { member, lastContact: Math.round(lastContact) };
     });
     this.#node.declare(verdicts);
   }
