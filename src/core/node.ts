@@ -454,7 +454,11 @@ export class MemberNode {
       if (isEstimate !== true) this.#parts.witness.onSignalingTime(time, heard);
       this.#parts.dormancy.onSignalingTime(time, closed);
     },
-    "client-copy": ({ request, records }) => this.#parts.copies.onGiven(request, records),
+    "client-copy": ({ request, records, view }) => {
+      if (view !== undefined)
+        this.#parts.membership.learn(undefined, view.members, view.claims, view.buckets, view.state);
+      this.#parts.copies.onGiven(request, records);
+    },
     "check-links": () => this.#parts.detector.pace.stir(),
     visibility: ({ hidden }) => {
       if (!hidden) this.#parts.detector.pace.stir();

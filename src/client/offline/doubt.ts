@@ -36,6 +36,8 @@ export class Doubt {
   /** See `DoubtFacts.apart`. Limit: the members and visitors that are known. */
   #apart = new Set<NodeId>();
   #view: View | undefined;
+  /** The members that the node has known from its disk, until the signaling server has reported the visits. */
+  #remembered: readonly NodeId[] = [];
   /** Set while the doubt may end by itself: until when that is worth a wait. */
   #passingUntil: Millis | undefined;
   #told: { readonly driver: unknown; readonly offsetMs: Millis; readonly left: string } | undefined;
@@ -81,6 +83,8 @@ export class Doubt {
     const { view } = this.#host.driver();
     this.#awaited = undefined;
     if (view === this.#view) return;
+    if (this.#view === undefined && this.#host.driver().linkCount === 0)
+      this.#remembered = view?.members.map(({ node }) => node) ?? [];
     this.#view = view;
     for (const member of view?.members ?? []) if (isDormant(member)) this.#apart.add(member.node);
   }
@@ -178,6 +182,7 @@ export class Doubt {
     const visitors = visits === "unknown" ? [] : visits.visitors;
     const online = new Set(visitors.flatMap(({ node, arrivedAt }) => (arrivedAt === null ? [] : node)));
     const reached = this.#reached((node) => online.has(node) || visits === "unknown" || visits.isLost === true);
+    if (visits !== "unknown") this.#onFirstVisits(view, visits);
     const isIgnored = (node: NodeId) =>
       this.#links.isHere(node) || this.#host.isStranger(node) || driver.knowsNoCluster(node);
     const { nodes, validMs } = awaitedOf({ self, view, visits, reached, apart: this.#apart, isIgnored });
@@ -188,6 +193,16 @@ export class Doubt {
     this.#apart = new Set(known.filter((node) => isApart(node) && reached.get(node) !== "in-step"));
     this.#setPassing(absent.length === 0 && (nodes.length > 0 || isHandingIn));
     return nodes;
+  }
+
+  /** A server that has forgotten this node's last visit has forgotten what the others did afterwards, too. */
+  #onFirstVisits(view: View, { visitors, since }: Visits): void {
+    const remembered = this.#remembered;
+    if (remembered.length === 0) return;
+    this.#remembered = [];
+    const visitorOf = (node: NodeId) => visitors.find((visitor) => visitor.node === node);
+    if (typeof visitorOf(this.#host.parts().node)?.leftAt === "number") return;
+    for (const node of remembered) if (!covers(heardOf(view, node), visitorOf(node), since)) this.#apart.add(node);
   }
 
   #setPassing(isPassing: boolean): void {

@@ -1,5 +1,6 @@
 /** The inputs of a node. The host delivers one event at a time, and `at` never decreases. */
 
+import type { View } from "../dynamo/membership/membership.ts";
 import type { ClusterState } from "../dynamo/membership/cluster-state.ts";
 import type { AccessChange, GuestPass } from "../extensions/access/guest-protocol.ts";
 import type { BucketProperties } from "../dynamo/membership/buckets.ts";
@@ -160,8 +161,13 @@ export type NodeEvent = {
         readonly isEstimate?: true;
         readonly closed?: readonly { readonly node: NodeId; readonly at: Millis }[] | undefined;
       }
-    /** Records of a closed node on this device, to be merged as copies. Answered by "copied". */
-    | { readonly kind: "client-copy"; readonly request: RequestId; readonly records: readonly KeyedRecord[] }
+    /** Records of a closed node on this device, to be merged as copies, and its view. Answered by "copied". */
+    | {
+        readonly kind: "client-copy";
+        readonly request: RequestId;
+        readonly records: readonly KeyedRecord[];
+        readonly view?: View | undefined;
+      }
     /** These members are closed tabs of this device, and this node has all their records, so it need not wait. */
     | { readonly kind: "peers-merged"; readonly peers: readonly NodeId[] }
     /** The peer is running behind a simulated partition, or is no longer known to be. */

@@ -285,8 +285,8 @@ export class Driver {
   }
 
   /** Merges records as copies. Resolves with false if this node keeps no copies, or could not store them all. */
-  keepCopies(records: Followed["records"]): Promise<boolean> {
-    return this.#submit({ kind: "client-copy", records }, ({ isStored }: AnswerOf<"copied">) => isStored);
+  keepCopies(records: Followed["records"], view?: View): Promise<boolean> {
+    return this.#submit({ kind: "client-copy", records, view }, ({ isStored }: AnswerOf<"copied">) => isStored);
   }
 
   /** See the event `peers-merged`. */

@@ -56,7 +56,7 @@ export interface HandInHost {
     readonly wantsTables: boolean;
     readonly tables: object | undefined;
     inspect(): NodeView | undefined;
-    keepCopies(records: KeyedRecord[]): Promise<boolean>;
+    keepCopies(records: KeyedRecord[], view?: View): Promise<boolean>;
     setMerged(peers: readonly NodeId[]): void;
   };
   readonly node: NodeId;
@@ -261,6 +261,10 @@ export class HandIn {
         if (!isShare || holds(self, partition)) await take("records", partitionRange(partition, partitions), wanted);
       await take("hints", partitionRange(0, 1), (address): Key => parseHintAddress(address).key);
       await keep();
+      // The tab may have met members that this node has never heard of, and whose writes it must await.
+      const { view } = tab.meta;
+      const knowsMore = view!.members.some((one) => !hasDeparted(one) && !memberOf(driver.view!, one.node));
+      if (knowsMore && memberOf(view!, node) !== undefined) await driver.keepCopies([], view);
     } finally {
       await disk.close();
     }

@@ -27,9 +27,14 @@ export async function awaitFirstLink(store: Store, host: ExtensionHost, load: Lo
   const { lacksContent, read, until } = load;
   if (!lacksContent()) return;
   // A device that has all its links, and has joined the ring, gains nothing from waiting for a closed tab.
-  if (contact.isLinked && contact.links.facts?.lacksLinks !== true && store.status.state !== "joining") return;
+  const hasLinks = () =>
+    contact.isLinked && contact.links.facts?.lacksLinks !== true && store.status.state !== "joining";
+  if (hasLinks()) return;
   while (contact.links.expectsOthers && host.now() < contact.changedAt + PATIENCE_MS && lacksContent()) {
     await fastForward(store, pause(host, AGAIN_MS, until ?? host.over));
+    // While a closed member is awaited, no read is complete, however many links there are.
+    const isLast = hasLinks() && contact.doubt.exists && contact.doubt.waitMs === 0;
     await read();
+    if (isLast) return;
   }
 }
