@@ -80,13 +80,24 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
   const hasUnheardVisit = (node: NodeId): boolean =>
     typeof visitors.get(node)?.leftAt === "number" && !covers(heardOf(view, node), visitors.get(node), visits!.since);
 
+  /** Whether the member may have merged a closed tab of its browser since it was last heard, and so has its writes. */
+  const hasHeritage = ({ node, zone }: Member): boolean =>
+    partners.some((tab) => {
+      const { until = -Infinity, isFinal = false } = (tab.zone === zone && heardOf(view, tab.node)) || {};
+      const isMerged = isFinal && until > (visitors.get(tab.node)?.leftAt ?? -Infinity);
+      return isMerged && until > (heardOf(view, node)?.until ?? -Infinity);
+    });
+
   /** Whether a quorum's reply includes whatever the member has. */
   const takesPart = (member: Member): boolean => {
     const { node } = member;
     if (reached.get(node) === "in-step") return true;
     if (isDormant(member)) return false;
     if (hasReplica)
-      return reached.get(node) === "routed" || (isRingWhole && !apart.has(node) && !hasUnheardVisit(node));
+      return (
+        reached.get(node) === "routed" ||
+        (isRingWhole && !apart.has(node) && !hasUnheardVisit(node) && !hasHeritage(member))
+      );
     // A node without a replica compares nothing, and gets the view late.
     const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
     return visits === undefined || arrivedAt !== null || isBefore((leftAt ?? visits.since) + LEAVING_MS);
@@ -103,10 +114,15 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
       const lastContact = member !== undefined && isDormant(member) ? member.departure!.at : Infinity;
       return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
     }
-    if (until > arrivedAt) return !isBefore(until + LEAVING_MS);
+    // Only a page that has seen the member fall silent gives its socket the time to prove dead.
+    if (until > arrivedAt) return !((heard!.isFinal || ownArrival < until) && isBefore(until + LEAVING_MS));
     // A member that has come after this node has had no time alone, so only its earlier visits count.
     const isArriving = arrivedAt >= ownArrival && isBefore(arrivedAt + ARRIVING_MS);
-    return !isArriving || (isUnheard && (leftAt !== null || apart.has(node)));
+    return (
+      !isArriving ||
+      (isUnheard && (leftAt !== null || apart.has(node))) ||
+      (member !== undefined && hasHeritage(member))
+    );
   };
 
   // A page may have founded the cluster anew, because all who have it were away. In an older cluster, an unknown
