@@ -78,8 +78,11 @@ export class SignalingRoom {
     };
     this.#sockets.add(socket);
     return () => {
-      if (visitor.line.silence === "none") socket.heardAt = this.#clock.now();
       socket.isClosed = true;
+      if (visitor.line.silence !== "none") return;
+      // The close has left the device, so a silence that begins before the next tick cannot hold it back.
+      socket.heardAt = this.#clock.now();
+      this.#sockets.delete(socket);
     };
   }
 
