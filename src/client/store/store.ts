@@ -160,6 +160,7 @@ export class TabringStore implements Store {
     },
     this.#over.signal,
   );
+  #earlyWarnings: StoreEvents["warning"][] | undefined;
   readonly #listed = new ListedRecords(this.#host, this.#buckets.device.cache);
   readonly #personal = new PersonalData(this.#host, this.#buckets.device, this.#buckets.conflicts.marks, (why) =>
     this.closeBecause(why, "signed-out"),
@@ -480,7 +481,7 @@ export class TabringStore implements Store {
         if (note.what === "leftovers") parts.onLeftovers?.(this, this.#host, note.keys);
         if (note.what === "quota-reached") parts.onQuotaReached?.(this, this.#host, note.person);
         const warning = warningOf(note);
-        if (warning !== undefined) this.#listeners.tell("warning", warning);
+        if (warning !== undefined) this.#warn(warning);
         if (changesStatus(note)) this.#queueStatus();
       },
       onRefused: (error, peer) => {
@@ -535,7 +536,11 @@ export class TabringStore implements Store {
 
   /** Opens the disk and links. With `found`, creates the cluster unless it already exists; see `founding.ts`. */
   async open(found: ClusterParameters | undefined): Promise<void> {
+    const early: StoreEvents["warning"][] = (this.#earlyWarnings = []);
     await Promise.all([this.#personal.open(), this.#driver.open()]);
+    this.#earlyWarnings = undefined;
+    // The page can add its listener only once the store has opened.
+    for (const warning of early) this.#parts.clock.after(0, () => this.#warn(warning));
     if (this.#isSuperseded) this.#driver.setOutdated();
     const { closedTabs, light } = this.#parts;
     if (closedTabs !== undefined && light !== true && this.#closing === undefined) {
@@ -545,6 +550,11 @@ export class TabringStore implements Store {
     if (found === undefined || this.#parts.light === true) return;
     this.#founding = new this.#memberCode.Founding(this.#host, found);
     await this.#founding.start();
+  }
+
+  #warn(warning: StoreEvents["warning"]): void {
+    if (this.#earlyWarnings === undefined) this.#listeners.tell("warning", warning);
+    else this.#earlyWarnings.push(warning);
   }
 
   close(): Promise<void> {
