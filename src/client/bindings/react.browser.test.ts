@@ -133,7 +133,7 @@ test("lists, counters and the status follow the cluster, even if the options are
   rerender();
   expect(last().list).toBe(list);
   await other.close();
-  await cluster.pass(10_000);
+  await cluster.pass(2_000);
   await eventually(() => last().state).toBe("alone");
 });
 

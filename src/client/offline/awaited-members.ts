@@ -114,8 +114,8 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
       const lastContact = member !== undefined && isDormant(member) ? member.departure!.at : Infinity;
       return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
     }
-    // Only a page that has seen the member fall silent gives its socket the time to prove dead.
-    if (until > arrivedAt) return !((heard!.isFinal || ownArrival < until) && isBefore(until + LEAVING_MS));
+    // The socket of a member that has said farewell may end late. One that has only fallen silent may be writing.
+    if (until > arrivedAt) return !(heard!.isFinal && isBefore(until + LEAVING_MS));
     // A member that has come after this node has had no time alone, so only its earlier visits count.
     const isArriving = arrivedAt >= ownArrival && isBefore(arrivedAt + ARRIVING_MS);
     return (

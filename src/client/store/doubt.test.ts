@@ -123,13 +123,15 @@ test.each([
   expect((await open(1, { passMs: 20_000 })).status.awaited).toEqual(awaited);
 });
 
-test("a member that is online but unreachable is awaited once its socket cannot be a dead one", async () => {
-  const { cluster, at, pass } = await closingDevices(3);
+test("a member that is online but unreachable is awaited as soon as its silence is noticed", async () => {
+  const { cluster, at, run, pass } = await closingDevices(3);
+  await pass(5_000);
   for (const n of [1, 2]) cluster.hub.cut(nodeId(n), nodeId(3));
-  await pass(50_000);
+  await pass(15_000);
+  expect([at(1).status.awaited, (await run(at(1).bucket("cards").list())).complete]).toEqual([[nodeId(3)], false]);
+  cluster.hub.heal();
+  await pass(15_000);
   expect(at(1).status.awaited).toBeUndefined();
-  await pass(50_000);
-  expect(at(1).status.awaited).toEqual([nodeId(3)]);
 });
 
 test.each([0, 500, 2_500])("a member that writes behind a dead link and closes %i ms later is awaited", async (ms) => {

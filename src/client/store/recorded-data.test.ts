@@ -44,7 +44,8 @@ async function diskOf(version: number, n: number): Promise<MemoryDisk> {
 test.each([1, 2, 3, 4, 5, 6, 6.1])(
   "the disks of version %s open with their members, settings, records and hints",
   async (version) => {
-    cluster = new MemoryCluster("recorded");
+    // By default, the first node would go on without the closed ones at once.
+    cluster = new MemoryCluster("recorded", {}, { dormantAfterMs: 45_000 });
     const notes = new Set<string>();
     for (const n of [1, 2, 3, 4]) {
       cluster.disks.set(n, await diskOf(version, n));

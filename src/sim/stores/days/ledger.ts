@@ -3,8 +3,8 @@
  * and the lines, and shares no code with the store's own doubt.
  *
  * A write is **owed** to every reader once it is on the disks of two devices, or on the disk of a device that the
- * signaling server sees as the only one, or on that of a tab whose end the server has seen. An open page may need LAG_MS
- * to get it, but not one that opens later.
+ * signaling server sees as the only one, or on that of a tab whose end the server has seen. An open page may need
+ * LAG_MS to get it, but not one that opens later.
  */
 
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
