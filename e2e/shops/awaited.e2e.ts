@@ -14,6 +14,9 @@ test("a shopper who has missed another device's visit is told so, and can still 
   await tabring.online();
   await expect(bela.page.getByTestId("add-to-cart").first()).toBeEnabled();
   await tabring.converged();
+  // The server has created the cluster, and gets every write until it has handed its partitions to the tabs.
+  const holders = () => window.tabring!.store.nodes().filter(({ partitionsHeld }) => partitionsHeld > 0).length;
+  await expect.poll(() => bela.page.evaluate(holders)).toBe(2);
   await ada.close();
   await bela.page.getByTestId("add-to-cart").first().click();
   await expect(bela.page.getByTestId("cart")).toHaveAttribute("data-kept", /one|confirmed/);
