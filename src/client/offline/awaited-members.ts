@@ -41,6 +41,8 @@ export interface DoubtFacts {
 export interface Awaited {
   /** Sorted. */
   readonly nodes: readonly NodeId[];
+  /** Those of them that this page has seen fall silent within LEAVING_MS. The ring has all their earlier writes. */
+  readonly silent: ReadonlySet<NodeId>;
   /** The time after which the same facts may give another result. */
   readonly validMs: Millis;
 }
@@ -103,6 +105,7 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     return visits === undefined || arrivedAt !== null || isBefore((leftAt ?? visits.since) + LEAVING_MS);
   };
 
+  const silent = new Set<NodeId>();
   const mayHaveMore = (node: NodeId, member?: Member): boolean => {
     if (visits === undefined) return true;
     const { arrivedAt = null, leftAt = null } = visitors.get(node) ?? {};
@@ -115,7 +118,11 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
       return isUnheard && isBefore((leftAt ?? Math.min(visits.since, lastContact)) + LEFT_MS);
     }
     // The socket of a member that has said farewell may end late. One that has only fallen silent may be writing.
-    if (until > arrivedAt) return !(heard!.isFinal && isBefore(until + LEAVING_MS));
+    if (until > arrivedAt) {
+      const isRecent = isBefore(until + LEAVING_MS);
+      if (isRecent && ownArrival < until) silent.add(node);
+      return !(heard!.isFinal && isRecent);
+    }
     // A member that has come after this node has had no time alone, so only its earlier visits count.
     const isArriving = arrivedAt >= ownArrival && isBefore(arrivedAt + ARRIVING_MS);
     return (
@@ -136,7 +143,7 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
     ...partners.filter((member) => !takesPart(member) && mayHaveMore(member.node, member)),
     ...unknown.filter(({ node }) => !isIgnored(node) && mayHaveMore(node)),
   ];
-  return { nodes: nodes.map(({ node }) => node).sort(), validMs };
+  return { nodes: nodes.map(({ node }) => node).sort(), silent, validMs };
 }
 
 /**

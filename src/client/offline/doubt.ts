@@ -35,6 +35,7 @@ export class Doubt {
   #awaited: readonly NodeId[] | undefined;
   /** See `DoubtFacts.apart`. Limit: the members and visitors that are known. */
   #apart = new Set<NodeId>();
+  #silent: ReadonlySet<NodeId> = new Set();
   #view: View | undefined;
   /** The members that the node has known from its disk, until the signaling server has reported the visits. */
   #remembered: readonly NodeId[] = [];
@@ -56,6 +57,14 @@ export class Doubt {
 
   get exists(): boolean {
     return this.awaited.length > 0 || this.#passingUntil !== undefined;
+  }
+
+  /**
+   * Whether a key that reads as missing may have had a value all along. What a member writes just after its link has
+   * died is only concurrent, and must not outrank a write that a quorum has acknowledged meanwhile.
+   */
+  get makesGuesses(): boolean {
+    return this.awaited.some((node) => !this.#silent.has(node)) || this.#passingUntil !== undefined;
   }
 
   /** How much longer a read should wait for the doubt to end. */
@@ -185,13 +194,14 @@ export class Doubt {
     if (visits !== "unknown") this.#onFirstVisits(view, visits);
     const isIgnored = (node: NodeId) =>
       this.#links.isHere(node) || this.#host.isStranger(node) || driver.knowsNoCluster(node);
-    const { nodes, validMs } = awaitedOf({ self, view, visits, reached, apart: this.#apart, isIgnored });
+    const { nodes, silent, validMs } = awaitedOf({ self, view, visits, reached, apart: this.#apart, isIgnored });
     if (validMs < Infinity && !this.#isStopped) this.#cancelReview = clock.after(validMs, this.#host.statusChanged);
     const absent = nodes.filter((node) => !online.has(node) && !reached.has(node));
     const known = [...view.members, ...visitors].map(({ node }) => node);
     const isApart = (node: NodeId) => this.#apart.has(node) || (visits !== "unknown" && absent.includes(node));
     this.#apart = new Set(known.filter((node) => isApart(node) && reached.get(node) !== "in-step"));
-    this.#setPassing(absent.length === 0 && (nodes.length > 0 || isHandingIn));
+    this.#silent = silent;
+    this.#setPassing(absent.length === 0 && (nodes.some((node) => !silent.has(node)) || isHandingIn));
     return nodes;
   }
 

@@ -2,6 +2,9 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import { INTERNALS } from "./internals.ts";
+import { guessedAt } from "../values/version-order.ts";
 import { files } from "../../files.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
 import { TabringProvider } from "../../yjs.ts";
@@ -132,6 +135,29 @@ test("a member that is online but unreachable is awaited as soon as its silence 
   cluster.hub.heal();
   await pass(15_000);
   expect(at(1).status.awaited).toBeUndefined();
+});
+
+test("a default that a quorum has acknowledged beside a newly silent member is no guess", async () => {
+  const { cluster, at, run, pass } = await closingDevices(3);
+  await pass(5_000);
+  for (const n of [1, 2]) cluster.hub.cut(nodeId(n), nodeId(3));
+  await pass(15_000);
+  const write = (n: number, key: string) =>
+    run(
+      at(n)
+        .bucket("cards")
+        .update(key, () => `by ${n}`),
+    );
+  await write(1, "soon");
+  await pass(60_000);
+  await write(1, "late");
+  const ranks = ["soon", "late"].map(async (key) => {
+    const { set } = await at(1)
+      [INTERNALS][0].driver()
+      .get(`cards/${key}` as Key, {});
+    return guessedAt(set.siblings[0]!) > 0;
+  });
+  expect(await run(Promise.all(ranks))).toEqual([false, true]);
 });
 
 test.each([0, 500, 2_500])("a member that writes behind a dead link and closes %i ms later is awaited", async (ms) => {

@@ -166,7 +166,7 @@ export function makeBucket<Value>(
     // A bucket reports the expiry of the value that it returns, not the combined expiry of all siblings.
     const { expiresAt: _all, ...got } = await lookForCaller(address, asked);
     onFound?.(got.siblings);
-    const isInDoubt = !got.reached && host.device.contact.doubt.exists;
+    const isInDoubt = !got.reached && host.device.contact.doubt.makesGuesses;
     host.guesses.remember(address, host.guesses.after(versions, got.siblings, isInDoubt));
     let shown: ReturnType<typeof versions.read> | undefined;
     try {

@@ -104,7 +104,7 @@ export class Creation<Value> implements WriteCall {
     const id = host.ids().common(...(callersId ? [callersId] : [address, toHex(md5Of(value)), ...seen]));
     const guess = versions.showsNewest || versions.lastWriteWins ? "initial" : "initial-merged";
     const isRanked = guess === "initial" && callersId === undefined;
-    this.#guessedAt ??= isRanked ? host.guesses.after(versions, siblings, host.device.contact.doubt.exists) : 0;
+    this.#guessedAt ??= isRanked ? host.guesses.after(versions, siblings, host.device.contact.doubt.makesGuesses) : 0;
     host.guesses.remember(address, this.#guessedAt);
     const operation = host.ids().guessed(id, this.#guessedAt);
     // Force the "siblings" policy: last-write-wins would replace whatever was written since the read.

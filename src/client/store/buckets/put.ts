@@ -190,7 +190,7 @@ export class Put<Value> implements WriteCall {
     const followed = wantsAll ? host.followed.recordOf(address) : undefined;
     const isLive = followed?.isLive === true;
     const wasMissedInDoubt =
-      this.#value !== null && host.device.contact.doubt.exists && host.followed.showsMissing(address);
+      this.#value !== null && host.device.contact.doubt.makesGuesses && host.followed.showsMissing(address);
     const wasShownMissing =
       wasMissedInDoubt || (followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null));
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
@@ -242,7 +242,8 @@ export class Put<Value> implements WriteCall {
       if (isPushed || isCachedSince || orders?.get(operation) === "unknown") return "unknown";
     }
     // A date in the future comes from a fast clock, and means nothing unless an earlier write would have been shown.
-    if (at > host.wall() && !isLive) return "before";
+    // If the version has reached this device since the call and no node knows its age, it may be new, so it stays.
+    if (at > host.wall() && !isLive) return orders?.get(operation) === "unknown" ? "after" : "before";
     // Another page's write from the very millisecond of the call cannot have been acknowledged before it.
     return at < calledAt || (at === calledAt && isOwn) ? "before" : "after";
   }

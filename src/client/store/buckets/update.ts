@@ -198,7 +198,7 @@ export class Update<Value> implements WriteCall {
   #guessedAt(address: Key, { siblings }: Found): number {
     const { host, versions } = this.#steps;
     const { guesses, followed } = host;
-    const isInDoubt = host.device.contact.doubt.exists;
+    const isInDoubt = host.device.contact.doubt.makesGuesses;
     if (versions.showsNewest || versions.lastWriteWins) {
       // A guest's id has no room for the time, so its result would fall below a later guess that it leaves in place.
       const hasRivals = host.guest() !== undefined && new Set(siblings.map(guessedAt)).size > 1;
