@@ -438,14 +438,19 @@ export class KeyExistsError extends TabringError {
 export class UnrepeatableUpdateError extends TabringError {
   /** True if the function's first result was sent, and no node has answered. */
   readonly mayTakeEffect: boolean;
-  constructor(key: string, mayTakeEffect = false) {
+  constructor(key: string, mayTakeEffect = false, thrown?: { readonly cause: unknown }) {
+    const [why, advice] = thrown
+      ? ["has thrown (see `cause`)", "Read the key to see whether it has the change."]
+      : [
+          "reads something that has changed since the call, such as a form field",
+          "Read the field into a constant before the call, and use that in the function.",
+        ];
     super(
       "unrepeatable-update",
-      `The function of an update of ${JSON.stringify(key)} had to run again on the stored value, but it reads ` +
-        "something that has changed since the call, such as a form field. " +
-        `${mayTakeEffect ? "Its first result was sent, and may still take effect" : "Nothing was written"}. ` +
-        "Read the field into a constant before the call, and use that in the function.",
+      `The function of an update of ${JSON.stringify(key)} had to run again on the stored value, but it ${why}. ` +
+        `${mayTakeEffect ? "Its first result was sent, and may still take effect" : "Nothing was written"}. ${advice}`,
     );
+    if (thrown) this.cause = thrown.cause;
     this.mayTakeEffect = mayTakeEffect;
   }
 }

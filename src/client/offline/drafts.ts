@@ -152,6 +152,8 @@ export class Drafts {
   /** A node has rejected `sent`, which includes these drafts, but another node may have stored it. */
   onDoubt(included: readonly Draft[], sent: Row): void {
     const members = new Set(included);
+    if (this.#device.stamps.isInDoubt(sent.key, sent.operation))
+      for (const draft of included) draft.wasUnanswered = true;
     for (const draft of this.of(sent.key)) {
       const { row, plan, terms, doubts } = draft;
       draft.isInDoubt ||= members.has(draft);

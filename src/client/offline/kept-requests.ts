@@ -42,7 +42,10 @@ export function endOf(host: Clocks, { endsAt, timeoutMs }: SendOptions, defaultM
 export function isAbsence(error: unknown): boolean {
   // No member that can check a guest's write is reachable.
   if (error instanceof AccessError) return error.reason === "unchecked";
-  return error instanceof QuorumError ? error.refused.length === 0 : error instanceof NotReadyError;
+  if (!(error instanceof QuorumError)) return error instanceof NotReadyError;
+  const { operation, silent, refused } = error;
+  // A node that cannot serve a read says nothing about the replicas that are out of reach.
+  return refused.length === 0 || (operation === "get" && silent.some((node) => !refused.includes(node)));
 }
 
 /**
