@@ -65,7 +65,7 @@ export const combinedMutants = mutantsIn<Mutant>({
       trap: "A guest writes another person's item, in a transaction with one of its own.",
       bug: "The coordinator takes the guest's guards as checked once the participants have prepared.",
       caughtBy: ["guest-rights", "no-leak"],
-      combination: { workloads: "guests,splits", seed: 32 },
+      combination: { workloads: "guests,splits", seed: 11 },
       find: "const commit = { ...request, route:",
       replace: "const commit = { ...request, guards: undefined, route:",
     },
