@@ -2,10 +2,10 @@
  * Makes whole members equal (`copy-budget.ts`), so that any two that meet end up with the same records, whichever
  * partitions they hold. Quorums, hints and anti-entropy do not know of copies, and go by the preference list alone.
  *
- * A write's coordinator sends the record to the whole members that get it in no other way, and awaits no reply. What
- * that misses is found by a **round**, in which a member compares the roots of all its Merkle trees with a peer's, and
- * fetches the partitions that differ (`copy-pull.ts`). A round only fetches, so it makes the peer run one too. States
- * of a peer:
+ * A write's coordinator sends the record to the whole members that get it in no other way, and awaits no reply. A busy
+ * one only says that there is news, because those messages would outnumber the quorum's. What a member has missed is
+ * found by a **round**, in which it compares the roots of all its Merkle trees with a peer's, and fetches the
+ * partitions that differ (`copy-pull.ts`). A round only fetches, so it makes the peer run one too. States of a peer:
  *
  *   idle       no round is due, or it is too early for the next
  *   comparing  the peer has been sent the sum of this node's roots, and replies with its roots unless the sums match
@@ -38,6 +38,8 @@ const REPAIR_FIRST_MS: Millis = 2_500;
 const SLOW_REPAIR_FIRST_MS: Millis = 120_000;
 /** The delay after a round that has failed doubles up to this. */
 const AGAIN_MS_MAX: Millis = 30_000;
+/** With more requests in flight, a node leaves its writes to the rounds, which fetch many records at once. */
+const BUSY_REQUESTS = 16;
 
 interface Peer {
   state: "idle" | "comparing" | "differing" | "pulling";
@@ -52,6 +54,10 @@ interface Peer {
   pulled: Digest | undefined;
   /** Whether the peer may have records that this node lacks, apart from those that a running round fetches. */
   isAhead: boolean;
+  /** When the peer last reported a write without its record. Undefined if a round has begun since. */
+  noticedAt?: Millis | undefined;
+  /** Whether the peer has had such a notice from this node since its last round. */
+  isNotified?: boolean;
   /** Whether this node has fetched records that the peer may lack. */
   isBehind: boolean;
   /** Whether a round has been completed over this link. */
@@ -71,6 +77,8 @@ export interface CopiesActions {
   isStarted(): boolean;
   /** Whether this node has all partitions that it owns. */
   isSettled(): boolean;
+  /** The number of gets and puts in flight at this node. */
+  requests(): number;
   /** This node has stopped keeping copies, so it must hand them to their owners and drop them. */
   released(): void;
   /** The same for one copy that has been stored since. */
@@ -137,7 +145,7 @@ export class Copies {
   isCurrent(node: NodeId): boolean {
     const peer = this.#peers.get(node);
     if (!this.isWhole || peer?.hasSynced !== true || peer.budget !== "whole") return false;
-    return !peer.isAhead && peer.state !== "differing" && peer.state !== "pulling";
+    return !peer.isAhead && peer.noticedAt === undefined && peer.state !== "differing" && peer.state !== "pulling";
   }
 
   /** Whether this disk's records of the partition are copies, and the peer is whole too. */
@@ -208,18 +216,20 @@ export class Copies {
     const { counted, joining } = this.#env.listOf(key)!;
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
-    const news = { kind: "copy-news", key, set: recordBytes(set) > LARGE_BYTES ? undefined : set } as const;
-    for (const [node, { budget }] of this.#peers)
-      if (budget === "whole" && !counted.includes(node) && !joining.includes(node))
-        this.#env.send(node, news, "foreground");
+    const isSent = recordBytes(set) <= LARGE_BYTES && this.#node.requests() <= BUSY_REQUESTS;
+    for (const [node, peer] of this.#peers) {
+      if (peer.budget !== "whole" || counted.includes(node) || joining.includes(node)) continue;
+      if (!isSent && peer.isNotified === true) continue;
+      const hasLeft = this.#env.send(node, { kind: "copy-news", key, set: isSent ? set : undefined }, "foreground");
+      if (!isSent) peer.isNotified = hasLeft;
+    }
   }
 
   onNews(from: NodeId, { key, set }: CopyNews): void {
     const peer = this.#peers.get(from);
     if (!this.isWhole || peer === undefined) return;
     if (set !== undefined) return this.#replica.merge(key, set, "copy", { kind: "copy-news", from });
-    peer.isAhead = true;
-    peer.nextAt = Math.max(peer.nextAt, Math.min(this.#env.now + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+    peer.noticedAt = this.#env.now;
     this.wake(QUIET_MS);
   }
 
@@ -252,7 +262,7 @@ export class Copies {
     this.#env.send(from, { kind: "copy-roots", request, roots, budget: this.#report, members }, "background");
     if (!this.isWhole) return;
     const peer = this.#peerOf(from);
-    peer.budget = "whole";
+    Object.assign(peer, { budget: "whole", isNotified: false });
     if (isNews && !isSame && total !== peer.pulled) peer.isAhead = true;
     this.review();
   }
@@ -306,11 +316,14 @@ export class Copies {
   /** When the next round with the peer is due; Infinity if nothing calls for one. */
   #dueAt(node: NodeId, peer: Peer, total: Digest): Millis {
     if (peer.isAhead || peer.isBehind) return peer.nextAt;
+    const afterPause = (changedAt: Millis) =>
+      Math.max(peer.nextAt, Math.min(changedAt + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+    if (peer.noticedAt !== undefined) return afterPause(Math.max(peer.noticedAt, this.#changedAt));
     // A member that is not whole neither sends its writes here, nor says when its records have changed.
     if (peer.budget !== "whole") return Math.max(peer.nextAt, peer.askedAt + this.#env.config.antiEntropyMs);
     // Members that hold everything get every write anyway, and anti-entropy compares them.
     if (peer.offered === total || this.#env.ring!.view.claims.every((_, p) => this.#bothHold(node, p))) return Infinity;
-    return Math.max(peer.nextAt, Math.min(this.#changedAt + QUIET_MS, peer.askedAt + BUSY_MS_MAX));
+    return afterPause(this.#changedAt);
   }
 
   #bothHold(node: NodeId, partition: Partition): boolean {
@@ -321,6 +334,7 @@ export class Copies {
   #compare(node: NodeId, peer: Peer, total: Digest): void {
     const [request, isNews] = [this.#env.nextRequest(), peer.isBehind || peer.offered !== total];
     Object.assign(peer, { state: "comparing", request, askedAt: this.#env.now, offered: total, isBehind: false });
+    Object.assign(peer, { isAhead: peer.isAhead || peer.noticedAt !== undefined, noticedAt: undefined });
     const compare = { kind: "copy-compare", request, total, isNews } as const;
     if (!this.#env.send(node, compare, "background")) this.#fail(peer);
   }
