@@ -35,7 +35,7 @@ async function ring(size: number, config: Parameters<typeof MemoryCluster.of>[3]
 
 test("every member of six has every write at once, but only its three owners acknowledge it", async () => {
   const { cluster, at, run, write, stored } = await ring(6);
-  for (let i = 0; i < KEYS.length; i += 10) await write(1, KEYS.slice(i, i + 10), "a");
+  await write(1, KEYS, "a");
   await cluster.clock.pass(100);
   for (const n of numbers(6)) expect(await stored(n)).toEqual(KEYS.map(() => "a"));
   const owners = at(1)
@@ -47,28 +47,28 @@ test("every member of six has every write at once, but only its three owners ack
   expect(disks.flatMap(({ isCopy }, i) => (isCopy ? [] : nodeId(i + 1)))).toEqual(report.answered.toSorted());
 });
 
-test("an import reaches the members that hold no part of it by a round, and not record by record", async () => {
-  const { cluster, at, write, stored } = await ring(6);
+test("in a ring of eight, an import reaches the copies by a round, and not record by record", async () => {
+  const { cluster, at, write, stored } = await ring(8);
   const keys = numbers(600).map((n) => `k${n}`);
   let news = 0;
-  at(6).inspector.observe({
+  at(8).inspector.observe({
     stepped: (event) => void (news += Number(event.kind === "message-received" && event.message.kind === "copy-news")),
     stored() {},
   });
   await write(1, keys, "a");
   await cluster.clock.pass(5_000);
-  expect(await stored(6, keys)).toEqual(keys.map(() => "a"));
+  expect(await stored(8, keys)).toEqual(keys.map(() => "a"));
   expect(news).toBeLessThan(150);
 });
 
 test.each(["close", "fall silent"])("a member that lacks an import says so if the others %s at once", async (how) => {
-  const { cluster, at, run, write, close } = await ring(6);
+  const { cluster, at, run, write, close } = await ring(8);
   await cluster.clock.pass(5_000);
   await write(1, KEYS, "a");
-  if (how === "fall silent") for (const n of numbers(5)) cluster.hub.cut(nodeId(n), nodeId(6));
-  await close(...numbers(5));
+  if (how === "fall silent") for (const n of numbers(7)) cluster.hub.cut(nodeId(n), nodeId(8));
+  await close(...numbers(7));
   await cluster.clock.pass(90_000);
-  const cards = await run(at(6).bucket("cards").list());
+  const cards = await run(at(8).bucket("cards").list());
   expect([cards.length < KEYS.length, cards.complete]).toEqual([true, false]);
 });
 
@@ -91,7 +91,7 @@ test("two members that meet alone become equal, with deletes and large values, b
 test("a new member gets everything from one member, although the holders are closed", async () => {
   const { cluster, write, stored, close, open } = await ring(6);
   await write(2, KEYS, "a");
-  await cluster.clock.pass(3_000);
+  await cluster.clock.pass(100);
   await close(2, 3, 4, 5, 6);
   await open(7);
   await cluster.clock.pass(5_000);

@@ -38,7 +38,7 @@ const REPAIR_FIRST_MS: Millis = 2_500;
 const SLOW_REPAIR_FIRST_MS: Millis = 120_000;
 /** The delay after a round that has failed doubles up to this. */
 const AGAIN_MS_MAX: Millis = 30_000;
-/** With more requests in flight, a node leaves its writes to the rounds, which fetch many records at once. */
+/** With more requests in flight, a node in a large ring leaves its writes to the rounds, which fetch many at once. */
 const BUSY_REQUESTS = 16;
 
 interface Peer {
@@ -215,10 +215,14 @@ export class Copies {
     if (!this.isWhole) return;
     const { counted, joining } = this.#env.listOf(key)!;
     if (!this.#env.mayStore(key)) this.#replica.merge(key, set, "copy", { kind: "nobody" });
+    const others = [...this.#peers].filter(
+      ([node, { budget }]) => budget === "whole" && !counted.includes(node) && !joining.includes(node),
+    );
+    // A member that closes without the latest writes is awaited, so a small ring always sends them.
+    const isTooMany = others.length > counted.length && this.#node.requests() > BUSY_REQUESTS;
     // A large value would delay the write on a slow line, so the peers fetch it later, from whoever has it by then.
-    const isSent = recordBytes(set) <= LARGE_BYTES && this.#node.requests() <= BUSY_REQUESTS;
-    for (const [node, peer] of this.#peers) {
-      if (peer.budget !== "whole" || counted.includes(node) || joining.includes(node)) continue;
+    const isSent = recordBytes(set) <= LARGE_BYTES && !isTooMany;
+    for (const [node, peer] of others) {
       if (!isSent && peer.isNotified === true) continue;
       const hasLeft = this.#env.send(node, { kind: "copy-news", key, set: isSent ? set : undefined }, "foreground");
       if (!isSent) peer.isNotified = hasLeft;
