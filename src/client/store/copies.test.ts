@@ -58,7 +58,8 @@ test("in a ring of eight, an import reaches the copies by a round, and not recor
   await write(1, keys, "a");
   await cluster.clock.pass(5_000);
   expect(await stored(8, keys)).toEqual(keys.map(() => "a"));
-  expect(news).toBeLessThan(150);
+  // The member holds three eighths of the keys, and would otherwise get news of the other 375.
+  expect(news).toBeLessThan(250);
 });
 
 test.each(["close", "fall silent"])("a member that lacks an import says so if the others %s at once", async (how) => {
