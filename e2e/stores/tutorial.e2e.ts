@@ -63,6 +63,17 @@ async function add(page: Page, text: string): Promise<void> {
   await press(page, "Add");
 }
 
+/** Runs in the page, and counts the entries of its outbox whose calls have resolved. */
+async function resolvedWrites(): Promise<number> {
+  const result = <Result>(request: IDBRequest<Result>) =>
+    new Promise<Result>((resolve) => (request.onsuccess = () => resolve(request.result)));
+  const { name } = (await indexedDB.databases()).find((each) => each.name!.includes("/device/"))!;
+  const database = await result(indexedDB.open(name!));
+  const values = await result<object[]>(database.transaction("values").objectStore("values").getAll());
+  database.close();
+  return values.filter((value) => Object.hasOwn(value, "isStored") && !Object.hasOwn(value, "heldUntil")).length;
+}
+
 test("the tutorial shows every file of its application in full", () => {
   const page = readFileSync(join(ROOT, "docs/tutorial.md"), "utf8");
   for (const name of readdirSync(join(ROOT, FOLDER)))
@@ -110,6 +121,8 @@ test("two users of the tutorial's application share a group, within its role and
   await expectNotes(ada, "bob: Jam", "ada: Milk");
   await press(ada, "Delete");
   await expectNotes(ada, "ada: Milk");
+  // A call that still waits when the server returns rejects by itself, and leaves no refused write.
+  await expect.poll(() => ada.evaluate(resolvedWrites)).toBe(2);
   await startServer(port);
   await expect(ada.locator("#saved")).toHaveText("Saved.");
   await expect(ada.locator("#refused")).toContainText("A deletion was not saved. This is not your note.");
