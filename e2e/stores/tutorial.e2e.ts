@@ -69,7 +69,7 @@ async function resolvedWrites(): Promise<number> {
     new Promise<Result>((resolve) => (request.onsuccess = () => resolve(request.result)));
   const { name } = (await indexedDB.databases()).find((each) => each.name!.includes("/device/"))!;
   const database = await result(indexedDB.open(name!));
-  const values = await result<object[]>(database.transaction("values").objectStore("values").getAll());
+  const values = (await result(database.transaction("values").objectStore("values").getAll())) as object[];
   database.close();
   return values.filter((value) => Object.hasOwn(value, "isStored") && !Object.hasOwn(value, "heldUntil")).length;
 }
