@@ -408,16 +408,16 @@ export class TimedOutError extends TabringError {
   }
 }
 
-/** No node is reachable, and this device's outbox of unsent writes is full. Earlier writes are safe. */
+/** The write would have to wait in this device's outbox, which is full. Earlier writes are safe. */
 export class OutboxFullError extends TabringError {
   /** False if it is certain that nothing was written. */
   readonly mayTakeEffect: boolean;
-  constructor(rowsMax: number, bytesMax: number, mayTakeEffect: boolean) {
+  constructor(limit: string, mayTakeEffect: boolean) {
     super(
       "outbox-full",
-      `No node is reachable, and this device's outbox is full: it holds at most ${rowsMax} writes and ${bytesMax} ` +
-        `bytes. ${mayTakeEffect ? "The write may still take effect" : "Nothing was written"}; earlier writes are ` +
-        "safe. Retry when the device is online.",
+      `This device's outbox is full: it holds at most ${limit}. ` +
+        `${mayTakeEffect ? "The write may still take effect" : "Nothing was written"}; earlier writes are safe. ` +
+        "Retry when the device is online, and other nodes are reachable.",
     );
     this.mayTakeEffect = mayTakeEffect;
   }

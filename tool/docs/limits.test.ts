@@ -68,6 +68,10 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
     "BYTES_PER_MS",
   ),
   outbox: from("client/offline/outbox", "OUTBOX_ROWS_MAX", "OUTBOX_BYTES_MAX"),
+  "keys whose writes too few nodes have stored, such as only this device's replicas": from(
+    "client/offline/outbox",
+    "STORED_ROWS_MAX",
+  ),
   "unsent edits of one key": from("client/offline/outbox", "STEPS_MAX"),
   "files on the device": from("client/offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
   file: from("client/files/formats", "FILE_BYTES_MAX"),

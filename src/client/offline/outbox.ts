@@ -8,7 +8,8 @@
  * is neither shown nor sent.
  *
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
- * node has stored give up their values or are evicted, and steps are merged. A draft that does not fit stays in memory.
+ * node has stored give up their values, and steps are merged. A draft that does not fit stays in memory. An entry that
+ * is counted is never evicted. The "stored" ones have their own limit, STORED_ROWS_MAX, at which new calls are rejected.
  */
 
 import { fail } from "../../base/assert.ts";
@@ -46,11 +47,12 @@ export { type Origin, ROW, type Row } from "./outbox-row.ts";
 
 export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
+export const STORED_ROWS_MAX = 100_000;
 const STEPS_MAX = 1_000;
 /** Other tabs are told of a call's entry after this delay. Most calls end sooner, and need not disturb them. */
 const ANNOUNCE_MS: Millis = 100;
 
-const bytesOf = ({ key, write }: Row): number => key.length + (write?.value?.length ?? 0);
+const bytesOf = ({ key, write }: Row): number => (write === undefined ? 0 : key.length + (write.value?.length ?? 0));
 
 export class Outbox {
   readonly count = new LiveSource(0, "live");
@@ -71,6 +73,8 @@ export class Outbox {
   readonly #unwritten = new Set<string>();
   /** The drafts for which there is no room. They do not count toward the limits. */
   readonly #overflow = new Set<Row>();
+  /** The entries that can make room, oldest first: those that need no value, and those that are not counted. */
+  readonly #expendable = { bytes: new Set<Row>(), entries: new Set<Row>() };
   #cancelAnnouncing: (() => void) | undefined;
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
@@ -80,6 +84,7 @@ export class Outbox {
   #bytes = 0;
   #calls = 0;
   #counted = 0;
+  /** The number of entries in the state "stored". */
   #stored = 0;
 
   constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
@@ -150,6 +155,12 @@ export class Outbox {
     );
   }
 
+  /** Must precede a call's request, because a write that a node has stored has to be counted whatever the limit. */
+  assertCanCount(key: Key): void {
+    if (this.#stored < STORED_ROWS_MAX || this.rowsOf(key).some(({ state }) => state === "stored")) return;
+    throw new OutboxFullError(`${STORED_ROWS_MAX} writes that too few nodes have stored`, false);
+  }
+
   /** Adds an entry that this tab holds in place of `former`, and starts to save it. */
   hold(row: Row, former?: Row): void {
     const replaced = former === undefined ? [] : [former];
@@ -169,7 +180,7 @@ export class Outbox {
   async queue(row: Row, wasSent: boolean): Promise<void> {
     const { key } = row;
     if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
-      throw new OutboxFullError(OUTBOX_ROWS_MAX, OUTBOX_BYTES_MAX, wasSent);
+      throw new OutboxFullError(`${OUTBOX_ROWS_MAX} unsent writes and ${OUTBOX_BYTES_MAX} bytes`, wasSent);
     // A check may need a guest's writes one by one, and a role can gain a check while the guest is offline.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
     const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
@@ -205,8 +216,10 @@ export class Outbox {
   }
 
   /** Adds or updates an entry whose write a node has stored. Nothing is lost if the device cannot save the entry. */
-  track(row: Row): void {
-    if (!this.#makeRoom(row)) return this.settle(row);
+  track(given: Row): void {
+    const fits = this.#makeRoom(given);
+    if (!fits && given.state === "kept") return this.settle(given);
+    const row = fits ? given : asStored(given, false);
     const replaced = this.#replacedBy(row).filter((old) => !isApart(old, row));
     inherit(row, replaced);
     const draft = this.#rows.get(nameOf(row));
@@ -376,28 +389,24 @@ export class Outbox {
   }
 
   #excess(rows: number, bytes: number): "entries" | "bytes" | undefined {
-    if (this.#rows.size - this.#overflow.size + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
+    if (this.#rows.size - this.#stored - this.#overflow.size + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
     return this.#bytes + bytes > OUTBOX_BYTES_MAX ? "bytes" : undefined;
   }
 
   #makeRoom(row: Row, replacedBy = () => this.#replacedBy(row)): boolean {
-    if (this.#excess(1, bytesOf(row)) === undefined) return true;
-    const excess = () => {
+    const places = ({ state }: Row) => (state === "stored" ? 0 : 1);
+    if (this.#excess(places(row), bytesOf(row)) === undefined) return true;
+    for (;;) {
       const replaced = replacedBy().filter((old) => !this.#overflow.has(old));
-      return this.#excess(
-        1 - replaced.length,
-        replaced.reduce((sum, old) => sum - bytesOf(old), bytesOf(row)),
-      );
-    };
-    let over = excess();
-    for (const old of over === undefined || this.#stored === 0 ? [] : this.#rows.values()) {
-      if (!isStored(old) || old.operation === row.operation) continue;
+      const added = (sizeOf: (each: Row) => number) => replaced.reduce((sum, old) => sum - sizeOf(old), sizeOf(row));
+      const over = this.#excess(added(places), added(bytesOf));
+      if (over === undefined) return true;
+      const [oldest, next] = this.#expendable[over];
+      const old = oldest?.operation === row.operation ? next : oldest;
+      if (old === undefined) return false;
       if (over === "entries") this.remove(old);
-      else if (old.write !== undefined) this.amend(old, asStored(old, false));
-      over = excess();
-      if (over === undefined) break;
+      else this.amend(old, asStored(old, false));
     }
-    return over === undefined;
   }
 
   /** Returns false if there is nothing to merge. */
@@ -484,7 +493,10 @@ export class Outbox {
     const row = rows[at]!;
     const after = rows[at + 1];
     this.#counted += sign * (countOf(before, row) + countOf(row, after) - countOf(before, after));
-    if (isStored(row)) this.#stored += sign;
+    if (row.state === "stored") this.#stored += sign;
+    const change = sign > 0 ? "add" : "delete";
+    if (row.state === "kept") this.#expendable.entries[change](row);
+    if (isStored(row) && row.write !== undefined) this.#expendable.bytes[change](row);
   }
 }
 

@@ -71,6 +71,7 @@ export class BucketWrite<Value> {
     const { host } = this.#steps;
     const { all, fresh } = this.#forms;
     const call = this.#call;
+    if (this.#steps.offline === "keep") host.device.outbox.assertCanCount(this.draft?.key ?? fresh);
     const isFree =
       turn === undefined && all.length === 1 && this.#given.operation === undefined && !host.hasTurns(fresh);
     if (this.draft !== undefined && isFree) return host.sender.submit(this.draft, asked);
