@@ -73,6 +73,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
     "STORED_ROWS_MAX",
   ),
   "unsent edits of one key": from("client/offline/outbox", "STEPS_MAX"),
+  "functions of unsent updates, in a page's memory": from("client/offline/folded-updates", "FOLDED_BYTES_MAX"),
   "files on the device": from("client/offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
   file: from("client/files/formats", "FILE_BYTES_MAX"),
   "file name": from("client/files/file-calls", "NAME_BYTES_MAX"),

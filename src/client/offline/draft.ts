@@ -6,6 +6,7 @@ import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protoco
 import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
 import type { Clock, Dot, DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import type { Deadline } from "../../host/driver/time-limit.ts";
+import type { TextHistory } from "../values/text-history.ts";
 import type { Conditions, Row } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
 
@@ -41,11 +42,14 @@ export interface PlanOptions extends PutOptions {
   readonly conditions?: Conditions | undefined;
 }
 
-/**
- * Plans a call's write on this base. Returns undefined, or throws, if the call would not write. The value is null for a
- * delete. A plan with the same operation id as the last one is the same write.
- */
-export type Planner = (base: Base) => { readonly value: Uint8Array | null; readonly options: PlanOptions } | undefined;
+/** The value is null for a delete. A plan with the same operation id as the last one is the same write. */
+export interface Plan {
+  readonly value: Uint8Array | null;
+  readonly options: PlanOptions;
+}
+
+/** Plans a call's write on this base. Returns undefined, or throws, if the call would not write. */
+export type Planner = (base: Base) => Plan | undefined;
 
 /** Thrown by a planner whose first result has to stand, as a conflict. Any other error fails a call that waits. */
 export class Unrepeatable extends Error {}
@@ -68,6 +72,8 @@ export interface Terms {
   /** The call needs an answer of its own, so a later write is not sent in its place. */
   readonly isAlone?: boolean;
   readonly isCallersId?: boolean | undefined;
+  /** Frees the call's copies of its values, and moves those that it needs to `history`. Returns false if it cannot. */
+  readonly shrink?: (history: TextHistory) => boolean;
   /** Called with the versions that the page knows through this write. */
   readonly saw?: ((clock: Clock) => void) | undefined;
   /** Returns a function that makes the call's present result its result again, after further plans. */
@@ -123,6 +129,8 @@ export class Draft {
   caller: Caller | undefined;
   /** What the last plan was made from. */
   base: Base | undefined;
+  /** What the planner has returned last. */
+  planned: Plan | undefined;
   /** The planned write, with its context before it got a dot. Undefined if the call would not write. */
   plan: (Pick<ClientWrite, "context" | "policy"> & { operation: OperationId; prefer?: NodeId | undefined }) | undefined;
   /** Set if the planner has thrown. The call counts in `unspread` until `uncount` is called. */

@@ -28,7 +28,8 @@ import { dotOfWrite } from "../../core/dynamo/replica/operation-dots.ts";
 import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Base, type Doubt, Draft, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
+import { type Base, type Doubt, Draft, type Plan, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
+import { FOLDED_BYTES_MAX, FoldedUpdates } from "./folded-updates.ts";
 import {
   CLEARS_NOTHING,
   type Conditions,
@@ -68,17 +69,23 @@ interface Chain {
  */
 const mayRunAgain = (row: Row): boolean => isConditional(row) || (row.origin !== undefined && !needsRead(row));
 
+/** The unsent updates of a key are folded once they are this many, or this large. */
+const FOLDED_FROM = { steps: 16, bytes: 2 ** 20 };
+
 export class Drafts {
   readonly stale: StaleRows;
   readonly #host: DraftsHost;
   readonly #device: Device;
   readonly #chains = new Map<Key, Chain>();
+  /** The memory of each draft that stands for several updates, and the sum. */
+  readonly #folded = { bytes: 0, drafts: new Map<Draft, number>() };
 
   /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
   constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
     this.stale = new StaleRows(host, device.outbox, onConflict);
     this.#host = host;
     this.#device = device;
+    device.outbox.foldSteps = (...steps) => this.#fold(...steps);
   }
 
   of(key: Key): readonly Draft[] {
@@ -105,6 +112,7 @@ export class Drafts {
     const { outbox } = this.#device;
     const chain = this.#chains.get(key)!;
     draft.become("ended");
+    this.#countFolded(draft, 0);
     chain.drafts = chain.drafts.filter((other) => other !== draft);
     if (chain.drafts.length === 0) this.#chains.delete(key);
     draft.failure?.uncount();
@@ -216,6 +224,44 @@ export class Drafts {
     return { ...released(this.#rowOf(key, this.#withDot(key, write, order), order, {})), since: UNSENT };
   }
 
+  /** See `Outbox.foldSteps`. A check may need a guest's updates one by one, so they stay apart while there is room. */
+  #fold(key: Key, saved: readonly Row[], isFull: boolean): void {
+    if (saved.length < 2 || (!isFull && this.#host.guest()) || this.#folded.bytes > FOLDED_BYTES_MAX) return;
+    const { outbox } = this.#device;
+    const isFoldable = ({ row, state, terms, planner, doubts, isTaken }: Draft) =>
+      row?.state === "queued" &&
+      row.since === UNSENT &&
+      row.spared !== undefined &&
+      state === "ready" &&
+      terms.shrink !== undefined &&
+      planner !== undefined &&
+      !(isTaken || terms.isAlone || doubts.length > 0);
+    const drafts = new Map(this.of(key).flatMap((draft) => (isFoldable(draft) ? [[draft.row, draft] as const] : [])));
+    const run: Draft[] = [];
+    for (const [at, row] of saved.entries()) {
+      if (!drafts.has(row)) continue;
+      run.push(drafts.get(row)!);
+      if (drafts.has(saved[at + 1]) && includes(saved[at + 1]!, row)) continue;
+      const steps = run.splice(0);
+      const bytes = steps.reduce((sum, step) => sum + step.planned!.value!.length, 0);
+      if (steps.length < (isFull || bytes >= FOLDED_FROM.bytes ? 2 : FOLDED_FROM.steps)) continue;
+      FoldedUpdates.fold(this.#host, steps);
+      const last = steps.pop()!;
+      this.#countFolded(last, FoldedUpdates.of(last)!.bytes);
+      for (const step of steps) {
+        outbox.remove(step.row!);
+        this.end(step);
+      }
+    }
+  }
+
+  #countFolded(draft: Draft, bytes: number): void {
+    const folded = this.#folded;
+    folded.bytes += bytes - (folded.drafts.get(draft) ?? 0);
+    if (bytes > 0) folded.drafts.set(draft, bytes);
+    else folded.drafts.delete(draft);
+  }
+
   #learn(key: Key, chain: Chain, read?: Read): void {
     const { cache, contact } = this.#device;
     // This must precede the plans, during which a second result covers later entries without including them.
@@ -307,10 +353,13 @@ export class Drafts {
     draft.failure?.uncount();
     draft.failure = undefined;
     try {
-      const plan = draft.planner!(base);
+      const plan = (draft.planned = draft.planner!(base));
       // The function may have aborted its own call.
       if (draft.state === "ended") return true;
-      if (plan !== undefined && this.#apply(draft, base, plan)) return true;
+      if (plan !== undefined && this.#apply(draft, base, plan)) {
+        if (FoldedUpdates.of(draft)?.takeDropped()) this.stale.toConflict(released(former!), base.stored);
+        return true;
+      }
     } catch (error) {
       if (former !== undefined && (former.state === "queued" || error instanceof Unrepeatable)) return false;
       // The error may come from an unknown or outdated value, so the call fails only after a read.
@@ -325,7 +374,7 @@ export class Drafts {
   }
 
   /** Gives the draft an entry for this plan. Returns false if it needs none. */
-  #apply(draft: Draft, base: Base, { value, options }: NonNullable<ReturnType<Planner>>): boolean {
+  #apply(draft: Draft, base: Base, { value, options }: Plan): boolean {
     const device = this.#device;
     const { outbox, stamps } = this.#device;
     const { key, order, terms, row: former } = draft;

@@ -8,7 +8,7 @@
  * is neither shown nor sent.
  *
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
- * node has stored give up their values, and steps are merged. A draft that does not fit stays in memory. An entry that
+ * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does not fit stays in memory. An entry that
  * is counted is never evicted. The "stored" ones have their own limit, STORED_ROWS_MAX, at which new calls are rejected.
  */
 
@@ -61,6 +61,8 @@ export class Outbox {
   readonly builtOnRefused = new WeakSet<Row>();
   readonly holds: Holds;
   readonly deferred: DeferredDrafts;
+  /** Lets the page remove steps among these saved entries of a key, if it keeps their functions. */
+  foldSteps: (key: Key, saved: readonly Row[], isFull: boolean) => void = () => undefined;
   readonly #host: HoldsHost;
   readonly #writer: DeviceWriter;
   readonly #changed: (keys: readonly Key[]) => void;
@@ -79,6 +81,8 @@ export class Outbox {
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
   #lastOrder = 0;
+  /** The highest `order` of an entry that `queue` has saved. Saving a later one may still fail. */
+  #savedOrder = 0;
   /** The number of new entries that are being written to disk. They already count toward the limits. */
   #saving = 0;
   #bytes = 0;
@@ -179,7 +183,7 @@ export class Outbox {
    */
   async queue(row: Row, wasSent: boolean): Promise<void> {
     const { key } = row;
-    if (!this.#makeRoom(row) && !(this.#mergeAllSteps() && this.#makeRoom(row)))
+    if (!this.#makeRoom(row) && !this.#shortenAll(() => this.#makeRoom(row)))
       throw new OutboxFullError(`${OUTBOX_ROWS_MAX} unsent writes and ${OUTBOX_BYTES_MAX} bytes`, wasSent);
     // A check may need a guest's writes one by one, and a role can gain a check while the guest is offline.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
@@ -211,7 +215,10 @@ export class Outbox {
     this.together(() => {
       if (!isDraft) this.#move(row, [row]);
       if (this.find(key, row.operation) === row) this.#replace(key, replacedBy());
-      if (this.rowsOf(key).length > STEPS_MAX || this.#excess(0, 0) !== undefined) this.#mergeSteps(key);
+      this.#savedOrder = Math.max(this.#savedOrder, row.order);
+      const isFull = () => this.rowsOf(key).length > STEPS_MAX || this.#excess(0, 0) !== undefined;
+      this.foldSteps(key, this.#savedRowsOf(key), isFull());
+      if (isFull()) this.#mergeSteps(key, this.#savedRowsOf(key));
     });
   }
 
@@ -409,16 +416,22 @@ export class Outbox {
     }
   }
 
-  /** Returns false if there is nothing to merge. */
-  #mergeAllSteps(): boolean {
+  #savedRowsOf(key: Key): Row[] {
+    return this.rowsOf(key).filter(({ order }) => order <= this.#savedOrder);
+  }
+
+  /** Folds the steps of all keys, and merges them if that has not made room. Returns the result of `hasRoom`. */
+  #shortenAll(hasRoom: () => boolean): boolean {
     if (this.#rows.size === this.#byKey.size) return false;
-    this.together(() => [...this.keys()].forEach((key) => this.#mergeSteps(key)));
-    return true;
+    this.together(() => [...this.keys()].forEach((key) => this.foldSteps(key, this.#savedRowsOf(key), true)));
+    if (hasRoom()) return true;
+    this.together(() => [...this.keys()].forEach((key) => this.#mergeSteps(key, this.rowsOf(key))));
+    return hasRoom();
   }
 
   /** A merged entry is released, because running its own function again would drop the changes of the other steps. */
-  #mergeSteps(key: Key): void {
-    const rows = this.rowsOf(key).filter(({ state, file }) => state === "queued" && file === undefined);
+  #mergeSteps(key: Key, among: readonly Row[]): void {
+    const rows = among.filter(({ state, file }) => state === "queued" && file === undefined);
     const steps: Row[] = [];
     for (const [at, row] of rows.entries()) {
       if (rows[at + 1] !== undefined && includes(rows[at + 1]!, row)) steps.push(row);

@@ -6,6 +6,7 @@
  */
 
 import { Unrepeatable } from "../../offline/draft.ts";
+import type { TextHistory } from "../../values/text-history.ts";
 import { assertStorable, isJson } from "../json.ts";
 import { clearedSince, resultOf, runOnPlaceholder } from "./cleared-fields.ts";
 
@@ -36,18 +37,31 @@ interface Snapshot {
 /** Each call of `input` must return a new copy of the value, because the function may modify it. */
 export type Repeated<Value> = (input: () => Value | undefined, run: (value: Value | undefined) => Value) => Value;
 
+/** The first input of a function, and its result at the call. */
+interface FirstRun<Value> {
+  readonly input: () => Value | undefined;
+  readonly result: Snapshot;
+}
+
+/** See `Terms.shrink`. */
+type Shrinking<Value> = Repeated<Value> & { readonly shrink: (history: TextHistory) => boolean };
+
 /** `isOpaque` means that values have a history that their JSON does not show. */
-export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false): Repeated<Value> {
-  let first: { readonly input: () => Value | undefined; readonly result: Snapshot } | undefined;
+export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false): Shrinking<Value> {
+  let first: FirstRun<Value> | (() => FirstRun<Value>) | undefined;
   let isCleared: (() => boolean) | undefined;
-  return (input, run) => {
+  const shrink = (history: TextHistory): boolean => {
+    if (typeof first === "object" && first.result.isJson && !isOpaque) first = inHistory(history, first) ?? first;
+    return typeof first === "function";
+  };
+  const repeated: Repeated<Value> = (input, run) => {
     if (first === undefined) {
       const value = run(input());
       first = { input, result: snapshotOf(value) };
       if (!first.result.isJson || isOpaque) isCleared = clearedSince(value, () => run(input()));
       return value;
     }
-    const { input: firstInput, result: mine } = first;
+    const { input: firstInput, result: mine } = typeof first === "function" ? first() : first;
     const canCombine = mine.isJson && !isOpaque;
     if (!canCombine && isWaiting()) {
       if (isCleared?.()) throw new Unrepeatable();
@@ -80,16 +94,34 @@ export function repeatedChange<Value>(isWaiting: () => boolean, isOpaque = false
       }
     }
   };
+  return Object.assign(repeated, { shrink });
+}
+
+/** Returns a function that reads the run from `history`. Undefined if JSON would change its input. */
+function inHistory<Value>(history: TextHistory, { input, result }: FirstRun<Value>) {
+  const value = input();
+  const given = value === undefined ? { text: "", isJson: true } : snapshotOf(value);
+  if (!given.isJson || given.text === undefined || result.text === undefined) return undefined;
+  return readerOf<Value>(history.add(given.text), history.add(result.text));
+}
+
+function readerOf<Value>(input: () => string, result: () => string): () => FirstRun<Value> {
+  return () => {
+    const text = input();
+    return { input: () => (text ? (JSON.parse(text) as Value) : undefined), result: { text: result(), isJson: true } };
+  };
 }
 
 /** An application's function, with a check for the case that it has had no result at its call. */
 export class CalledChange<Value> {
   readonly #change: (value: Value | undefined) => Value;
+  readonly shrink: Shrinking<Value>["shrink"];
   readonly #repeated: Repeated<Value>;
   #state: "not run" | "no result" | "has result" = "not run";
   #isCleared: (() => boolean) | undefined;
 
-  constructor(change: (value: Value | undefined) => Value, repeated: Repeated<Value>) {
+  constructor(change: (value: Value | undefined) => Value, repeated: Shrinking<Value>) {
+    this.shrink = repeated.shrink;
     this.#change = change;
     this.#repeated = repeated;
   }

@@ -51,6 +51,8 @@ export class Update<Value> implements WriteCall {
   #named: NamedUpdate<Value> | undefined;
   /** Whether an earlier result has been sent without an answer. */
   #isInDoubt = false;
+  /** Whether the call's draft has been folded, so that its last result need not be remembered. */
+  #isFolded = false;
   #deadline: Millis | undefined;
   #last: Attempt<Value> | undefined;
   /** What an earlier attempt with the caller's operation id has written. */
@@ -76,8 +78,10 @@ export class Update<Value> implements WriteCall {
 
   /** The value that the call has written. `isDecoded` returns it as a read would, after the schema. */
   valueWritten(isDecoded: boolean): Value {
-    if (this.#earlier === undefined && !isDecoded) return this.#last!.value;
-    const { address, bytes } = this.#earlier ?? this.#last!;
+    const last = this.#last!;
+    this.#dropLast();
+    if (this.#earlier === undefined && !isDecoded) return last.value;
+    const { address, bytes } = this.#earlier ?? last;
     return this.#steps.versions.read(address, [{ value: bytes, at: 0, operation: "" }]).value!;
   }
 
@@ -91,6 +95,11 @@ export class Update<Value> implements WriteCall {
         return isLastWins || runs.wantsRead?.() === true ? "always" : "if-unsure";
       },
       replacesShown: change[CHANGE_REMOVES] === true || change[CHANGE_REPLACES_SHOWN] === true,
+      shrink: (history) => {
+        this.#isFolded = true;
+        this.#dropLast();
+        return this.#called?.shrink(history) ?? true;
+      },
       checkpoint: () => {
         const last = this.#last;
         return () => void (this.#last = last);
@@ -155,6 +164,11 @@ export class Update<Value> implements WriteCall {
 
   record(_: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult> {
     return this.#named?.record(() => this.#last, writing) ?? writing;
+  }
+
+  /** A result that was computed from nothing stays, because it shows whether the change ignores its argument. */
+  #dropLast(): void {
+    if (this.#isFolded && this.isOver && this.#last?.found.siblings.length) this.#last = undefined;
   }
 
   #namedOf(address: Key): NamedUpdate<Value> | undefined {
