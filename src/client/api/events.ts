@@ -68,6 +68,9 @@ export interface StoreEvents {
    *   that it contradicts gets "doubtful" and a new copy. Otherwise both copies stay as they are.
    * - "disk-repaired": the disk had lost or changed a part of the tables, which this node writes again from memory.
    *
+   * "conflicts-dropped" fires when a put or delete replaces the `count` oldest hidden values of a key whose conflicts
+   * nobody resolves, so that the key stays writable. Without a listener, the store logs this to the console.
+   *
    * "set-aside" fires when this node has returned after a long absence, and has `count` values of which it cannot tell
    * whether they were deleted. `key` is empty, and `setAside()` lists them.
    *
@@ -83,6 +86,7 @@ export interface StoreEvents {
   warning: {
     readonly kind:
       | "many-siblings"
+      | "conflicts-dropped"
       | "long-clock"
       | "clocks-differ"
       | "set-aside"

@@ -37,7 +37,7 @@ import type { Outbox } from "./outbox.ts";
 import { clockWithout, guessedAt, isCommon, isExpiry, newestOf, unseenBy } from "../values/version-order.ts";
 
 export const CONFLICTS_MAX = 16;
-const CONFLICT_BYTES_MAX = 2 * 2 ** 20;
+export const CONFLICT_BYTES_MAX = 2 * 2 ** 20;
 const RESUMED_MS: Millis = 60_000;
 
 export interface ReportingHost extends RequestHost {

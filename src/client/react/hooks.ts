@@ -19,7 +19,7 @@ import { type LiveQuery, type LiveQueryOptions, liveQuery } from "../bindings/li
 import { OBJECT, TEXT, parseArgument } from "../../host/driver/arguments.ts";
 import { warnIgnored } from "../../host/driver/invalid-argument.ts";
 import { OwnCopies } from "../values/copies.ts";
-import { sharedOf } from "../values/live.ts";
+import { UNREAD_VALUES, sharedOf } from "../values/live.ts";
 import { NOTHING, useProvided, withFunction } from "./provider.ts";
 
 const LIVE = withFunction("a live value, such as `bucket.live(key)`", "subscribe");
@@ -93,7 +93,7 @@ export function useLive<Value>(live: Live<Value>): Value {
   const [state, current] = [() => live.state, () => shared.current];
   const [error, author] = [() => live.error, () => (live as Partial<LiveValue<Value>>).author];
   const expiresAt = () => (live as Partial<LiveValue<Value>>).expiresAt;
-  const values = () => (live as Partial<LiveValue<Value>>).values;
+  const values = (): unknown => Reflect.get(live, UNREAD_VALUES in live ? UNREAD_VALUES : "values");
   useSyncExternalStore(shared.subscribe, values, values);
   useSyncExternalStore(shared.subscribe, expiresAt, expiresAt);
   useSyncExternalStore(shared.subscribe, state, state);

@@ -156,6 +156,14 @@ export class TabringStore implements Store {
       prepare: (...write) => this.#raw.prepare(...write),
       send: (...write) => this.#raw.send(...write),
       undeliverable: (key, error) => this.#listeners.tell("undeliverable", { key, error }),
+      onConflictsDropped: (key, count) => {
+        if (this.#listeners.has("warning")) return this.#warn({ kind: "conflicts-dropped", key, count });
+        // oxlint-disable-next-line no-console -- A page without listeners would otherwise lose the values silently.
+        console.warn(
+          `Tabring: ${JSON.stringify(key)} has too many unresolved conflicts, so this write replaces the oldest ` +
+            `${count} of its hidden values. Read the key's \`values\`, or listen to the event "conflict", to merge them.`,
+        );
+      },
       put: (key, value, options, terms) => this.#raw.putKey(clientKey(key), value, options, terms),
     },
     this.#over.signal,

@@ -44,6 +44,9 @@ export function sharedOf<Value>(live: Live<Value>): Shared<Value> {
   return (live as { readonly [SHARED]?: Shared<Value> })[SHARED] ?? live;
 }
 
+/** Names the `values` of a live value for the package's own code, which must not make them count as seen. */
+export const UNREAD_VALUES = Symbol.for("tabring.unread-values");
+
 interface Listener<Value> {
   readonly notify: (value: Value) => void;
   readonly end: () => void;

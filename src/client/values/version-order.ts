@@ -91,6 +91,10 @@ export function newestOf<One extends Version>(versions: readonly One[]): One {
   return versions.reduce((best, version) => (compareAge(version, best) > 0 ? version : best));
 }
 
+/** A write must be dated later than this to be shown in place of these versions. */
+export const dateToOutrank = (versions: readonly Version[]): number =>
+  Math.max(0, ...versions.map((one) => (isCommon(one) ? 0 : one.at)));
+
 /** The versions that a write with this context would leave in place. */
 export function unseenBy<One extends Pick<Sibling, "dots">>(context: Clock, versions: readonly One[]): One[] {
   return versions.filter(({ dots }) => !dots.every((dot) => covers(context, dot)));

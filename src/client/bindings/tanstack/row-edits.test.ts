@@ -62,7 +62,8 @@ describe.each(["plain values", "records"])("in %s", (kind) => {
       await saved(ada.update("a", (row) => void (row.title = "both")));
       expect([ada.get("a")!.$conflict, await valuesOf("tags")]).toEqual([true, ["ada", "bob"]]);
 
-      const { value } = await ada.utils.bucket().get("a");
+      const { value, values } = await ada.utils.bucket().get("a");
+      expect(values).not.toEqual([]);
       await ada.utils.bucket().put("a", { ...value!, tags: ["ada", "bob"] });
       await cluster.pass(1_000);
       for (const each of [ada, bob]) expect(each.get("a")).toMatchObject({ tags: ["ada", "bob"], $conflict: false });

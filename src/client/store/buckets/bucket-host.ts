@@ -29,6 +29,7 @@ import type { GuestBuckets } from "./guest-buckets.ts";
 import type { KeyForms } from "./key-forms.ts";
 import { EARLIER_CALL, type KeyQueues, keyQueues } from "./key-queues.ts";
 import { MEMBER_IDS } from "../../values/operation-ids.ts";
+import type { Version } from "../../values/version-order.ts";
 import { OperationUses } from "./operation-uses.ts";
 import type { RequestHost } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
@@ -54,6 +55,8 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   readonly operations: OperationUses;
   readonly refusedWrites: Live<readonly RefusedWrite[]>;
   cluster(): string;
+  /** A put or delete replaces this many hidden values that the page has not got; see `SeenVersions.giveUpExcess`. */
+  onConflictsDropped(key: Key, count: number): void;
   /** Called when the store's status may have changed. */
   onStatus(): void;
   readonly newOperation: () => string;
@@ -85,9 +88,11 @@ export function bucketHost(
   storeHost: StoreHost,
   {
     undeliverable,
+    onConflictsDropped,
     ...calls
   }: Omit<RequestHost, "self" | "now" | "wall" | "expiry" | "after" | "silence" | "closed" | "guest" | "ids"> &
-    Pick<ReportingHost, "undeliverable">,
+    Pick<ReportingHost, "undeliverable"> &
+    Pick<BucketHost, "onConflictsDropped">,
   closed: AbortSignal,
 ): BucketHost {
   const { parts, driver, wall, random, assertOpen } = storeHost;
@@ -133,7 +138,8 @@ export function bucketHost(
   const writing = { ...requests, undeliverable, inTurnOfTabs, below, followed: (key: Key) => followed.recordOf(key) };
   const drafts = new Drafts(writing, device, (key, stored) => conflicts.suspect(key, stored));
   const plainReader = (name: string) => new VersionReader(host, name, bucketOptions(undefined));
-  const conflicts: Conflicts = new Conflicts({ ...requests, storedOf, plainReader }, device, drafts);
+  const onTold = (key: Key, hidden: readonly Version[]) => seen.reveal(key, hidden);
+  const conflicts: Conflicts = new Conflicts({ ...requests, storedOf, plainReader, onTold }, device, drafts);
   const sender = new Sender(writing, device, drafts);
   const newOperation = () => requests.ids().own(toHex(parts().random(16)));
   const files = new FileDelivery(
@@ -178,6 +184,7 @@ export function bucketHost(
     ...requests,
     conflicts,
     refusedWrites,
+    onConflictsDropped,
     nextTask,
     deferred,
     directWindow: new DirectWindow(),

@@ -17,10 +17,9 @@ import { refuseMissing } from "../missing-arguments.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { rejectOptions } from "../../../host/driver/arguments.ts";
 import { within } from "../../../host/driver/time-limit.ts";
-import { canStandFor } from "../../values/copies.ts";
+import { canStandFor, deepCopy } from "../../values/copies.ts";
 import { expiring } from "../../values/expiry.ts";
-import { LiveSource, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
-import { clockWithout } from "../../values/version-order.ts";
+import { LiveSource, UNREAD_VALUES, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BurstPacer } from "./burst-pacer.ts";
 import type { Shown } from "./followed-keys.ts";
@@ -35,6 +34,12 @@ const LOAD_AGAIN_MS = 5_000;
 const NO_VALUES = Object.freeze([]);
 const ENTRY_FACTS = ["at", "conflict", "expiresAt", "author", "local"] as const;
 
+/** The values of a key's siblings. `reveal` notes that the page has got the hidden ones; see `SeenVersions.show`. */
+interface AllValues<Value> {
+  readonly values: readonly Value[];
+  readonly reveal?: (() => void) | undefined;
+}
+
 export class BucketLists<Value> {
   readonly #host: BucketHost;
   readonly #name: string;
@@ -44,8 +49,8 @@ export class BucketLists<Value> {
   readonly #entries = new WeakMap<Shown, Entry<Value> | undefined>();
   /** The latest versions that each live entry stands for. */
   readonly #sources = new WeakMap<Entry<Value>, Shown>();
-  /** The values of keys that have no entry, because a concurrent delete is newer. */
-  readonly #behindDelete = new WeakMap<Shown, readonly Value[]>();
+  /** The values of keys with a conflict. Such a key has no entry if a concurrent delete is the newest write. */
+  readonly #conflicts = new WeakMap<Shown, AllValues<Value>>();
   readonly #failures = new WeakMap<Shown, UnreadableEntry>();
   #lastLogged = "";
 
@@ -152,17 +157,17 @@ export class BucketLists<Value> {
     const forms = formsOf(this.#name, given, this.#options.keys);
     let entry: Entry<Value> | undefined;
     let values: readonly Value[] = NO_VALUES;
+    let conflict: AllValues<Value> | undefined;
     const source: LiveSource<Value | undefined> = this.#source<Value | undefined>(undefined, () => {
       const show = (): void => {
         const shown = key.shown();
         const before = entry;
         entry = shown && this.#kept(before, shown, this.#liveEntry(shown));
         const error = this.#logged(key.refusal()) ?? (shown && this.#failures.get(shown)?.error);
-        const hidden = shown && this.#behindDelete.get(shown);
-        if (hidden) this.#markSeen(shown);
-        const next = entry ? (entry.values ?? [entry.value]) : (hidden ?? NO_VALUES);
+        conflict = shown && this.#conflicts.get(shown);
+        const next = conflict?.values ?? (entry ? [entry.value] : NO_VALUES);
         const isSame = next.length === values.length && next.every((one, i) => canStandFor(values[i], one));
-        const isReplaced = !hidden && entry?.value !== before?.value;
+        const isReplaced = (entry !== undefined || !conflict) && entry?.value !== before?.value;
         if (!isSame || isReplaced) values = next;
         const hasChanged = !isSame || entry?.expiresAt !== before?.expiresAt || entry?.author !== before?.author;
         source.set(entry?.value, key.state(), hasChanged, error);
@@ -176,8 +181,14 @@ export class BucketLists<Value> {
     const field = (name: keyof Entry<Value>) => ({
       get: () => (source.shared === undefined ? undefined : entry?.[name]),
     });
-    const get = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : source.copies.of(values));
-    const fields = { expiresAt: field("expiresAt"), author: field("author"), values: { get } };
+    const peek = () => source.state && (isSignedOut(this.#host.closed) ? NO_VALUES : source.copies.of(values));
+    const get = () => {
+      const copies = peek();
+      conflict?.reveal?.();
+      return copies;
+    };
+    const siblings = { values: { get }, [UNREAD_VALUES]: { get: peek } };
+    const fields = { expiresAt: field("expiresAt"), author: field("author"), ...siblings };
     return Object.defineProperties(source, fields) as typeof source & LiveValue<Value>;
   }
 
@@ -349,12 +360,12 @@ export class BucketLists<Value> {
     let kept = entry;
     // Equal bytes also cover a generated default, and an instance that cannot be compared.
     if (before && canStandFor(before.value, entry.value, source && hasSameBytes(source, shown))) {
-      const { values = [] } = entry;
+      const [values = [], earlier = []] = [shown, source].map((each) => each && this.#conflicts.get(each)?.values);
       const isSame =
         ENTRY_FACTS.every((name) => before[name] === entry[name]) &&
-        values.length === (before.values?.length ?? 0) &&
-        values.every((one, i) => canStandFor(before.values![i], one));
-      kept = isSame ? before : withValues({ ...entry, value: before.value }, values);
+        values.length === earlier.length &&
+        values.every((one, i) => canStandFor(earlier[i], one));
+      kept = isSame ? before : withValues({ ...entry, value: before.value }, this.#conflicts.get(shown));
     }
     this.#sources.set(kept, shown);
     return kept;
@@ -382,22 +393,20 @@ export class BucketLists<Value> {
     return { key: keyWithin(this.#name, address), error: error as Error };
   }
 
-  #markSeen(shown: Shown, except: Shown["versions"] = [], value?: Value): void {
+  #markSeen(shown: Shown, value: Value | undefined): AllValues<Value>["reveal"] {
     const { address, versions } = shown;
     const clock = this.#host.conflicts.check(this.#versions, address, versions, shown.clock, value);
-    if (this.#options.overwrites !== "seen" || clock.length === 0) return;
-    const unseen = except.flatMap(({ value, dots }) => (value && dots ? { dots } : []));
-    this.#host.seen.add(address, clockWithout(clock, unseen));
+    if (this.#options.overwrites !== "seen" || clock.length === 0) return undefined;
+    return this.#host.seen.show(address, clock, this.#versions.conflicting(address, versions));
   }
 
   /** Undefined if the key is deleted. */
   #read(shown: Shown): Entry<Value> | undefined {
     const { address, versions, isLocal } = shown;
     const { values, value, expiresAt, author } = this.#versions.read(address, versions);
-    const isHidden = value === undefined && values.length > 0;
-    if (isHidden) this.#behindDelete.set(shown, values);
-    // A list cannot show the values behind a delete, so the next put must not replace them.
-    this.#markSeen(shown, isHidden && this.#versions.showsNewest ? versions : [], value);
+    const reveal = this.#markSeen(shown, value);
+    const conflict = values.length > (value === undefined ? 0 : 1) ? { values, reveal } : undefined;
+    if (conflict) this.#conflicts.set(shown, conflict);
     if (value === undefined) return undefined;
     const at = Math.max(...versions.map((version) => (version.value === null ? 0 : version.at)));
     const entry: Entry<Value> = {
@@ -409,13 +418,24 @@ export class BucketLists<Value> {
       ...(author !== undefined && { author }),
       ...(isLocal === true && { local: true }),
     };
-    return withValues(entry, values);
+    return withValues(entry, conflict);
   }
 }
 
-/** A program that compares or serializes entries does not expect the siblings, so they are not enumerable. */
-function withValues<Value>(entry: Entry<Value>, values: readonly Value[]): Entry<Value> {
-  return entry.conflict ? Object.defineProperty(entry, "values", { value: values }) : entry;
+/**
+ * A program that compares or serializes entries does not expect the siblings, so they are not enumerable. A copy of the
+ * entry takes over the getter without calling it, and so has to get values of its own from it.
+ */
+function withValues<Value>(entry: Entry<Value>, conflict: AllValues<Value> | undefined): Entry<Value> {
+  if (conflict === undefined) return entry;
+  const copies = new WeakMap<object, readonly Value[]>();
+  return Object.defineProperty(entry, "values", {
+    get(this: object) {
+      conflict.reveal?.();
+      if (!copies.has(this)) copies.set(this, deepCopy(conflict.values));
+      return copies.get(this);
+    },
+  });
 }
 
 function hasSameBytes({ versions: a }: Shown, { versions: b }: Shown): boolean {

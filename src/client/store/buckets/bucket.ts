@@ -168,17 +168,22 @@ export function makeBucket<Value>(
     onFound?.(got.siblings);
     const isInDoubt = !got.reached && host.device.contact.doubt.makesGuesses;
     host.guesses.remember(address, host.guesses.after(versions, got.siblings, isInDoubt));
-    let shown: ReturnType<typeof versions.read> | undefined;
+    const markSeen = (hidden: typeof got.siblings, value?: Value) => {
+      const clock = host.conflicts.check(versions, address, got.siblings, clockOf(address, got.context), value);
+      return overwrites === "seen" ? host.seen.show(address, clock, hidden) : undefined;
+    };
+    let shown: ReturnType<typeof versions.read>;
     try {
       shown = versions.read(address, got.siblings);
-      return { ...got, ...shown };
     } catch (error) {
+      // No page can get an unreadable value, so the next put has to replace it.
+      markSeen([]);
       if (!asked.reportsError) throw error;
       return { ...got, values: [], value: undefined, error: asError(error) };
-    } finally {
-      const seen = host.conflicts.check(versions, address, got.siblings, clockOf(address, got.context), shown?.value);
-      if (overwrites === "seen") host.seen.add(address, seen);
     }
+    const reveal = markSeen(versions.conflicting(address, got.siblings), shown.value);
+    const result = { ...got, ...shown };
+    return reveal ? Object.defineProperty(result, "values", { get: () => (reveal(), shown.values) }) : result;
   };
 
   const lookBeforeWrite = (address: Key, asked: ReadOptions): Promise<Looked | undefined> =>
@@ -255,7 +260,7 @@ export function makeBucket<Value>(
       },
       beginClearing(all, asked, onValue) {
         const forms = writable(all);
-        const call = new Put({ ...steps, deletesAll: true }, forms, null, asked);
+        const call = new Put({ ...steps, deletesAll: true, erasesHidden: true }, forms, null, asked);
         call.onValue = onValue;
         return new BucketWrite(steps, forms, call, asked);
       },

@@ -37,6 +37,8 @@ type Reader = Pick<
 interface ConflictsHost extends RequestHost {
   /** The key's record as far as the page knows it, without the outbox. */
   storedOf(key: Key): DvvSet;
+  /** A listener has got the values of these versions. */
+  onTold(key: Key, versions: readonly Version[]): void;
   /** The reader of a bucket without options. */
   plainReader(name: string): Reader;
 }
@@ -270,6 +272,11 @@ export class Conflicts {
       return;
     }
     const { value, hidden, ids, own, unreadable = [] } = conflict;
+    // The page may have read the key only after the listener was told.
+    host.onTold(
+      key,
+      versions.filter(({ operation }) => ids.includes(operation)),
+    );
     if (ids.every((id) => told.has(`${id} ${key}`))) return;
     for (const id of ids) told.set(`${id} ${key}`, true);
     const context = encodeContext({ key, clock: without(clock, unreadable), first: host.self() });

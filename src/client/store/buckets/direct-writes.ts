@@ -154,7 +154,9 @@ async function write<Value>(
   const spared = options.conditions?.spared;
   const unnamed = { ...prepared.write, ...(isConditional && { siblingsMax: 1, spared }) };
   // A context cannot cover a later dot of the coordinator's actor without the spared versions that it has minted.
-  const write = spared?.length && !host.guest() ? contact.dots().assign(key, unnamed, undefined) : unnamed;
+  const leavesSiblings = (spared?.length ?? host.seen.hiddenOf(key).length) > 0;
+  const write =
+    leavesSiblings && !host.guest() && !unnamed.actor ? contact.dots().assign(key, unnamed, undefined) : unnamed;
   const prefer = isConditional ? contact.arbiterOf(key).node : prepared.prefer;
   const asked = { endsAt, signal, retryMs, isChecked, prefer, isCallersId: options.isCallersId === true };
   const given = options.conditions?.spared && givenBy(host, key, got, write.context);

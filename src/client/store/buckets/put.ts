@@ -5,7 +5,7 @@ import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dy
 import { parseOperation } from "../../../host/driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { ROUNDING_MS, writtenAt } from "../../values/call-order.ts";
-import { clockWithout, unseenBy } from "../../values/version-order.ts";
+import { FIRST_GUESS, type Version, clockWithout, dateToOutrank, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
 import { type BucketSteps, type Found, type Plan, type WriteCall, clockOf, contextOf } from "./write-call.ts";
@@ -26,6 +26,8 @@ interface Known {
   clock: Clock;
   /** The write also replaces the versions that existed at the call, although the page had not seen them. */
   readonly replacesUnseen: boolean;
+  /** The hidden values that the write leaves in place. Undefined if it replaces those too, as of an unread key. */
+  readonly hidden: readonly Version[] | undefined;
   readonly isLive: boolean;
   readonly wasShownMissing: boolean;
   /** The page has shown the key as missing while an absent member may have had it. */
@@ -111,8 +113,10 @@ export class Put<Value> implements WriteCall {
     const hadAll = !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at < this.#calledAt);
     if (this.#replacesSeen && known.isBehind && hadAll)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
+    const hidden = known.hidden ? unseenBy(known.clock, versions.conflicting(address, found.siblings)) : [];
     if (known.replacesUnseen) {
-      known.clock = joinClocks(known.clock, isAtCall ? found.clock : this.#existedAtCall(address, known, found));
+      const existed = isAtCall ? found.clock : this.#existedAtCall(address, known, found);
+      known.clock = joinClocks(known.clock, clockWithout(existed, hidden));
       if (found.report && value) overwriting[found.clock.length > 0 ? "add" : "delete"](this.#steps);
     }
     // A retry must not remove what others have written since its first attempt.
@@ -123,7 +127,8 @@ export class Put<Value> implements WriteCall {
     const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
     const operation = this.#operationOf(known, found, () => clock);
-    return { value, options: { ...asked, operation, context: contextOf(host, address, clock), conditions, ...policy } };
+    const [context, laterThan] = [contextOf(host, address, clock), dateToOutrank(known.hidden ?? [])];
+    return { value, options: { ...asked, operation, context, conditions, laterThan, ...policy } };
   }
 
   /** A write that follows a doubtful miss, or replaces a guess, is a guess too. */
@@ -142,6 +147,8 @@ export class Put<Value> implements WriteCall {
         known.guessedAt === undefined
           ? host.guesses.ofPut(versions, address, replaced, known.wasMissedInDoubt)
           : host.guesses.after(versions, replaced, false);
+      // A guest's id has no room for the time, so it would fall below a later guess that it leaves in place.
+      if (host.guest() && known.hidden?.length) known.guessedAt = Math.min(known.guessedAt, FIRST_GUESS);
       host.guesses.remember(address, known.guessedAt);
     }
     return host.ids().guessed(operation, known.guessedAt);
@@ -183,6 +190,9 @@ export class Put<Value> implements WriteCall {
 
   #knownOf(address: Key, isBehind: boolean): Known {
     const { host } = this.#steps;
+    const sparesHidden = this.#replacesSeen && this.#given.context === undefined && !this.#steps.erasesHidden;
+    const dropped = sparesHidden ? host.seen.giveUpExcess(address) : 0;
+    if (dropped > 0) host.onConflictsDropped(address, dropped);
     const seen = host.seen.of(address)?.clock;
     const earlier = host.drafts.of(address).flatMap(({ row }) => (row?.state === "draft" ? row : []));
     const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
@@ -195,10 +205,12 @@ export class Put<Value> implements WriteCall {
       wasMissedInDoubt || (followed?.wasLive === true && followed.set.siblings.every(({ value }) => value === null));
     // A page that follows the key has seen its versions. By the turn of a waiting call, a read would find later ones.
     const isShown = isLive && seen !== undefined && earlier.length > 0 && this.#steps.versions.showsNewest;
+    const erased = isShown && this.#steps.erasesHidden ? followed.set.clock : [];
     return {
       address,
-      clock,
+      clock: joinClocks(clock, erased),
       replacesUnseen: wantsAll && !isShown,
+      hidden: sparesHidden && seen !== undefined ? host.seen.hiddenOf(address) : undefined,
       isLive,
       wasShownMissing,
       wasMissedInDoubt,

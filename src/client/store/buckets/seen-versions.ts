@@ -1,16 +1,19 @@
 /**
  * Tracks which versions of each key this store has read, shown or written. Buckets with `overwrites: "seen"` use this
- * as the context of their writes.
+ * as the context of their writes. A value that a concurrent write hides counts as seen only once the page has got it.
  *
  * Limits: KEYS_MAX keys. An evicted key is read again before its next write.
  */
 
 import { BoundedMap } from "../../../base/bounded-map.ts";
+import { bytesEqual } from "../../../base/bytes.ts";
 import { SIBLINGS_MAX } from "../../../base/limits.ts";
 import type { Generation } from "../../../core/dynamo/horizon/horizon.ts";
 import { pruned } from "../../../core/dynamo/horizon/markers.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type Sibling, covers, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
+import { CONFLICTS_MAX, CONFLICT_BYTES_MAX } from "../../offline/stale-rows.ts";
+import { type Version, clockWithout, compareAge, unseenBy } from "../../values/version-order.ts";
 
 const KEYS_MAX = 20_000;
 
@@ -18,6 +21,17 @@ const KEYS_MAX = 20_000;
 export interface Given {
   readonly clock: Clock;
   readonly at: number;
+}
+
+type Hidden = Version & Pick<Sibling, "dots">;
+
+/** The last record that the page was shown, if that has hidden values. */
+interface Conflict {
+  readonly clock: Clock;
+  /** The values that the page has not got. */
+  readonly hidden: readonly Hidden[];
+  /** Those that it has got. They count as seen under other dots too, which a live value does not report as a change. */
+  readonly revealed: readonly Version[];
 }
 
 interface Seen {
@@ -28,9 +42,13 @@ interface Seen {
   readonly given?: Given | undefined;
   /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
+  readonly conflict?: Conflict | undefined;
 }
 
 const UNSEEN: Seen = { clock: [], written: [], unplaced: [] };
+
+const hasValueOf = (versions: readonly Version[], { value }: Version): boolean =>
+  versions.some((one) => bytesEqual(one.value!, value!));
 
 export class SeenVersions {
   readonly #keys = new BoundedMap<Key, Seen>(KEYS_MAX);
@@ -62,6 +80,58 @@ export class SeenVersions {
       // A page that stays open would otherwise collect the entries of all writers for ever.
       clock: pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock,
     });
+  }
+
+  /**
+   * The page has got the shown value of a record with this clock. If that hides other `versions`, returns a function to
+   * call when the page gets those too.
+   */
+  show(key: Key, clock: Clock, versions: readonly Version[]): (() => void) | undefined {
+    const { clock: seen, conflict } = this.#keys.get(key) ?? UNSEEN;
+    if (versions.length === 0) return void this.#setConflict(key, clock, undefined);
+    const revealed = versions.filter((one) => hasValueOf(conflict?.revealed ?? [], one));
+    // The clock leaves out the versions that are hidden only until an outbox entry settles.
+    const isHidden = (one: Version): one is Hidden =>
+      !revealed.includes(one) && one.dots?.every((dot) => covers(clock, dot)) === true;
+    this.#setConflict(key, clock, { clock, hidden: unseenBy(seen, versions.filter(isHidden)), revealed });
+    return () => this.reveal(key, versions);
+  }
+
+  /** The page has got the values of these hidden versions. That changes nothing for a key that it has not read. */
+  reveal(key: Key, versions: readonly Version[]): void {
+    const { clock, hidden, revealed } = this.#keys.get(key)?.conflict ?? { clock: [], hidden: [], revealed: versions };
+    const added = versions.filter((one) => !hasValueOf(revealed, one));
+    if (added.length === 0) return;
+    const rest = hidden.filter((one) => !hasValueOf(added, one));
+    this.#setConflict(key, clock, { clock, hidden: rest, revealed: [...revealed, ...added].slice(-SIBLINGS_MAX) });
+  }
+
+  /** The hidden values of the key's last read that the page has not got. */
+  hiddenOf(key: Key): readonly Hidden[] {
+    const { clock, conflict } = this.#keys.get(key) ?? UNSEEN;
+    return conflict === undefined ? [] : unseenBy(clock, conflict.hidden);
+  }
+
+  /**
+   * Conflicts that nobody resolves would fill a key until it takes no more writes. So the oldest hidden values beyond
+   * the limits of `stale-rows.ts` count as seen from now on. Returns their number.
+   */
+  giveUpExcess(key: Key): number {
+    const hidden = [...this.hiddenOf(key)].sort((a, b) => compareAge(b, a));
+    let bytes = 0;
+    const kept = hidden
+      .slice(0, CONFLICTS_MAX - 1)
+      .filter(({ value }) => (bytes += value!.length) <= CONFLICT_BYTES_MAX);
+    if (kept.length === hidden.length) return 0;
+    const conflict = this.#keys.get(key)!.conflict!;
+    this.#setConflict(key, conflict.clock, { ...conflict, hidden: kept });
+    return hidden.length - kept.length;
+  }
+
+  #setConflict(key: Key, clock: Clock, conflict: Conflict | undefined): void {
+    this.add(key, clockWithout(clock, conflict?.hidden ?? []));
+    const seen = this.#keys.get(key)!;
+    if (seen.conflict !== conflict) this.#keys.set(key, { ...seen, conflict });
   }
 
   wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given?: Given): void {

@@ -8,7 +8,7 @@ import type { Dot } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import { type Terms, Unrepeatable } from "../../offline/draft.ts";
 import { CLEARS_NOTHING } from "../../offline/outbox-row.ts";
-import { FIRST_GUESS, clockWithout, guessedAt, isCommon, unseenBy } from "../../values/version-order.ts";
+import { FIRST_GUESS, clockWithout, dateToOutrank, guessedAt, unseenBy } from "../../values/version-order.ts";
 import type { Era } from "../../../reconcile/actor-ages.ts";
 import { encodeContext } from "../../../host/wire/context.ts";
 import {
@@ -119,11 +119,7 @@ export class Update<Value> implements WriteCall {
     // A late run must not make a value permanent that has expired since the call.
     if (shown.length > 0 || !this.isOver) this.#deadline = expiryOf(shown).expiresAt;
     // The older sides of a conflict stay, unless the caller's context says that it has dealt with them.
-    const isHidden = ({ value }: Found["siblings"][number]) =>
-      value !== null && !(shown[0] && bytesEqual(shown[0].value!, value));
-    const hidden = versions.showsNewest
-      ? unseenBy(clockOf(address, this.#given.context), found.siblings.filter(isHidden))
-      : [];
+    const hidden = unseenBy(clockOf(address, this.#given.context), versions.hidden(found.siblings));
     const clock = clockWithout(found.clock, hidden);
     const spared = unseenBy(clock, found.siblings);
     const steps = this.#runs.steps?.();
@@ -136,7 +132,7 @@ export class Update<Value> implements WriteCall {
       ...(loan && { actor: loan.actor }),
       // The value keeps its deadline unless the caller gives `expiresMs`.
       deadline: this.#deadline,
-      laterThan: Math.max(0, ...spared.map((one) => (isCommon(one) ? 0 : one.at))),
+      laterThan: dateToOutrank(spared),
       // A sealed bucket replaces only the values that it has unsealed, even under last-write-wins. A guess replaces
       // none.
       ...((versions.seal !== undefined || isGuess || guessedAt({ operation }) > 0) && { policy: "siblings" }),

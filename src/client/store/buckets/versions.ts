@@ -68,6 +68,11 @@ function isInitial(address: string, version: Version): boolean {
   return isCommon(version) && version.operation.includes(halfId(address, toHex(md5Of(version.value!))).slice(0, 8));
 }
 
+/** An initial value is meant to give way to a real write. */
+function givesWay(address: string, version: Version, versions: readonly Version[]): boolean {
+  return !isCommon(newestOf(versions)) && isInitial(address, version);
+}
+
 /** The property is not enumerable, and not a second argument, which an existing merge function might misread. */
 function withAuthors<Value>(values: Value[], authors: Siblings<Value>["authors"]): Siblings<Value> {
   return Object.defineProperty(values, "authors", { value: authors });
@@ -126,6 +131,18 @@ export class VersionReader<Value> {
     return merging === "last-write-wins" && spared === true ? [lastValue] : [];
   }
 
+  /** The values that the shown one hides. A write that replaced them would destroy something. */
+  hidden<One extends Version>(versions: readonly One[]): One[] {
+    if (versions.length < 2 || !this.showsNewest) return [];
+    const [shown] = this.shown(versions);
+    return versions.filter(({ value }) => value !== null && !(shown && bytesEqual(shown.value!, value)));
+  }
+
+  /** The hidden values that a put or delete leaves in place until its page has got them. */
+  conflicting<One extends Version>(address: string, versions: readonly One[]): One[] {
+    return this.hidden(versions).filter((one) => !givesWay(address, one, versions));
+  }
+
   read(
     address: string,
     versions: readonly Version[],
@@ -154,8 +171,7 @@ export class VersionReader<Value> {
     const [hidden, losers, unreadable]: [Value[], Version[], Version[]] = [[], [], []];
     for (const version of live)
       try {
-        // An initial value is meant to give way to a real write.
-        if (!isCommon(newestOf(versions)) && isInitial(address, version)) continue;
+        if (givesWay(address, version, versions)) continue;
         const bytes = this.unsealed(address, [version])[0]!;
         const twin = distinct.findIndex((other) => bytesEqual(other, bytes));
         if (twin === 0 && shown.length > 0) continue;

@@ -46,6 +46,8 @@ export interface BucketSteps<Value> extends Pick<ChosenOptions<Value>, "overwrit
   readonly host: BucketHost;
   readonly versions: VersionReader<Value>;
   readonly quorums: ReadOptions & WriteOptions;
+  /** Set for the deletes of `clear`, which also remove the hidden values that the page has not got. */
+  readonly erasesHidden?: boolean;
   readonly newRuns: () => Runs;
   readonly isLastWriteWins: (address: Key, asked: WriteOptions) => boolean;
   readonly encode: (address: Key, value: Value, bytesMax?: number) => Uint8Array;

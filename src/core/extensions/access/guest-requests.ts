@@ -266,8 +266,12 @@ export class GuestRequests {
     const context = verifiedContext(write, request.found);
     // The newest timestamp wins under last-write-wins, so a write from the future would beat later writes of others.
     // It must still beat the versions that the guest has read, even if their writer's clock is ahead of this one.
-    // An update must outrank the siblings that it spares whatever their date, or readers would never show it.
-    const spared = request.siblings.flatMap((each) => (write.spared?.includes(each.operation) ? each.at + 1 : []));
+    // A write must outrank the hidden siblings that it spares whatever their date, or readers would never show it.
+    const kept = request.siblings.filter(({ dots }) => !dots.every((dot) => covers(context, dot)));
+    const isInPlaceOfOne = write.policy !== "last-write-wins" && kept.length < request.siblings.length;
+    const spared = kept.flatMap((each) =>
+      isInPlaceOfOne || write.spared?.includes(each.operation) ? each.at + 1 : [],
+    );
     const at = Math.min(write.at, Math.max(wall, request.newestAt + 1, ...spared));
     const mayLose = write.policy === "last-write-wins" && at < write.at;
     if (request.stage === "reading" && (mayLose || !clocksEqual(context, write.context))) {
