@@ -12,6 +12,7 @@ import { type Era, birthOf } from "../../reconcile/actor-ages.ts";
 import { decodeJson } from "../../reconcile/canonical-json.ts";
 import { type OwnSteps, redate } from "../../reconcile/redating.ts";
 import { type Row, UNSENT, needsRead } from "./outbox-row.ts";
+import { joinedBase } from "./update-bases.ts";
 
 /**
  * Makes an entry answer for the changes of the earlier entries that it includes, because it replaces them. If one of
@@ -19,8 +20,10 @@ import { type Row, UNSENT, needsRead } from "./outbox-row.ts";
  */
 export function inherit(row: Row, earlier: readonly Row[]): void {
   if (!row.write?.value) return;
-  for (const old of earlier) {
-    if (old.steps === undefined || old.operation === row.operation || !descends(row.clock, old.clock)) continue;
+  const replaced = earlier.filter((old) => old.operation !== row.operation && descends(row.clock, old.clock));
+  if (row.base !== undefined && replaced.length > 0) row.base = joinedBase([...replaced, row]);
+  for (const old of replaced) {
+    if (old.steps === undefined) continue;
     // Any other node that has stored the write may be away for as long as this device.
     if (old.state === "kept") continue;
     const all = [...old.steps, ...(row.steps ?? [])].sort((a, b) => a.after - b.after);

@@ -112,7 +112,7 @@ describe.each([3_000, 5_000])("an update whose reply is lost for %i ms, beside a
   });
 });
 
-test.each([0, 1])("the update of a closed page ranks below the others' edits (%i servers)", async (servers) => {
+test.each([0, 1])("the update of a closed page is merged behind the others' edits (%i servers)", async (servers) => {
   const { cluster, laptop, ada, bob, heal } = await room({ servers });
   cluster.cut(laptop);
   await cluster.pass(10_000);
@@ -121,8 +121,7 @@ test.each([0, 1])("the update of a closed page ranks below the others' edits (%i
   await ada.close();
   await heal();
   for (const key of KEYS) {
-    const { value, values } = await lists(bob).get(key);
-    expect([value, values.length]).toEqual([["start", "bob"], 2]);
+    expect((await lists(bob).get(key)).values).toEqual([["start", "bob", "ada"]]);
   }
 });
 

@@ -9,6 +9,7 @@ import type { Deadline } from "../../host/driver/time-limit.ts";
 import type { TextHistory } from "../values/text-history.ts";
 import type { Conditions, Row } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
+import type { Given } from "./update-bases.ts";
 
 /** What nodes have replied to a read, merged with the device's cache. */
 export interface Read {
@@ -39,7 +40,7 @@ export interface PlanOptions extends PutOptions {
   readonly deadline?: Millis | undefined;
   /** The write must be dated later than this, to outrank the versions that it leaves in place. */
   readonly laterThan?: Millis | undefined;
-  readonly conditions?: Conditions | undefined;
+  readonly conditions?: (Conditions & { readonly given?: Given }) | undefined;
 }
 
 /** The value is null for a delete. A plan with the same operation id as the last one is the same write. */

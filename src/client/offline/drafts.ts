@@ -45,9 +45,10 @@ import {
   stampOf,
   widened,
 } from "./outbox-row.ts";
-import { type ReportingHost, StaleRows } from "./stale-rows.ts";
+import { type MergingHost, StaleRows } from "./stale-rows.ts";
+import { baseOf, joinedBase, mayInclude } from "./update-bases.ts";
 
-export interface DraftsHost extends ReportingHost {
+export interface DraftsHost extends MergingHost {
   /** The key's record in a list or live value. `isLive` means that the members are pushing its changes. */
   followed(key: Key): { readonly set: DvvSet; readonly isLive: boolean } | undefined;
 }
@@ -82,7 +83,7 @@ export class Drafts {
 
   /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
   constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
-    this.stale = new StaleRows(host, device.outbox, onConflict);
+    this.stale = new StaleRows(host, device, onConflict);
     this.#host = host;
     this.#device = device;
     device.outbox.foldSteps = (...steps) => this.#fold(...steps);
@@ -248,6 +249,7 @@ export class Drafts {
       FoldedUpdates.fold(this.#host, steps);
       const last = steps.pop()!;
       this.#countFolded(last, FoldedUpdates.of(last)!.bytes);
+      outbox.amend(last.row!, { ...last.row!, base: joinedBase([...steps, last].map((step) => step.row!)) });
       for (const step of steps) {
         outbox.remove(step.row!);
         this.end(step);
@@ -378,7 +380,7 @@ export class Drafts {
     const device = this.#device;
     const { outbox, stamps } = this.#device;
     const { key, order, terms, row: former } = draft;
-    const { expiresMs, conditions = {}, laterThan = 0, ...rest } = options;
+    const { expiresMs, conditions: { given, ...conditions } = {}, laterThan = 0, ...rest } = options;
     if (draft.base === undefined && !device.serves(key, options)) return false;
     // A second result is dated now, because it includes what others have written since the call.
     const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
@@ -392,6 +394,8 @@ export class Drafts {
     }
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
+    // Another tab has merged an earlier result while this page was frozen.
+    if (former && mayInclude(base.stored.clock, former)) throw new Unrepeatable();
     // A result that has already expired would delete what others have written since the call.
     if (former?.state === "queued" && expiresMs !== undefined && deadline! - behindMs <= at) throw new Unrepeatable();
     const twin = outbox.named(key, operation);
@@ -406,6 +410,10 @@ export class Drafts {
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
+    const firstDot = dotOfWrite({ actor: dotted.actor, context: isRepeat ? dotted.context : context });
+    // The second result of an earlier draft may cover the former dots without having this draft's change.
+    const formerDots = former?.base?.firstDots.filter((dot) => !covers(context, dot)) ?? [];
+    if (given !== undefined) row.base = baseOf(given, dotted.value!, [firstDot, ...formerDots]);
     // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
     const isSource = (old: Row) => old.write !== undefined && deadlineOf(old.write.value) === deadline;
     if (deadline !== undefined && !isRepeat)

@@ -43,12 +43,19 @@ describe.each(["light client", "member"])("on a %s, an update of a key that it n
     expect((await during(lists(server).get("a"))).values).toEqual([[...LIST, "jam", "honey"]]);
   });
 
-  test.each(["put", "create"] as const)("is a conflict below the value of a %s after a reload", async (call) => {
+  test.each(["put", "create"] as const)("is merged into the value of a %s after a reload", async (call) => {
     const { during, server, phone, reconnect } = await offlinePhone(role, (tab) => lists(tab)[call]("a", LIST));
     for (const item of ["jam", "honey"]) await during(append(phone, item));
     await reconnect(true);
+    expect((await during(lists(server).get("a"))).values).toEqual([[...LIST, "jam", "honey"]]);
+  });
+
+  test.each(["put", "create"] as const)("is a conflict below the value of a %s if it collides", async (call) => {
+    const { during, server, phone, reconnect } = await offlinePhone(role, (tab) => lists(tab)[call]("a", LIST));
+    await during(append(phone, "tea"));
+    await reconnect(true);
     expect(await during(lists(server).list())).toMatchObject([{ value: LIST, conflict: true }]);
-    expect((await during(lists(server).get("a"))).values).toContainEqual(["jam", "honey"]);
+    expect((await during(lists(server).get("a"))).values).toContainEqual(["tea"]);
   });
 
   test.each(["new", "deleted"])("is the key's only value if the key is %s", async (state) => {
@@ -92,8 +99,7 @@ test("an update that is made as the link returns does not swallow an earlier gue
   await cluster.setOffline(phone, false, 0);
   await during(append(phone, "honey"));
   await reconnect();
-  const { value, values } = await during(lists(server).get("a"));
-  expect([value, values.flat()]).toEqual([[...LIST, "honey"], expect.arrayContaining(["jam"])]);
+  expect((await during(lists(server).get("a"))).values).toEqual([[...LIST, "jam", "honey"]]);
 });
 
 test("a guess that was delivered as a conflict does not pass for the known value", async () => {
@@ -108,7 +114,7 @@ test("a guess that was delivered as a conflict does not pass for the known value
   await cluster.setOffline(phone, true);
   await during(append(phone, "honey"));
   await reconnect(true);
-  expect((await during(lists(server).get("a"))).value).toEqual(LIST);
+  expect((await during(lists(server).get("a"))).value).toEqual([...LIST, "honey"]);
 });
 
 test("another tab leaves a guess to the tab that can run it again", async () => {

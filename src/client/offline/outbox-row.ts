@@ -32,6 +32,7 @@ import type { OwnSteps } from "../../reconcile/redating.ts";
 import { MEMBER_IDS } from "../values/operation-ids.ts";
 import { SOLITARY, clockWithout, halfId, newestOf, solitaryIdOf, unseenBy } from "../values/version-order.ts";
 import type { DeviceFile } from "./device-files.ts";
+import type { UpdateBase } from "./update-bases.ts";
 
 /** The names of all entries on the device's disk start with this. */
 export const ROW = "outbox";
@@ -91,6 +92,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   /** Covers the write and every version that it replaces. */
   readonly clock: Clock;
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
+  /** Set for an update of a JSON value. It is changed in place, like `since`. */
+  base?: UpdateBase | undefined;
   /** When the write was made, if `at` has been lowered to rank it below another version. */
   readonly madeAt?: Millis;
   /** What was added to the value's deadline because this device's clock is slow; see `withCorrectedDeadline`. */
@@ -219,6 +222,7 @@ export function asStored(row: Row, keepsValue = row.reapAfterMs === undefined): 
     write,
     state: row.state === "kept" ? "kept" : "stored",
     spared: undefined,
+    base: undefined,
     guess: needsRead(row) ? undefined : row.guess,
     clearsUntil: undefined,
   };

@@ -52,7 +52,8 @@ const STEPS_MAX = 1_000;
 /** Other tabs are told of a call's entry after this delay. Most calls end sooner, and need not disturb them. */
 const ANNOUNCE_MS: Millis = 100;
 
-const bytesOf = ({ key, write }: Row): number => (write === undefined ? 0 : key.length + (write.value?.length ?? 0));
+const bytesOf = ({ key, write, base }: Row): number =>
+  write === undefined ? 0 : key.length + (write.value?.length ?? 0) + (base?.difference?.middle.length ?? 0);
 
 export class Outbox {
   readonly count = new LiveSource(0, "live");
@@ -531,6 +532,7 @@ function isSame(a: Row | undefined, b: Row | undefined): boolean {
     a.refusal?.message === b.refusal?.message &&
     a.refusal?.followsRestore === b.refusal?.followsRestore &&
     String(a.spared) === String(b.spared) &&
+    JSON.stringify(a.base?.firstDots) === JSON.stringify(b.base?.firstDots) &&
     a.write?.actor === b.write?.actor &&
     String(a.steps?.map(({ actor }) => actor)) === String(b.steps?.map(({ actor }) => actor)) &&
     a.file?.isUncut === b.file?.isUncut &&

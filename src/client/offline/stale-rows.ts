@@ -1,7 +1,7 @@
 /**
  * Settles the conditional outbox entries that no page can compute again, once a node has shown the key's record. If the
- * key is as the entry assumed, the entry is sent as it is. Otherwise it becomes a conflict: a sibling that replaces
- * nothing and ranks below the key's value.
+ * key is as the entry assumed, the entry is sent as it is. Otherwise its change is merged into the key's value
+ * (`merged-rows.ts`). If that fails, it becomes a conflict: a sibling that replaces nothing and ranks below that value.
  *
  * A guess is the result of an `update` or `create` that found nothing on the device. It has a common operation id
  * (`OperationIds.common`) from the start, so every other write outranks it.
@@ -22,19 +22,30 @@ import type { RequestHost } from "./request-host.ts";
 import { writtenAt } from "../values/call-order.ts";
 import { isLiveAt, readableAt } from "../values/expiry.ts";
 import { inherit } from "./dated-rows.ts";
+import type { Device } from "./device.ts";
+import { type Merger, isMergedInto, mergedRow } from "./merged-rows.ts";
 import {
   type Row,
   dotOf,
   includes,
   isConditional,
   isStale,
+  isStored,
   needsRead,
   released,
   widened,
   withNewDot,
 } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
-import { clockWithout, guessedAt, isCommon, isExpiry, newestOf, unseenBy } from "../values/version-order.ts";
+import {
+  clockWithout,
+  collisionId,
+  guessedAt,
+  isCommon,
+  isExpiry,
+  newestOf,
+  unseenBy,
+} from "../values/version-order.ts";
 
 export const CONFLICTS_MAX = 16;
 export const CONFLICT_BYTES_MAX = 2 * 2 ** 20;
@@ -44,18 +55,25 @@ export interface ReportingHost extends RequestHost {
   undeliverable(key: Key, error: Error): void;
 }
 
+export interface MergingHost extends ReportingHost {
+  /** Undefined if the page has not opened the key's bucket, and would need its options. */
+  mergerOf(key: Key): Merger | undefined;
+}
+
 /** Whether the entry is an update of a key that should get no further conflict. */
 export const isCrowded = ({ spared = [] }: Row): boolean => spared.length + 1 >= CONFLICTS_MAX;
 
 export class StaleRows {
-  readonly #host: ReportingHost;
+  readonly #host: MergingHost;
+  readonly #stamps: Device["stamps"];
   readonly #outbox: Outbox;
   readonly #onConflict: (key: Key, stored: DvvSet) => void;
 
-  constructor(host: ReportingHost, outbox: Outbox, onConflict: (key: Key, stored: DvvSet) => void) {
+  constructor(host: MergingHost, { outbox, stamps }: Device, onConflict: (key: Key, stored: DvvSet) => void) {
     this.#onConflict = onConflict;
     this.#host = host;
     this.#outbox = outbox;
+    this.#stamps = stamps;
   }
 
   settle(key: Key, real: DvvSet, report?: RequestReport): void {
@@ -77,11 +95,16 @@ export class StaleRows {
     const ids = this.#host.ids();
     // The key's value may itself descend from a guess, and the conflict must rank below it too.
     const seconds = Math.max(guessedAt(row), siblings.length > 0 ? guessedAt(newestOf(siblings)) : 0);
-    const operation = ids.guessed(isCommon(row) ? row.operation : ids.common(row.operation), seconds) as OperationId;
+    const common = isCommon(row) ? row.operation : ids.common(row.operation);
+    // Readers take equal siblings for one value, which would make two increments look like one. But a retry with the
+    // caller's operation id has to find a guess under the id that it had.
+    const isCollision = row.spared !== undefined && !(isCommon(row) && row.base?.idStart);
+    const operation = ids.guessed(isCollision ? collisionId(common) : common, seconds) as OperationId;
     const peers = siblings.filter((one) => isCommon(one) || guessedAt(one) > 0);
     const conflict: Row = {
       ...withNewDot({ ...row, write: { ...row.write!, context: [] } }),
       ...{ operation, guess: "conflict", spared: undefined, clearsUntil: undefined, madeAt: row.madeAt ?? row.at },
+      base: undefined,
       // Among versions with common ids, such as that of a `create`, readers show the latest.
       at: Math.max(0, Math.min(row.at, ...peers.map(({ at }) => at - 1))),
     };
@@ -127,14 +150,16 @@ export class StaleRows {
       outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));
       return spared.length > 0 ? this.#reportRemoval(row) : undefined;
     }
+    const others = outbox.rowsOf(row.key).filter((other) => other !== row);
+    const later = others.filter((other) => includes(other, row));
+    // Another tab has merged the entry. Or a guest's later step has arrived, whose context has lost this entry's dot.
+    if ([row, ...later].some((each) => each.base !== undefined && isMergedInto(real, each))) return outbox.remove(row);
     // Unlike an update, a `create` does not write a key that was deleted.
     const counts = (one: Sibling) =>
       row.guess === "change" ? isLiveAt(reading, one) : !isExpiry(readableAt(reading, one));
     if (!unseen.some(counts)) return outbox.amend(row, widened(plain, real.clock));
     // The key still shows the value that the update was given, and has only gained conflicts.
     if (row.guess === undefined && !unseen.includes(newestOf(real.siblings))) return outbox.amend(row, beside);
-    const others = outbox.rowsOf(row.key).filter((other) => other !== row);
-    const later = others.filter((other) => includes(other, row));
     // A put or delete of this device replaces the entry, and is sent in its place.
     if (later.some((other) => !isConditional(other))) return;
     if (row.guess === "initial-merged" || (row.guess === "initial" && later.length > 0)) {
@@ -144,9 +169,27 @@ export class StaleRows {
       return;
     }
     const steps = others.filter((old) => isConditional(old) && !outbox.holds.isHeld(old) && includes(row, old));
-    inherit(row, steps);
-    this.toConflict(released(row), real);
+    // The update has built on a put of this device. Only once that has arrived is it known which value is shown.
+    const isUnsentPut = (old: Row) => !isConditional(old) && !isStored(old) && !covers(real.clock, dotOf(old));
+    if (row.base && !needsRead(row) && others.some((old) => includes(row, old) && isUnsentPut(old))) return;
+    const merged = this.#merged([...steps, row], real);
+    if (merged?.isWhole === true) outbox.amend(row, merged.row);
+    else {
+      const conflict = released(row);
+      inherit(conflict, steps);
+      const { operation } = this.toConflict(conflict, real);
+      if (merged !== undefined) outbox.amend(merged.row, { ...merged.row, spared: [...merged.row.spared!, operation] });
+    }
     for (const step of steps) outbox.remove(step);
+  }
+
+  #merged(steps: readonly Row[], real: DvvSet): ReturnType<typeof mergedRow> {
+    const merger = this.#host.mergerOf(steps[0]!.key);
+    // Another tab's result can appear before the entries that it has merged are gone.
+    const known = steps.flatMap((step) => (isMergedInto(real, step) ? [step.clock] : [step.base?.mergedDots ?? []]));
+    // The initial value of a `create` gives way to the real one, so only the changes to it count.
+    const due = steps.filter((step) => step.guess !== "initial" && !known.some((clock) => covers(clock, dotOf(step))));
+    return merger && due.length > 0 ? mergedRow(this.#host, merger, due, real, this.#stamps.floor) : undefined;
   }
 
   #reportRemoval({ key, clearsUntil }: Row): void {

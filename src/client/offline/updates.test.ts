@@ -111,13 +111,13 @@ test("an update whose function throws later becomes a conflict, and the next one
   expect(values).toContainEqual(["bread", "first", "picky"]);
 });
 
-describe("an update that a reload has made final", () => {
+describe("an update that collides after a reload", () => {
   async function withConflict() {
     const world = await sharedList();
     await world.enterTunnel();
-    await append(world.bob, "bob");
+    await lists(world.bob).update("a", () => ["bob"]);
     await world.cluster.pass(1_000);
-    await append(world.ada, "tea");
+    await lists(world.ada).update("a", () => ["tea"]);
     await world.cluster.restart(1);
     await world.heal();
     return world;
@@ -125,11 +125,11 @@ describe("an update that a reload has made final", () => {
 
   test("hides no edit, and outlasts later updates, which all count", async () => {
     const { server, bob, eve, stored } = await withConflict();
-    expect((await stored()).value).toEqual(["bread", "bob"]);
+    expect((await stored()).value).toEqual(["bob"]);
     await Promise.all([append(bob, "1"), append(eve, "2"), append(server, "3"), append(server, "4")]);
     const { value, values } = await stored();
-    expect([value!.toSorted(), values.length]).toEqual([["1", "2", "3", "4", "bob", "bread"], 2]);
-    expect(values).toContainEqual(["bread", "tea"]);
+    expect([value!.toSorted(), values.length]).toEqual([["1", "2", "3", "4", "bob"], 2]);
+    expect(values).toContainEqual(["tea"]);
   });
 
   test("is resolved by an update with the context of the read that showed it", async () => {
@@ -137,19 +137,19 @@ describe("an update that a reload has made final", () => {
     const { values, context } = await lists(bob).get("a");
     await append(eve, "eve");
     await lists(bob).update("a", (items) => [...new Set([...items!, ...values.flat()])], { context });
-    expect((await stored()).values).toEqual([["bread", "bob", "eve", "tea"]]);
+    expect((await stored()).values).toEqual([["bob", "eve", "tea"]]);
   });
 
   test("is refused once the key has many conflicts, and the key stays writable", async () => {
     const { cluster, server, bob, ada, stored, enterTunnel, heal } = await sharedList();
     await enterTunnel();
-    await append(ada, "tea");
+    await lists(ada).update("a", () => ["tea"]);
     const reloaded = await cluster.restart(1);
     const others = server.bucket("lists", { overwrites: "nothing" });
     await cluster.pass(10);
     for (let n = 1; n < CONFLICTS_MAX; n++) await others.put("a", [`${n}`]);
     await heal();
-    expect(reloaded.refusedWrites.current).toMatchObject([{ value: ["bread", "tea"], error: { reason: "limit" } }]);
+    expect(reloaded.refusedWrites.current).toMatchObject([{ value: ["tea"], error: { reason: "limit" } }]);
     await append(bob, "bob");
     const { value, values } = await stored();
     expect([value![1], values.flat()]).toEqual(["bob", expect.arrayContaining(["bread", "1", "14"])]);

@@ -175,6 +175,7 @@ export type ChosenOptions<Value> = BucketOptions<Value> &
   Required<Pick<BucketOptions<Value>, "codec" | keyof typeof STRICT>> & {
     /** Whether a delete without a context reads the key first. Only an explicit `overwrites: "nothing"` prevents it. */
     readonly deletesAll: boolean;
+    readonly storesJson: boolean;
     readonly validator: Validator | undefined;
   };
 
@@ -213,6 +214,7 @@ export function bucketOptions<Value>(
     sealedAs,
     codec: markFor && readsJson(chosen) ? marking(chosen, markFor) : chosen,
     deletesAll,
+    storesJson: readsJson(chosen),
     validator: checks,
   };
 }

@@ -8,6 +8,8 @@ import { type Fields, isFields } from "../values/copies.ts";
 import { VALUE_DEPTH_MAX } from "./json.ts";
 
 const PREFIX = "$tabring:";
+export const BIGINT_TAG = `${PREFIX}BigInt`;
+export const MAP_TAG = `${PREFIX}Map`;
 
 /** Each returns undefined if the tag's content is invalid. The schema then sees the object, and judges it. */
 const REVIVERS = new Map<string, (content: unknown) => unknown>([
@@ -15,9 +17,9 @@ const REVIVERS = new Map<string, (content: unknown) => unknown>([
     `${PREFIX}Date`,
     (text) => (typeof text === "string" && !Number.isNaN(Date.parse(text)) ? new Date(text) : undefined),
   ],
-  [`${PREFIX}BigInt`, (text) => (typeof text === "string" && /^-?\d+$/.test(text) ? BigInt(text) : undefined)],
+  [BIGINT_TAG, (text) => (typeof text === "string" && /^-?\d+$/.test(text) ? BigInt(text) : undefined)],
   [`${PREFIX}Set`, (items) => (Array.isArray(items) ? new Set(items) : undefined)],
-  [`${PREFIX}Map`, (pairs) => (isPairs(pairs) ? new Map(pairs) : undefined)],
+  [MAP_TAG, (pairs) => (isPairs(pairs) ? new Map(pairs) : undefined)],
 ]);
 
 export const isPairs = (part: unknown): part is [unknown, unknown][] =>
@@ -25,10 +27,10 @@ export const isPairs = (part: unknown): part is [unknown, unknown][] =>
 
 /** Returns the value itself if it needs no tag. Other types are left for the codec to reject. */
 export function withTags(value: unknown): unknown {
-  if (typeof value === "bigint") return { [`${PREFIX}BigInt`]: String(value) };
+  if (typeof value === "bigint") return { [BIGINT_TAG]: String(value) };
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? value : { [`${PREFIX}Date`]: value.toISOString() };
   if (value instanceof Set) return { [`${PREFIX}Set`]: withTags([...value]) };
-  if (value instanceof Map) return { [`${PREFIX}Map`]: withTags([...value]) };
+  if (value instanceof Map) return { [MAP_TAG]: withTags([...value]) };
   return mapParts(value, withTags);
 }
 

@@ -22,9 +22,19 @@ export const COMMON = "c0aa0a1d00000000";
 /** A guest's ids must start with its person, so its common ids have this marker in their second half. */
 export const GUEST_COMMON = "c0aa0a1d";
 
+/** Takes the place of that marker in the id of an update that has become a conflict. */
+const COLLISION = "c0111ded";
+
+const hasMark = (id: string, mark: string): boolean => id.startsWith(mark) || id.startsWith(mark, COMMON.length);
+
 export function isCommon({ operation }: Pick<Version, "operation">): boolean {
-  return operation.startsWith(GUEST_COMMON) || operation.startsWith(GUEST_COMMON, COMMON.length);
+  return hasMark(operation, GUEST_COMMON) || hasMark(operation, COLLISION);
 }
+
+/** Whether the version is a conflict even if the shown value is equal, as after two increments. */
+export const isCollision = ({ operation }: Pick<Version, "operation">): boolean => hasMark(operation, COLLISION);
+
+export const collisionId = (commonId: string): string => commonId.replace(GUEST_COMMON, COLLISION);
 
 /** The start of the id of an update that its own device has accepted without reaching another device. */
 export const SOLITARY = "50117a4700000000";
@@ -59,7 +69,7 @@ export function guessId(id: string, seconds: number): string {
   );
 }
 
-const MARKS = [GUEST_COMMON, SOLITARY_MARK, GUESS];
+const MARKS = [GUEST_COMMON, COLLISION, SOLITARY_MARK, GUESS];
 const markOf = (id: string): string | undefined => MARKS.find((mark) => id.startsWith(mark));
 
 /** Undefined if the update already ranks low, or has to outrank one of the versions that it spares. */

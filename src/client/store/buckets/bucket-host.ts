@@ -135,7 +135,11 @@ export function bucketHost(
   const device = new Device(new ClusterContact(store, storeHost), requests);
   const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
   const below = (bound: number) => random().below(bound);
-  const writing = { ...requests, undeliverable, inTurnOfTabs, below, followed: (key: Key) => followed.recordOf(key) };
+  const writing = {
+    ...{ ...requests, undeliverable, inTurnOfTabs, below },
+    followed: (key: Key) => followed.recordOf(key),
+    mergerOf: (key: Key) => conflicts.readerOf(key),
+  };
   const drafts = new Drafts(writing, device, (key, stored) => conflicts.suspect(key, stored));
   const plainReader = (name: string) => new VersionReader(host, name, bucketOptions(undefined));
   const onTold = (key: Key, hidden: readonly Version[]) => seen.reveal(key, hidden);

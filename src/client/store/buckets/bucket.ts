@@ -49,6 +49,7 @@ export function makeBucket<Value>(
   const options = bucketOptions(given, ownValidator);
   const { codec, reconcile: _, conflicts: __, overwrites, deletesAll, offline, keys, ...others } = options;
   const {
+    storesJson: _json,
     seal: _key,
     sealedAs: _names,
     schema: _schema,

@@ -74,12 +74,12 @@ describe.each<Role>(["member", "light client", "guest"])("for a %s", (role) => {
       });
     };
     await apart(
-      () => append(bob, "bob"),
-      () => append(ada, "ada"),
+      () => lists(bob).update("a", () => ["bob"]),
+      () => lists(ada).update("a", () => ["ada"]),
       reload,
     );
-    expect(events).toMatchObject([{ value: ["start", "bob"], hidden: [["start", "ada"]], own: true }]);
-    expect((await lists(server).get("a")).values).toEqual([["start", "bob", "ada"]]);
+    expect(events).toMatchObject([{ value: ["bob"], hidden: [["ada"]], own: true }]);
+    expect((await lists(server).get("a")).values).toEqual([["bob", "ada"]]);
   });
 
   test("updates that run again, equal values, a lost initial value and counters are not announced", async () => {

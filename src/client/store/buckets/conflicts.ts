@@ -17,6 +17,7 @@ import { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
 import type { Drafts } from "../../offline/drafts.ts";
 import { isAbsence, keptGet } from "../../offline/kept-requests.ts";
+import type { Merger } from "../../offline/merged-rows.ts";
 import { type Row, includes, isConditional, needsRead, recordOf } from "../../offline/outbox-row.ts";
 import type { Acknowledged, RequestHost } from "../../offline/request-host.ts";
 import { readableAt } from "../../values/expiry.ts";
@@ -29,10 +30,7 @@ const KEYS_MAX = 10_000;
 const TOLD_MAX = 20_000;
 
 type Listener = (event: ConflictEvent) => void;
-type Reader = Pick<
-  VersionReader<unknown>,
-  "name" | "seal" | "isPlain" | "showsNewest" | "fieldConflicts" | "conflictIn"
->;
+type Reader = Merger & Pick<VersionReader<unknown>, "name" | "seal" | "showsNewest" | "fieldConflicts" | "conflictIn">;
 
 interface ConflictsHost extends RequestHost {
   /** The key's record as far as the page knows it, without the outbox. */
@@ -144,7 +142,7 @@ export class Conflicts {
 
   /** Has all tabs of the device look for a conflict: in the `stored` record and the outbox, or else with a read. */
   suspect(key: Key, stored?: DvvSet): void {
-    const reader = this.#readerOf(key);
+    const reader = this.readerOf(key);
     if (reader === undefined ? key.startsWith("$") : !canConflict(reader)) return;
     // The outbox may be in the middle of a change.
     queueMicrotask(() => {
@@ -182,7 +180,7 @@ export class Conflicts {
     this.#isReading = true;
     for (const key of this.#due.keys()) {
       if (!this.hasListeners || this.#host.closed.aborted || this.#device.contact.isCutOff) break;
-      const reader = this.#readerOf(key);
+      const reader = this.readerOf(key);
       if (reader === undefined || (this.#due.delete(key) && !canConflict(reader))) continue;
       try {
         const [{ set }] = await Promise.all([keptGet(this.#host, key, {}), reader.seal?.load()]);
@@ -203,7 +201,7 @@ export class Conflicts {
   }
 
   #examine(key: Key, record: DvvSet | undefined): void {
-    const reader = this.#readerOf(key);
+    const reader = this.readerOf(key);
     if (record === undefined || reader === undefined || (reader.seal && !reader.seal.cipher)) {
       this.#due.set(key, true);
       return void this.readDue();
@@ -214,7 +212,7 @@ export class Conflicts {
   }
 
   /** A bucket's name may itself contain slashes. */
-  #readerOf(key: Key): Reader | undefined {
+  readerOf(key: Key): Reader | undefined {
     for (let end = key.lastIndexOf("/"); end > 0; end = key.lastIndexOf("/", end - 1)) {
       const name = key.slice(0, end);
       const reader = this.#readers.get(composed(name));

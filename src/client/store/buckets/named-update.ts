@@ -26,7 +26,7 @@ export class NamedUpdate<Value> {
   readonly #given: RequestOptions;
   readonly #operation: string;
   /** The common prefix of the ids of all attempts of this change. */
-  readonly #start: string;
+  readonly start: string;
   readonly #use: Use;
   /** This store's last attempt before this call. */
   readonly #before: UpdateAttempt | undefined;
@@ -45,7 +45,7 @@ export class NamedUpdate<Value> {
     this.#change = change;
     this.#given = given;
     this.#operation = operation;
-    this.#start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
+    this.start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
     this.#use = useNow(steps.host, `update ${intent}`, given);
     const isRetry = operations.check(address, operation, this.#use);
     this.#before = isRetry ? operations.updateOf(address, operation) : undefined;
@@ -54,7 +54,7 @@ export class NamedUpdate<Value> {
 
   /** The id of an attempt that is a guess. */
   get guessId(): string {
-    return this.#steps.host.ids().common(this.#start);
+    return this.#steps.host.ids().common(this.start);
   }
 
   /** What an earlier attempt has written, if this record or this store knows of one. */
@@ -76,7 +76,7 @@ export class NamedUpdate<Value> {
     const attempts = siblings.filter(({ operation }) => operation.startsWith(family));
     const made =
       attempts.find(
-        ({ operation }) => operation.startsWith(this.#start) || !operation.startsWith(family + ids.intentMark),
+        ({ operation }) => operation.startsWith(this.start) || !operation.startsWith(family + ids.intentMark),
       ) ?? siblings.find(({ operation }) => operation === this.guessId);
     if (made !== undefined) return made;
     if (attempts.length > 0) throw new OperationReusedError(this.#operation);
@@ -85,7 +85,7 @@ export class NamedUpdate<Value> {
   }
 
   idOf(got: Found, bytes: Uint8Array): string {
-    return this.#start + halfId(got.clock, toHex(md5Of(bytes))).slice(0, this.#steps.host.ids().hashDigits);
+    return this.start + halfId(got.clock, toHex(md5Of(bytes))).slice(0, this.#steps.host.ids().hashDigits);
   }
 
   /** `last` returns the call's last result, and the record that it was computed from. */

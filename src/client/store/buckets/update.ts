@@ -123,6 +123,9 @@ export class Update<Value> implements WriteCall {
     const clock = clockWithout(found.clock, hidden);
     const spared = unseenBy(clock, found.siblings);
     const steps = this.#runs.steps?.();
+    const [base] = shown;
+    const { isPlain } = versions;
+    const given = { value: base?.value ?? null, deadline: base?.expiresAt, isPlain, idStart: this.#named?.start };
     const options: Plan["options"] = {
       ...this.#given,
       operation,
@@ -140,6 +143,7 @@ export class Update<Value> implements WriteCall {
         ...(versions.showsNewest && { spared: spared.map((one) => one.operation) }),
         ...(isGuess && { guess: "change", clearsUntil: this.#change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
         ...(steps?.length && { steps }),
+        ...(versions.mergesUpdates && { given }),
       },
     };
     return { value: bytes, options };

@@ -14,13 +14,17 @@ import {
   compareAge,
   guessedAt,
   halfId,
+  isCollision,
   isCommon,
   newestOf,
 } from "../../values/version-order.ts";
+import { parseValue } from "../../../host/driver/request.ts";
+import type { Merger } from "../../offline/merged-rows.ts";
 import { expiryOf } from "../../values/expiry.ts";
 import { readsJson } from "../json.ts";
 import type { BucketSeal } from "./bucket-seal.ts";
 import { decoding } from "./decoding.ts";
+import { type Step, mergeSteps } from "./three-way-merge.ts";
 
 /**
  * Creates a merge function for `openStore({ merges })` from a codec and a function that reconciles values. Throws an
@@ -59,7 +63,8 @@ function distinctValues<One extends Version>(versions: readonly One[]): One[] {
   const isRepeatedGuess = (one: One) =>
     live.some((other) => guessedAt(one) > guessedAt(other) && bytesEqual(one.value!, other.value!));
   return live.filter(
-    (one) => !isRepeatedGuess(one) && !(isCommon(one) && initial.some((other) => repeats(one, other))),
+    (one) =>
+      isCollision(one) || (!isRepeatedGuess(one) && !(isCommon(one) && initial.some((other) => repeats(one, other)))),
   );
 }
 
@@ -84,7 +89,7 @@ export interface MergeRules {
   mergeNamed(merge: string): Merge | undefined;
 }
 
-export class VersionReader<Value> {
+export class VersionReader<Value> implements Merger {
   readonly #rules: MergeRules;
   readonly name: string;
   readonly #options: ChosenOptions<Value>;
@@ -105,6 +110,11 @@ export class VersionReader<Value> {
   /** True if nothing merges concurrent writes: the newest is returned, and the others remain as siblings. */
   get showsNewest(): boolean {
     return this.#merging("") === "newest";
+  }
+
+  /** Whether an update can be merged into a newer value without its function. */
+  get mergesUpdates(): boolean {
+    return this.#options.storesJson && this.showsNewest;
   }
 
   get lastWriteWins(): boolean {
@@ -135,7 +145,8 @@ export class VersionReader<Value> {
   hidden<One extends Version>(versions: readonly One[]): One[] {
     if (versions.length < 2 || !this.showsNewest) return [];
     const [shown] = this.shown(versions);
-    return versions.filter(({ value }) => value !== null && !(shown && bytesEqual(shown.value!, value)));
+    const repeatsShown = (one: One) => shown && bytesEqual(shown.value!, one.value!) && !isCollision(one);
+    return versions.filter((one) => one !== shown && one.value !== null && !repeatsShown(one));
   }
 
   /** The hidden values that a put or delete leaves in place until its page has got them. */
@@ -174,8 +185,9 @@ export class VersionReader<Value> {
         if (givesWay(address, version, versions)) continue;
         const bytes = this.unsealed(address, [version])[0]!;
         const twin = distinct.findIndex((other) => bytesEqual(other, bytes));
-        if (twin === 0 && shown.length > 0) continue;
-        if (twin < 0) hidden.push(this.#decode(address, bytes.slice()));
+        const isShown = twin === 0 && shown.length > 0;
+        if (isShown && (version === shown[0] || !isCollision(version))) continue;
+        if (twin < 0 || isShown) hidden.push(this.#decode(address, bytes.slice()));
         distinct.push(bytes);
         losers.push(version);
       } catch {
@@ -183,6 +195,34 @@ export class VersionReader<Value> {
       }
     const [value] = this.#decoded(address, shown);
     return { value, hidden, ids: losers.map(({ operation }) => operation), own: losers.some(isOwn), unreadable };
+  }
+
+  /** See `Merger.merged`. A result that the schema rejects, or that is too large, counts as a collision. */
+  merged(...[address, steps, theirs]: Parameters<Merger["merged"]>): ReturnType<Merger["merged"]> {
+    const { codec } = this.#options;
+    const jsonOf = (value: Uint8Array | null): unknown =>
+      value === null ? undefined : codec.decode(this.#upgraded(address, [{ value, at: 0, operation: "" }])[0]!);
+    let value: Uint8Array | undefined;
+    const accept = (json: unknown): boolean => {
+      try {
+        const bytes = parseValue(codec.encode(json as Value));
+        this.#decode(address, bytes.slice());
+        value = this.seal ? parseValue(this.seal.cipher!.seal(address, bytes)) : bytes;
+        return true;
+      } catch {
+        return false;
+      }
+    };
+    try {
+      if (!this.mergesUpdates) return undefined;
+      // A value that this page cannot read may be from a newer release of the application, and must stay as it is.
+      if (theirs !== null) this.#decoded(address, [{ value: theirs, at: 0, operation: "" }]);
+      const all = steps.map(([base, result]): Step => [jsonOf(base), jsonOf(result)]);
+      const count = mergeSteps(all, jsonOf(theirs), accept);
+      return value && { value, isWhole: count === steps.length };
+    } catch {
+      return undefined;
+    }
   }
 
   /** Returns copies of the values, because codecs may keep or modify the bytes. May throw a `SealError`. */

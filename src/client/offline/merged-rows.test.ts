@@ -1,0 +1,185 @@
+/** An update whose page has gone is merged into the newer value, once. */
+
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import type { ConflictEvent, Store } from "../api.ts";
+import { MemoryDevice } from "../../host/driver/device-disk.ts";
+import { testCluster } from "../../testing.ts";
+import { newSealKey } from "../store/access/secret.ts";
+import { append, lists } from "./testing/shared-list.ts";
+
+type Role = "member" | "light client" | "guest";
+interface Card {
+  readonly votes: number;
+  readonly tags: readonly string[];
+}
+
+const cards = (store: Store, options = {}) => store.bucket<Card>("cards", options);
+const vote = (card: Card | undefined) => ({ ...card!, votes: card!.votes + 1 });
+const tag = (name: string) => (card: Card | undefined) => ({ ...card!, tags: [...card!.tags, name] });
+
+describe.each<[Role, number]>([
+  ["member", 0],
+  ["member", 1],
+  ["light client", 0],
+  ["light client", 1],
+  ["guest", 0],
+  ["guest", 1],
+])("for a %s with %i servers", (role, servers) => {
+  /** Ada has the index 2, and has read the list ["bread"] and a card. */
+  async function setup(options = {}) {
+    const cluster = await testCluster(2, { servers });
+    onTestFinished(() => cluster.close());
+    const bob = cluster.stores[0]!;
+    await bob.setRole("user", { write: ["lists/", "cards/"] });
+    const grant = await bob.grant({ role: "user", user: "ada", expiresMs: 86_400_000 });
+    const kind = role === "member" ? {} : role === "guest" ? { grant, cache: true } : { light: true, cache: true };
+    const opening = vi.spyOn(MemoryDevice.prototype, "disk");
+    const ada = await cluster.add(kind);
+    const disk = (opening.mock.contexts.at(-1) as MemoryDevice).values;
+    opening.mockRestore();
+    await lists(bob).put("a", ["bread"]);
+    await cards(bob, options).put("a", { votes: 5, tags: [] });
+    await Promise.all([lists(ada).get("a"), cards(ada, options).get("a"), cluster.pass(1_000)]);
+    const heal = () => (cluster.heal(), cluster.pass(60_000));
+    const conflicts: ConflictEvent[] = [];
+    return {
+      ...{ cluster, ada, bob, heal, conflicts, disk },
+      openSister: () => cluster.add({ ...kind, sameBrowserAs: 2 }),
+      enterTunnel: () => (cluster.cut([0, 1]), cluster.pass(20_000)),
+      async reload() {
+        const store = await cluster.restart(2);
+        store.on("conflict", (event) => void conflicts.push(event));
+        cards(store, options);
+        return store;
+      },
+    };
+  }
+
+  test("appends from before two reloads follow another device's, also in a new key", async () => {
+    const { ada, bob, enterTunnel, reload, heal, conflicts } = await setup();
+    await enterTunnel();
+    for (let n = 0; n < 20; n++) await append(ada, `${n}`);
+    const second = await reload();
+    await append(second, "last");
+    await lists(second).update("new", (items = []) => [...items, "ada"]);
+    const third = await reload();
+    await append(bob, "bob");
+    await lists(bob).put("new", ["bob"]);
+    await heal();
+    const own = Array.from({ length: 20 }, (_, n) => `${n}`);
+    expect((await lists(bob).get("a")).values).toEqual([["bread", "bob", ...own, "last"]]);
+    expect((await lists(bob).get("new")).values).toEqual([["bob", "ada"]]);
+    expect([conflicts, third.unspread.current]).toEqual([[], 0]);
+  });
+
+  test("an append counts once if several tabs find it while the key keeps changing", async () => {
+    const { cluster, ada, bob, enterTunnel, reload, openSister } = await setup();
+    const tabs = [await openSister(), await openSister()];
+    await enterTunnel();
+    await append(ada, "ada");
+    tabs.push(await reload());
+    await append(bob, "bob");
+    cluster.heal();
+    for (let n = 0; n < 60; n++) {
+      const reads = tabs.map((tab, at) => cluster.pass(at * 2).then(() => lists(tab).get("a")));
+      await Promise.all([...reads, append(bob, `${n}`), cluster.pass(200)]);
+    }
+    await cluster.pass(30_000);
+    const { values } = await lists(bob).get("a");
+    expect([values.length, values[0]!.length, values[0]!.filter((item) => item === "ada")]).toEqual([1, 63, ["ada"]]);
+  });
+
+  test.each(["sent", "merged"])("entries that another tab has %s count once, and a later one too", async (fate) => {
+    const { ada, bob, enterTunnel, reload, heal, disk } = await setup();
+    const entries = () => [...disk].filter(([name]) => name.startsWith("outbox/"));
+    await enterTunnel();
+    for (const item of ["one", "two"]) await append(ada, item);
+    const known = entries().map(([name]) => name);
+    await append(ada, "three");
+    const reloaded = await reload();
+    // The other tab has missed the third entry, and this tab hears nothing of what that one does.
+    const all = entries();
+    await reloaded.close();
+    for (const [name] of all) if (!known.includes(name)) disk.delete(name);
+    await reload();
+    if (fate === "merged") await append(bob, "before");
+    await heal();
+    await lists(bob).update("a", (items) => [...items!.filter((item) => item !== "two"), "after"]);
+    for (const [name, entry] of all) disk.set(name, entry);
+    const last = await reload();
+    await heal();
+    const expected = ["bread", ...(fate === "merged" ? ["before"] : []), "one", "after", "three"];
+    expect([(await lists(bob).get("a")).values, last.unspread.current]).toEqual([[expected], 0]);
+  });
+
+  test("two increments are a conflict that outlasts later updates, and the other steps are merged", async () => {
+    const { ada, bob, enterTunnel, reload, heal, conflicts } = await setup();
+    await lists(bob).put("n", 5 as never);
+    await lists(ada).get("n");
+    await enterTunnel();
+    for (const change of [tag("before"), vote, tag("after")]) await cards(ada).update("a", change);
+    const increment = (store: Store) => store.bucket<number>("lists").update("n", (n) => n! + 1);
+    await increment(ada);
+    await reload();
+    await Promise.all([cards(bob).update("a", vote), increment(bob)]);
+    await heal();
+    expect(conflicts.filter(({ name }) => name === "n")).toMatchObject([{ value: 6, hidden: [6], own: true }]);
+    expect(conflicts.filter(({ name }) => name === "a")).toMatchObject([{ hidden: [{ votes: 6 }], own: true }]);
+    expect((await cards(bob).get("a")).value).toEqual({ votes: 6, tags: ["before", "after"] });
+    await increment(bob);
+    expect((await lists(bob).get("n")).values.toSorted()).toEqual([6, 7]);
+  });
+
+  if (servers === 0) return;
+
+  test("a sealed value is merged, and its schema judges the result", async () => {
+    const schema = z.object({ votes: z.number(), tags: z.array(z.string()).max(2) });
+    const options = { seal: newSealKey(), schema };
+    const { ada, bob, enterTunnel, reload, heal, conflicts } = await setup(options);
+    await enterTunnel();
+    for (const name of ["fits", "too many"]) await cards(ada, options).update("a", tag(name));
+    await reload();
+    await cards(bob, options).update("a", tag("bob"));
+    await heal();
+    expect((await cards(bob, options).get("a")).value!.tags).toEqual(["bob", "fits"]);
+    expect(conflicts).toMatchObject([{ hidden: [{ tags: ["fits", "too many"] }] }]);
+  });
+
+  test("a page that has not opened the bucket with its schema leaves a conflict", async () => {
+    const { ada, bob, enterTunnel, reload, heal } = await setup();
+    await enterTunnel();
+    await cards(ada, { schema: z.object({ votes: z.number(), tags: z.array(z.string()) }) }).update("a", vote);
+    await reload();
+    await cards(bob).update("a", tag("bob"));
+    await heal();
+    expect((await cards(bob).get("a")).values).toHaveLength(2);
+  });
+
+  test("the result has the newer value's deadline, unless the update has set one", async () => {
+    const { ada, bob, enterTunnel, reload, heal } = await setup();
+    await enterTunnel();
+    await append(ada, "ada");
+    await cards(ada).update("a", vote, { expiresMs: 7_200_000 });
+    const own = (await cards(ada).get("a")).expiresAt;
+    await reload();
+    await lists(bob).put("a", ["bread", "bob"], { expiresMs: 3_600_000 });
+    await cards(bob).update("a", tag("bob"), { expiresMs: 3_600_000 });
+    const { expiresAt } = await lists(bob).get("a");
+    await heal();
+    expect(await lists(bob).get("a")).toMatchObject({ values: [["bread", "bob", "ada"]], expiresAt });
+    expect(await cards(bob).get("a")).toMatchObject({ values: [{ votes: 6, tags: ["bob"] }], expiresAt: own });
+  });
+
+  test("a retry with the same operation id recognizes the merged result", async () => {
+    const { ada, bob, enterTunnel, reload, heal } = await setup();
+    const named = (store: Store) => cards(store).update("a", vote, { operation: "7".repeat(32) });
+    await enterTunnel();
+    await named(ada);
+    const reloaded = await reload();
+    await cards(bob).update("a", tag("bob"));
+    await heal();
+    await named(reloaded);
+    expect((await cards(bob).get("a")).values).toEqual([{ votes: 6, tags: ["bob"] }]);
+  });
+});
