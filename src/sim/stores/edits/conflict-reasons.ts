@@ -17,10 +17,16 @@ import {
 export function mayBeHidden(history: KeyHistory, network: Connectivity, edit: Edit): boolean {
   if (edit.kind === "put") return hasConcurrentWrite(history, edit);
   // A function that cannot run again excuses only its own conflict, and never one of the edits that it has missed.
-  const isUnrepeatable = edit.isOrphan === true || edit.hasThrown === true || edit.kind === "title";
+  const isUnrepeatable = edit.hasThrown === true || edit.kind === "title" || mayHaveCollided(history, edit);
   if (isUnrepeatable && !isReached(edit)) return true;
   if (originsOf(history).some((origin) => !precedes(origin, edit))) return true;
   return rivalsOf(history, edit).some(([hidden, shown]) => wereApart(network, hidden, shown));
+}
+
+/** An append whose page has closed is merged into any list, so it can only collide with a delete of the key. */
+function mayHaveCollided({ overwrites }: KeyHistory, edit: Edit): boolean {
+  const isRival = (it: Edit) => it.kind === "delete" && !had(edit, it) && !precedes(edit, it);
+  return edit.isOrphan === true && overwrites.some(isRival);
 }
 
 /** A put has no condition, so any write that it did not know can hide it. */

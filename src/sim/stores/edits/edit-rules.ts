@@ -72,9 +72,9 @@ function checkEffect(history: KeyHistory, network: Connectivity, edit: Edit, fat
   if (!network.isKnown || outcome === undefined || fate === "shown") return undefined;
   if (history.isHidden(edit)) {
     if (mayBeHidden(history, network, edit) || mayBeRefused(history, edit)) return undefined;
-    return isReached(edit)
-      ? ["displaced", "was acknowledged, but is not in the final value"]
-      : ["no-effect", "became a conflict, although its page stayed open"];
+    if (isReached(edit)) return ["displaced", "was acknowledged, but is not in the final value"];
+    const why = edit.isOrphan === true ? "it collides with no other edit" : "its page stayed open";
+    return ["no-effect", `became a conflict, although ${why}`];
   }
   if (!isUpdate(edit) || mayBeRefused(history, edit)) return undefined;
   if (outcome.type === "resolved") {

@@ -100,10 +100,15 @@ test("a failed delete replaces nothing, unless its error says that it may take e
 
 test("an update from a page that stays open must not become a conflict", () => {
   expect(found([offline("a1"), done("b1"), drained], "b1|a1")).toBe("no-effect a1");
-  expect(found([offline("a1"), done("b1"), closed], "b1|a1")).toBe("");
   expect(found([offline("a1"), done("b1"), drained, closed], "b1|a1")).toBe("no-effect a1");
   expect(found([offline("a1", "input"), done("b1"), drained], "b1|a1")).toBe("no-effect a1");
   expect(found([offline("a1"), done("b1", "put"), drained], "b1|a1")).toBe("");
+});
+
+test("an update whose page has closed may become a conflict only if it collides", () => {
+  expect(found([offline("a1"), done("b1"), closed], "b1|a1")).toBe("no-effect a1");
+  const deleted = [done("b1", "delete"), aMinute, offline("a1"), closed, done("b2")];
+  expect(found(deleted, "b2|a1")).toBe("");
 });
 
 test("a pure update may fail or be refused only if the operator has disallowed it", () => {
@@ -223,7 +228,7 @@ test("the edit that explains a conflict need not be the first one in which the v
 test("the result that a closed page has left must not hide an acknowledged edit", () => {
   const events = [network("-a", "bc"), aMinute, done("b1"), offline("a1"), closed, network("abc")];
   expect(found(events, "a1|b1")).toBe("displaced b1");
-  expect(found(events, "b1|a1")).toBe("");
+  expect(found(events, "b1 a1")).toBe("");
 });
 
 test("a hidden edit counts as missing unless a page was told", () => {
