@@ -97,6 +97,7 @@ const EVERYDAY: Readonly<Record<keyof EverydayFigures, string>> = {
   storedMb: "stored for each replica, MB",
   putMs: "a put shows in another tab, ms",
   fillMs: "all new items show in another tab, ms",
+  storedPerSecond: "single puts on all disks, per second",
   reloadCpuMs: "CPU of all tabs for a reload, ms",
 };
 
@@ -109,7 +110,8 @@ export function everydayOf(all: readonly Measurement[], layout: Layout): string 
     );
     return several(own, peer) + (own && peer ? ` (${(own / peer).toFixed(1)})` : "");
   };
-  return table(rows.length === 0 ? [] : (Object.keys(EVERYDAY) as (keyof EverydayFigures)[]), {
+  const names = (Object.keys(EVERYDAY) as (keyof EverydayFigures)[]).filter((name) => rows.some((row) => name in row));
+  return table(names, {
     figure: (name) => EVERYDAY[name],
     ...Object.fromEntries(rows.map(({ items }) => [`${shown(items)} items`, cellOf(items)])),
   });

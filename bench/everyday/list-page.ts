@@ -20,6 +20,8 @@ export interface Item {
 export interface ShownList {
   count(): number;
   first(): Item | undefined;
+  /** Resolves when this tab's disk has all that is shown. Undefined if another change is going to report that. */
+  stored(): Promise<unknown> | undefined;
 }
 
 export interface ListLibrary {
@@ -36,9 +38,13 @@ interface ListPage {
   readonly shownAt: Promise<number>;
   /** When the first item got each title. */
   readonly titledAt: Map<string | undefined, number>;
+  /** When this tab's disk had all the writes of `sustain`. */
+  readonly storedAt: Promise<number>;
   /** Each resolves with the time at which it began. */
   fill(): Promise<number>;
   retitle(title: string): Promise<number>;
+  /** Writes the items one by one, PUTS_IN_FLIGHT at a time, and then marks the end in the first. */
+  sustain(): Promise<number>;
 }
 
 declare global {
@@ -49,6 +55,8 @@ declare global {
 export const PREFIX = "board/";
 /** y-webrtc sends a transaction as one message, and a data channel takes at most 256 KiB. */
 const ITEMS_PER_CALL = 1_000;
+const PUTS_IN_FLIGHT = 32;
+const LAST_TITLE = "the last write";
 const WORDS = "buy call fix plan read send the a new old milk report garden ticket meeting bike for with today".split(
   " ",
 );
@@ -70,9 +78,12 @@ export function startListPage(open: (visit: ListVisit, show: (list: ShownList) =
   const titledAt = new Map<string | undefined, number>();
   let onShown: ((at: number) => void) | undefined;
   const shownAt = new Promise<number>((resolve) => (onShown = resolve));
+  let onStored: (at: number) => void;
+  const storedAt = new Promise<number>((resolve) => (onStored = resolve));
   const library = open(visit, (list) => {
     const title = list.first()?.title;
     if (!titledAt.has(title)) titledAt.set(title, now());
+    if (title === LAST_TITLE) void list.stored()?.then(() => onStored(now()));
     if (onShown === undefined || list.count() < (visit.limit ?? visit.items)) return;
     onShown(now());
     onShown = undefined;
@@ -81,6 +92,7 @@ export function startListPage(open: (visit: ListVisit, show: (list: ShownList) =
     library,
     shownAt,
     titledAt,
+    storedAt,
     async fill() {
       const entries = Array.from({ length: visit.items }, (_, i): [string, Item] => [keyOfItem(i), itemOf(i)]);
       const [opened, at] = [await library, now()];
@@ -90,6 +102,16 @@ export function startListPage(open: (visit: ListVisit, show: (list: ShownList) =
     async retitle(title) {
       const [opened, at] = [await library, now()];
       await opened.put(keyOfItem(0), { ...itemOf(0), title });
+      return at;
+    },
+    async sustain() {
+      const [opened, at] = [await library, now()];
+      let next = 0;
+      const write = async (): Promise<void> => {
+        for (let i = next++; i < visit.items; i = next++) await opened.put(keyOfItem(i), itemOf(i));
+      };
+      await Promise.all(Array.from({ length: PUTS_IN_FLIGHT }, write));
+      await listPage.retitle(LAST_TITLE);
       return at;
     },
   };

@@ -8,7 +8,14 @@ startListPage(async ({ server, limit }, show) => {
   const store = await openStore(server as OpenStoreOptions);
   const items = store.bucket<Item>("items");
   const list = items.live({ prefix: PREFIX, ...(limit && { limit }) });
-  list.subscribe((entries) => show({ count: () => entries.length, first: () => entries[0]?.value }));
+  list.subscribe((entries) =>
+    show({
+      count: () => entries.length,
+      first: () => entries[0]?.value,
+      // Every tab is a replica, and a replica reports a record to its page once it has stored it.
+      stored: () => (entries.some(({ local }) => local) ? undefined : Promise.resolve()),
+    }),
+  );
   return {
     isSettled: (tabs) => isSettled(store, tabs) && list.state === "live" && store.unspread.current === 0,
     put: (key, item) => items.put(key, item),

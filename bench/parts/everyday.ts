@@ -29,6 +29,7 @@ export interface EverydayFigures {
   readonly storedMb: number;
   readonly putMs: number;
   readonly fillMs: number;
+  readonly storedPerSecond: number;
   /** Of all browsers, until the reloaded tab is up to date and all tabs are idle. */
   readonly reloadCpuMs: number;
 }
@@ -65,6 +66,13 @@ async function putMsOf(writer: Page, reader: Page): Promise<number> {
   return median(begun.map((at, put) => shown.get(`put ${put}`)! - at));
 }
 
+/** The rate of single puts of new items, until the disks of all tabs have them. */
+async function storedPerSecondOf({ pages }: Room, items: number): Promise<number> {
+  const begunAt = await pages[0]!.evaluate(() => listPage.sustain());
+  const storedAt = await Promise.all(pages.map((page) => page.evaluate(() => listPage.storedAt)));
+  return (1_000 * items) / (Math.max(...storedAt) - begunAt);
+}
+
 /** A profiler does not survive a navigation, so the tab starts as an empty page, and then imports the script. */
 async function printProfile(room: Room, page: Page, title: string): Promise<void> {
   await page.goto(room.addressOf("empty.html"));
@@ -90,7 +98,11 @@ async function storedBytesOf(room: Room, { pages }: Tabs): Promise<number> {
 }
 
 /** Yields after each step, so that the systems take turns, and other load on the machine affects both alike. */
-async function* figuresOf(room: Room, system: Joiner, { plan, progress }: Job): AsyncGenerator<void, EverydayFigures> {
+async function* figuresOf(
+  room: Room,
+  system: Joiner,
+  { plan, progress }: Job,
+): AsyncGenerator<void, Omit<EverydayFigures, "storedPerSecond">> {
   const [writer, page, browser] = [room.pages[0]!, room.pages.at(-1)!, room.browsers.at(-1)!];
   const begunAt = await writer.evaluate(() => listPage.fill());
   const fillMs = (await page.evaluate(() => listPage.shownAt)) - begunAt;
@@ -149,11 +161,21 @@ export async function* everyday(job: Job): AsyncGenerator<EverydayRow> {
         tabs.browserVersion = room.browsers[0]!.browserVersion;
         turns.set(system, figuresOf(room, system, job));
       }
+      const figures = new Map<Joiner, Omit<EverydayFigures, "storedPerSecond">>();
       while (turns.size > 0)
         for (const [system, steps] of turns) {
           const { done, value } = await steps.next();
-          if (done === true && turns.delete(system)) yield { kind: "everyday", system, layout, items, ...value };
+          if (done === true && turns.delete(system)) figures.set(system, value);
         }
       await scope.close();
+      // These writes get new tabs, because they would change what the tabs above load and store.
+      for (const [system, folder] of folders) {
+        const own = new Scope();
+        tabs.scope.defer(() => own.close());
+        const storedPerSecond = await storedPerSecondOf(await Room.open(own, system, folder, layout, items), items);
+        progress(`${system}: ${storedPerSecond.toFixed(0)} puts a second on all disks`);
+        await own.close();
+        yield { kind: "everyday", system, layout, items, ...figures.get(system)!, storedPerSecond };
+      }
     }
 }
