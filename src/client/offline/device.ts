@@ -333,15 +333,24 @@ export class Device {
 
   /** Caches the nodes' reply for a key, and returns it merged with what the device knows. */
   over(key: Key, reply: DvvSet, since: CompleteSince, source: Source = {}): Overlaid {
+    const { stored, confirmed } = this.merged(key, reply, since, source);
+    const set = this.shownOver(key, stored);
+    return { set, isLocal: !equal(set, confirmed), stored, isCached: !equal(stored, confirmed) };
+  }
+
+  /** The part of `over` that leaves out the outbox. Nodes have confirmed `confirmed`. */
+  merged(key: Key, reply: DvvSet, since: CompleteSince, source: Source): Record<"stored" | "confirmed", DvvSet> {
     const { cache, contact, stamps } = this;
     const { isAnswered = true, generation = stamps.generation, isListed = false } = source;
     const { floor } = stamps;
     const received = pruned(reply, floor);
     this.redate(key);
-    if (this.#disk === undefined && this.outbox.rowsOf(key).length === 0)
-      return { set: received, isLocal: false, stored: received, isCached: false };
+    const isBare = this.#disk === undefined && this.outbox.rowsOf(key).length === 0;
+    const unpruned = isBare ? EMPTY : cache.get(key);
+    // Each new key of an import comes here several times.
+    if (isBare || (received === EMPTY && unpruned === EMPTY)) return { stored: received, confirmed: received };
     // A complete reply replaces the cached record. Merging would keep a value whose tombstone has been reaped.
-    const cached = pruned(cache.get(key), floor);
+    const cached = pruned(unpruned, floor);
     const isOutdated = cache.isOutdated(key);
     const isNewer = since !== undefined && !isOutdated && cache.isConfirmedSince(key, since);
     const isOmitted = isListed && contact.isLight && received === EMPTY && isDeleted(cached) && !isOutdated;
@@ -360,9 +369,7 @@ export class Device {
     const knownSince = equal(known, received) ? generation : cache.sinceOf(key);
     if (this.#disk !== undefined && !isUnneeded)
       cache.set(key, known, { isConfirmed: replaces, since: knownSince ?? generation });
-    const set = this.shownOver(key, known);
-    const confirmed = isNewer ? known : received;
-    return { set, isLocal: !equal(set, confirmed), stored: known, isCached: !equal(known, confirmed) };
+    return { stored: known, confirmed: isNewer ? known : received };
   }
 
   /** Until a lost write is back in the outbox, only the cache keeps it on the page and in the base of an update. */
@@ -612,8 +619,7 @@ export class Device {
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
     this.contact.doubt.clockErrorMs ??= entries.find(([name]) => name === CLOCK_ERROR)?.[1] as Millis | undefined;
     const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
-    this.outbox.load(entries);
-    if (keys.length > 0) this.#notify(keys);
+    this.outbox.load(entries, keys);
   }
 
   #notify(keys: readonly Key[]): void {

@@ -49,7 +49,7 @@ export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
 export const STORED_ROWS_MAX = 100_000;
 const STEPS_MAX = 1_000;
-/** Other tabs are told of a call's entry after this delay. Most calls end sooner, and need not disturb them. */
+/** Other tabs do not show a conditional draft, so they are told of it only after this delay. Most calls end sooner. */
 const ANNOUNCE_MS: Millis = 100;
 
 const bytesOf = ({ key, write, base }: Row): number =>
@@ -79,6 +79,7 @@ export class Outbox {
   /** The entries that can make room, oldest first: those that need no value, and those that are not counted. */
   readonly #expendable = { bytes: new Set<Row>(), entries: new Set<Row>() };
   #cancelAnnouncing: (() => void) | undefined;
+  #announcing: Promise<void> | undefined;
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
   #lastOrder = 0;
@@ -268,7 +269,11 @@ export class Outbox {
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
     this.deferred.onAcknowledged(row);
-    if (this.#byKey.has(row.key) || this.has(row)) this.#replace(row.key, this.#replacedBy(row));
+    const replaced = this.#byKey.has(row.key) || this.has(row) ? this.#replacedBy(row) : [];
+    const isAwaited = replaced.some((old) => old.state === "draft" && this.isAnnounced(old));
+    this.#replace(row.key, replaced);
+    // Other tabs count the draft, and may wait for it, until the disk has dropped it.
+    if (isAwaited) this.#writer.flushSoon();
   }
 
   /** The unsent entries that this one includes. */
@@ -333,10 +338,10 @@ export class Outbox {
     return [...this.#rows.keys()].map((name) => [name, undefined]);
   }
 
-  /** Loads entries from the disk or from another tab. */
-  load(entries: readonly DeviceEntry[]): void {
+  /** Loads entries from the disk or from another tab. The watchers learn of them together with the `changed` keys. */
+  load(entries: readonly DeviceEntry[], changed: readonly Key[] = []): void {
+    const keys = new Set(changed);
     // The entries of a tab whose lease has ended can be sent now.
-    const keys = new Set<Key>();
     for (const ended of this.holds.load(entries))
       for (const { key, holder } of this.#rows.values()) if (holder === ended) keys.add(key);
     const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, SavedRow | undefined][];
@@ -449,8 +454,17 @@ export class Outbox {
     const name = nameOf(row);
     this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
     if (!isAnnounced) this.#unannounced.add(row);
-    this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
+    if (isConditional(row)) this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
+    else if (!isAnnounced) this.#announceSoon();
     this.#writer.flushSoon();
+  }
+
+  /** The drafts of one task share a message, which leaves before their transaction and their requests. */
+  #announceSoon(): void {
+    this.#announcing ??= Promise.resolve().then(() => {
+      this.#announcing = undefined;
+      this.#announce();
+    });
   }
 
   #save(row: Row, isOptional = false): void {

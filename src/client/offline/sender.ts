@@ -129,7 +129,8 @@ export class Sender {
   async #turn(lane: Lane): Promise<void> {
     const device = this.#device;
     const { key } = lane;
-    const loading = device.loadingKey(key);
+    // A live window has all that this device's replicas have.
+    const loading = this.#host.followed(key)?.isLive === true ? undefined : device.loadingKey(key);
     if (loading !== undefined) await loading;
     if (this.calls.of(key).length > 0) await this.#awaitLinksAndEarlierWrites(key);
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
@@ -470,6 +471,13 @@ export class Sender {
       return pauseWhile(host, () => device.isOpen && device.contact.isCutOff, patienceMs);
     }
     if (device.linkingMs > 0) await pauseWhile(host, () => device.linkingMs > 0, device.linkingMs);
+    // The page shows another tab's put before a node has it, so an update must not overtake that put.
+    const followsPut = (put: Row) =>
+      !isConditional(put) &&
+      !covers(device.cache.get(key).clock, dotOf(put)) &&
+      this.calls.of(key).some(({ row, order }) => row?.spared && order >= put.order);
+    const awaitsPut = () => device.isOpen && device.callsElsewhere(key).some(followsPut);
+    if (awaitsPut()) await pauseWhile(host, awaitsPut, HELD_MS_MAX);
     // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
     const isReplaced = (old: Row) =>
       !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));

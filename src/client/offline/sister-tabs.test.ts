@@ -1,8 +1,10 @@
 /** Tests updates of tabs that share an outbox with a hidden or a busy tab. */
 
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
+import { Driver } from "../../host/driver/driver.ts";
 import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
+import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
 
 /** Nodes 1 and 2 are the tabs of a laptop, and 3 and 4 are other devices. */
@@ -75,4 +77,37 @@ test("a closed tab's stale update does not hide a newer value in another tab", a
   await Promise.allSettled([append(second, "stale"), second.close()]);
   await cluster.pass(100);
   expect(lists(ada).live().current[0]).toMatchObject({ value: ["bread", "bob"], conflict: true });
+});
+
+/** Two light tabs of one browser follow a list. The first one's requests are slow. */
+async function slowAndFastTab() {
+  const cluster = await OfflineCluster.withServers(1);
+  const slow = await cluster.light();
+  const fast = await cluster.light(slow.device);
+  await cluster.during(lists(slow.store).put("a", ["old"]));
+  const live = lists(fast.store).live();
+  live.subscribe(() => undefined);
+  await cluster.pass(1_000);
+  const driver = vi.spyOn(Driver.prototype, "put").mockImplementationOnce(async function (this: Driver, ...request) {
+    await new Promise<void>((resolve) => cluster.memory.clock.after(300, resolve));
+    return this.put(...request);
+  });
+  onTestFinished(() => driver.mockRestore());
+  void lists(slow.store).put("a", ["new"]);
+  await cluster.pass(1);
+  return { cluster, fast, live };
+}
+
+test("another tab shows a put at once, and marks it until a node has stored it", async () => {
+  const { cluster, live } = await slowAndFastTab();
+  expect(live.current).toMatchObject([{ value: ["new"], local: true }]);
+  await cluster.pass(1_000);
+  expect(live.current.map(({ value, local }) => [value, local])).toEqual([[["new"], undefined]]);
+});
+
+test("an update builds on another tab's put that its page shows, although that put is slower", async () => {
+  const { cluster, fast } = await slowAndFastTab();
+  await cluster.during(append(fast.store, "tea"));
+  await cluster.pass(1_000);
+  expect((await cluster.during(lists(fast.store).get("a"))).values).toEqual([["new", "tea"]]);
 });

@@ -121,14 +121,30 @@ export function canStandFor(before: unknown, after: unknown, isKnownEqual = fals
 /** The copies that one reader has of a live value. A part that has not changed keeps its copy, and so its identity. */
 export class OwnCopies {
   #copies: WeakMap<object, unknown> | undefined;
+  /** The last list, and the copies of its items in their original order. */
+  #list: Record<"shared" | "copies", readonly unknown[]> = { shared: [], copies: [] };
 
   of<Value>(shared: Value, depth = 0): Value {
     if (typeof shared !== "object" || shared === null) return shared;
     let copy = (this.#copies ??= new WeakMap()).get(shared) as Value | undefined;
+    if (copy !== undefined) return copy;
     // The three levels are a list, its entries and their values.
-    if (copy === undefined)
-      this.#copies.set(shared, (copy = deepCopy(shared, depth < 2 ? (part) => this.of(part, depth + 1) : undefined)));
+    if (depth === 0 && Array.isArray(shared)) copy = this.#listOf(shared) as Value;
+    else copy = deepCopy(shared, depth < 2 ? (part) => this.of(part, depth + 1) : undefined);
+    this.#copies.set(shared, copy);
     return copy;
+  }
+
+  /** A change leaves most items at their distance from one of the ends, where they are found without a lookup. */
+  #listOf(shared: readonly unknown[]): unknown[] {
+    const last = this.#list;
+    const shift = last.shared.length - shared.length;
+    const copies = shared.map((item, at) => {
+      if (item === last.shared[at]) return last.copies[at];
+      return item === last.shared[at + shift] ? last.copies[at + shift] : this.of(item, 1);
+    });
+    this.#list = { shared, copies };
+    return copies.slice();
   }
 
   /** Like `of`, but replaces a list that the reader has reordered, or a second `reverse` would undo the first. */

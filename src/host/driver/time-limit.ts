@@ -18,7 +18,7 @@ export class Deadline {
 
   constructor(clocks: Clocks, realMs: Millis, silenceMs: Millis) {
     this.#clocks = clocks;
-    this.#realAt = clocks.now() + realMs;
+    this.#realAt = realMs < Infinity ? clocks.now() + realMs : Infinity;
     this.#silenceAt = clocks.silence.now() + silenceMs;
   }
 
@@ -29,7 +29,7 @@ export class Deadline {
 
   /** The time that remains at most. */
   get limitMs(): Millis {
-    return this.#realAt - this.#clocks.now();
+    return this.#realAt < Infinity ? this.#realAt - this.#clocks.now() : Infinity;
   }
 
   get #silenceMs(): Millis {

@@ -225,7 +225,7 @@ export class BucketLists<Value> {
         for (const address of addresses) changed?.add(address);
         const isUrgent = keys.state !== state || this.#host.closed.aborted || this.#host.followed.isEdited(addresses);
         state = keys.state;
-        source.refresh(show, pacer.defers(addresses.length) && !isUrgent);
+        source.refresh(show, pacer.defers(addresses.length, before.length) && !isUrgent);
         const listings = keys.windows.reduce((sum, window) => sum + window.localListings, 0);
         if (listings !== localListings) pacer.onLastChanges();
         localListings = listings;
@@ -330,7 +330,8 @@ export class BucketLists<Value> {
       if (entry === undefined && before.length === limit) return undefined;
       at++;
     }
-    return entries.concat(before.slice(at)).slice(0, limit);
+    const all = entries.concat(before.slice(at));
+    return all.length > limit ? all.slice(0, limit) : all;
   }
 
   /** An unreadable value must not end a live list, so it is omitted and its error is reported once. */

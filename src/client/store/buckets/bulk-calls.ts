@@ -236,7 +236,7 @@ export function bulkCalls<Value>(
         // A put also depends on what live lists have at its call, which can change at any time.
         const mayWait = isSliced && (writes[0]!.put !== undefined || !host.followed.overlaps(steps.name));
         if (mayWait) await host.deferred.run(steps.name, start());
-        else Array.from(start());
+        else host.device.outbox.together(() => Array.from(start()));
         if (isSliced) await inSlices(writes, check);
         const changes = begun.filter(({ put }) => put !== undefined);
         const errors = await inParallel(changes, asked, (each, own) =>

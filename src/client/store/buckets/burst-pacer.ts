@@ -9,7 +9,8 @@ import type { RequestHost } from "../../offline/kept-requests.ts";
 /** A burst begins when the changed keys exceed the steady rate by BURST_KEYS. */
 const STEADY_KEYS_PER_MS = 0.1;
 const BURST_KEYS = 256;
-const PAUSE_MS: Millis = 250;
+/** A pause grows with the list, like the cost of a notification. */
+const PAUSE_MS = { min: 16, perEntry: 0.05, max: 250 };
 
 export class BurstPacer {
   readonly #host: Pick<RequestHost, "now" | "after">;
@@ -24,15 +25,16 @@ export class BurstPacer {
     this.#notify = notify;
   }
 
-  /** Counts changed keys. Returns true if their notification should wait for the end of a pause. */
-  defers(keys: number): boolean {
+  /** Counts changed keys of a list with this many entries. Returns true if their notification should wait. */
+  defers(keys: number, entries: number): boolean {
     const now = this.#host.now();
     const before = Math.max(0, this.#excess - (now - this.#changedAt) * STEADY_KEYS_PER_MS);
     // The cap ends a burst within a pause of its last change, however large it was.
-    this.#excess = Math.min(before + keys, BURST_KEYS + PAUSE_MS * STEADY_KEYS_PER_MS);
+    this.#excess = Math.min(before + keys, BURST_KEYS + PAUSE_MS.max * STEADY_KEYS_PER_MS);
     this.#changedAt = now;
-    if (before <= BURST_KEYS) return false;
-    if (this.#cancel === undefined) this.#pause(PAUSE_MS);
+    // A batch that changes much of the list costs more than its notification anyway.
+    if (before <= BURST_KEYS || keys > Math.max(BURST_KEYS, entries / 4)) return false;
+    if (this.#cancel === undefined) this.#pause(Math.min(PAUSE_MS.min + entries * PAUSE_MS.perEntry, PAUSE_MS.max));
     return true;
   }
 

@@ -7,6 +7,7 @@
  * watcher and for LINGER_MS afterwards, because a page that re-renders often requests the same keys again.
  */
 
+import { bytesEqual } from "../../../base/bytes.ts";
 import { OverloadedError } from "../../../base/errors.ts";
 import {
   type Followed,
@@ -29,7 +30,7 @@ import {
   sync,
 } from "../../../core/dynamo/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../../values/expiry.ts";
-import type { CompleteSince, Device, Overlaid } from "../../offline/device.ts";
+import type { CompleteSince, Device } from "../../offline/device.ts";
 import { UNSENT } from "../../offline/outbox-row.ts";
 import { type RequestHost, isAbsence, pause } from "../../offline/kept-requests.ts";
 import type { Version } from "../../values/version-order.ts";
@@ -270,7 +271,7 @@ export class FollowedKeys {
 
   /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
   recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean; readonly wasLive: boolean } {
-    const { stored } = this.#overlaid(key);
+    const { stored } = this.#host.device.merged(...this.#replyFor(key));
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
     return { set, isLive: this.state === "live" && !this.#isOutdated, wasLive: this.#wasLive };
@@ -285,7 +286,7 @@ export class FollowedKeys {
     return !this.isOneKey && (this.#isOmitting || this.#host.device.contact.isLight);
   }
 
-  #overlaid(key: Key): Overlaid {
+  #replyFor(key: Key): Parameters<Device["merged"]> {
     const { device } = this.#host;
     const record = this.#records.get(key);
     const isAnswered =
@@ -293,7 +294,7 @@ export class FollowedKeys {
       this.#liveSince !== undefined ||
       (this.state === "offline" && this.hasAnswers && device.cache.isOutdated(key) && device.contact.holds(key));
     const source = { isAnswered, generation: this.#generation, isListed: !this.isOneKey };
-    return device.over(key, record ?? EMPTY, this.#liveSince, source);
+    return [key, record ?? EMPTY, this.#liveSince, source];
   }
 
   /** The device's cache or outbox has changed for these keys. */
@@ -497,7 +498,12 @@ export class FollowedKeys {
       const before = this.shown.get(key);
       this.#showKey(key, wall);
       const after = this.shown.get(key);
-      if (before === undefined || after === undefined || !differsInPast(before, after)) return true;
+      if (
+        before === undefined ||
+        after === undefined ||
+        !(isSameVersion(before, after) || differsInPast(before, after))
+      )
+        return true;
       this.shown.set(key, Object.assign(before, after));
       return false;
     });
@@ -513,7 +519,7 @@ export class FollowedKeys {
     // The members report nothing about a key beyond the window, and the cache must not conclude that it is absent.
     if (!this.has(address)) return void this.shown.delete(address);
     const { device } = this.#host;
-    const { set, isLocal, stored: record } = this.#overlaid(address);
+    const { set, isLocal, stored: record } = device.over(...this.#replyFor(address));
     const own = this.#own.get(address);
     if (own !== undefined) {
       const { write, stored, cancel } = own;
@@ -555,6 +561,15 @@ export class FollowedKeys {
 
 function hasValue({ siblings }: DvvSet): boolean {
   return siblings.some(({ value }) => value !== null);
+}
+
+/** A write comes back as a node's record, as an acknowledgement and as another tab's announcement. */
+function isSameVersion(before: Shown, after: Shown): boolean {
+  if (before.versions.length !== 1 || after.versions.length !== 1 || before.isLocal !== after.isLocal) return false;
+  const [a, b] = [before.versions[0]!, after.versions[0]!];
+  const hasSameValue = a.value && b.value ? bytesEqual(a.value, b.value) : a.value === b.value;
+  const hasSameFacts = a.operation === b.operation && a.at === b.at && a.expiresAt === b.expiresAt;
+  return hasSameFacts && hasSameValue && before.clock.length > 0 && clocksEqual(before.clock, after.clock);
 }
 
 /** Whether the key's clock has only gained markers or lost forgotten entries, which is no change for a reader. */

@@ -210,7 +210,7 @@ export class FollowedPrefixes {
 
   #windowsOf(key: Key): FollowedKeys[] {
     if (this.#all.size === 0) return [];
-    const candidates = [...this.#lists.keys(), this.#all.get(nameOf({ prefix: key, isOneKey: true }))];
-    return candidates.flatMap((keys) => (keys?.has(key) === true ? [keys] : []));
+    const own = this.#all.size > this.#lists.size && this.#all.get(nameOf({ prefix: key, isOneKey: true }));
+    return [...this.#lists.keys(), ...(own ? [own] : [])].filter((keys) => keys.has(key));
   }
 }

@@ -132,7 +132,7 @@ test("after a reload in mid-import, the rest arrives as quickly, and each record
   expect(new Set(stored.map(({ values, clock }) => `${values.join()} ${clock.length}`))).toEqual(new Set(["new 1"]));
 });
 
-test("a live list announces a burst four times a second, but its own page's edit at once", async () => {
+test("a live list of 400 entries announces a burst at most 30 times a second, but its own page's edit at once", async () => {
   const cluster = await OfflineCluster.withServers(1);
   const tab = await cluster.light();
   const live = subscribed(notes(tab.store).live());
@@ -147,7 +147,7 @@ test("a live list announces a burst four times a second, but its own page's edit
   while (all.length > 250) await burst();
   lengths.length = 0;
   while (all.length > 50) await burst();
-  expect(lengths.length).toBeLessThanOrEqual(2);
+  expect(lengths.length).toBeLessThanOrEqual(6);
   void notes(tab.store).put("own", "edit");
   await Promise.resolve();
   expect(lengths.at(-1)).toBe(551);

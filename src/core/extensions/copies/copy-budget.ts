@@ -48,6 +48,7 @@ export interface BudgetActions {
 }
 
 export class CopyBudget implements DiskOwner {
+  #judged: { readonly view: object; readonly keeps: boolean } | undefined;
   readonly #env: Environment;
   readonly #forest: Pick<MerkleForest, "root" | "size">;
   readonly #node: BudgetActions;
@@ -97,8 +98,14 @@ export class CopyBudget implements DiskOwner {
 
   /** Whether the copies on this disk stay. They do while their size is unknown, because they may turn out to fit. */
   get keepsCopies(): boolean {
-    if (this.#state === "exceeds" || !this.allowsCopies) return false;
-    return presentMembers(this.#env.ring!.view).filter(({ capacity }) => capacity > 0).length <= WHOLE_MEMBERS_MAX;
+    const view = this.#env.ring?.view;
+    if (this.#state === "exceeds" || view === undefined) return false;
+    // A page asks for every record that it shows.
+    if (this.#judged?.view !== view) {
+      const holders = presentMembers(view).filter(({ capacity }) => capacity > 0);
+      this.#judged = { view, keeps: this.allowsCopies && holders.length <= WHOLE_MEMBERS_MAX };
+    }
+    return this.#judged.keeps;
   }
 
   get isWhole(): boolean {
