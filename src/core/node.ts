@@ -341,6 +341,7 @@ export class MemberNode {
   readonly #onEvent: Handlers<Happening> = {
     started: ({ wall = this.#now }) => {
       this.#wallAtZero = wall - this.#now;
+      this.#parts.replica.ages.onStart(this.#now);
       this.#parts.recorder.start();
       this.#parts.autoRemoval?.start(wall);
       this.#parts.historyPruner?.start(wall, this.#parts.membership.incarnation, this.#isFirstStart);

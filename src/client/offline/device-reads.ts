@@ -71,7 +71,7 @@ export class DeviceReads {
           continue;
         }
       }
-      const [first, report] = got ? [got.first, device.reportOf(key, got)] : [host.self(), unanswered(host)];
+      const [first, report] = got ? [got.first, got.report] : [host.self(), unanswered(host)];
       // The tabs of an offline device can form a quorum, but have missed what the others have written.
       const reached =
         got?.reached === true && (device.contact.state !== "offline" || device.contact.speaksForCluster(report));

@@ -12,9 +12,6 @@ import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import { type DvvSet, EMPTY, descends, equal, isDeleted, sync } from "../../core/dynamo/replica/dvvset.ts";
 import { type DeviceDisk, type DeviceEntry, RELOAD } from "../../host/driver/device-disk.ts";
-import { withOvertakers } from "../values/call-order.ts";
-import type { Kept } from "./kept-requests.ts";
-import type { Got } from "./request-host.ts";
 import type { Clock } from "../../host/driver/ports.ts";
 import { within } from "../../host/driver/time-limit.ts";
 import { isCommon, newestOf } from "../values/version-order.ts";
@@ -324,11 +321,6 @@ export class Device {
   serves(key: Key, options: GetOptions & PutOptions): boolean {
     if (!this.isUsable || options.r !== undefined || options.w !== undefined || asksForOwners(options)) return false;
     return this.#strictBuckets?.some((name) => key.startsWith(`${name}/`)) !== true;
-  }
-
-  /** A read's report, which also dates the versions that `over` is about to add from the cache. */
-  reportOf(key: Key, { set, report, reached }: Kept<Got>): Got["report"] {
-    return reached ? withOvertakers(report, set, this.cache.get(key), this.cache.savedAt(key)) : report;
   }
 
   /** Caches the nodes' reply for a key, and returns it merged with what the device knows. */

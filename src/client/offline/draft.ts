@@ -31,8 +31,6 @@ export interface Base {
   readonly standing: "known" | "unknown" | "guessed";
   /** Set if the key has just been read. */
   readonly read?: Read | undefined;
-  /** See `Draft.isLate`. */
-  readonly isLate?: boolean | undefined;
 }
 
 export interface PlanOptions extends PutOptions {
@@ -138,8 +136,6 @@ export class Draft {
   failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
   /** True once nodes have shown the key's record since the call. */
   isRead = false;
-  /** True once a request for the key has met silence, so that a reply may show writes from long after the call. */
-  isLate = false;
   /** True if a node has rejected the write although another may have stored it. */
   isInDoubt = false;
   /** An attempt with one of its results has got no answer. */

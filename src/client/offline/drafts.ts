@@ -202,7 +202,7 @@ export class Drafts {
         const isFutile = (isOffline && draft.base?.stored === chain.stored) || (isStuck && !!draft.row?.spared);
         const canWait = isFutile && draft.row?.state === "queued";
         if (!canWait && open.has(draft) && draft.state !== "ended" && !draft.isTaken) {
-          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read, isLate: draft.isLate };
+          const base = { ...this.#baseOf(draft, previous, open.has(previous!)), read };
           if (!this.#plan(draft, base)) this.#giveUp(draft, guesses, conflicts);
         }
         if (draft.row !== undefined && draft.planner !== undefined) previous = draft;

@@ -163,8 +163,6 @@ async function kept<Result>(
       // The attempt has waited for another write of the key, and was not sent. It had only a part of the call's time.
       if (error instanceof TimedOutError && deadline.leftMs >= 1 && !host.closed.aborted) continue;
       if (error instanceof TimedOutError) throw missed ?? error;
-      if (error instanceof QuorumError && endsAt.leftMs < attemptMs / 2 && error.answered.length === 0)
-        options.onSilence?.();
       if (error instanceof QuorumError && missed === undefined) missed = error;
       else if (error instanceof NotReadyError && !host.closed.aborted && NOT_READY_PAUSE_MS < readyBy.leftMs)
         await pause(host, NOT_READY_PAUSE_MS);

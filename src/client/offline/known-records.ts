@@ -91,11 +91,6 @@ export class KnownRecords {
     return (this.#records.get(key)?.tick ?? 0) > tick;
   }
 
-  /** When a tab of this device last saved the record, by the device's own clock. */
-  savedAt(key: Key): Millis {
-    return (this.#records.get(key) ?? this.#saved.get(key))?.usedAt ?? 0;
-  }
-
   lastUseOf(key: Key): Millis {
     return this.#records.get(key)?.lastUse ?? 0;
   }

@@ -28,8 +28,6 @@ export interface Timed {
   readonly retryMs?: (() => Millis) | undefined;
   /** The request belongs to a long bulk call that leaves room for other tasks; see `buckets/task-gate.ts`. */
   readonly isGated?: boolean | undefined;
-  /** Called if a request is repeated because no node has answered it. */
-  readonly onSilence?: (() => void) | undefined;
 }
 
 /** A place in a key's queue of calls; see `KeyQueues.reserveTurn`. */

@@ -32,7 +32,7 @@ const NEW_MS: Millis = 60_000;
 /** A stuck disk delays a request by no more than this. */
 const DISK_MS: Millis = 1_000;
 
-export interface Attempt extends Pick<SendOptions, "signal" | "retryMs" | "onSilence"> {
+export interface Attempt extends Pick<SendOptions, "signal" | "retryMs"> {
   readonly isConditional: boolean;
   /** Whether to bear silence for the full time of a request, because no caller is waiting. */
   readonly isPatient: boolean;

@@ -284,8 +284,7 @@ export class Sender {
     const larger =
       got.reached && !device.contact.speaksForCluster(got.report) && device.contact.readersAsked(key, false);
     if (larger) got = await get(larger);
-    const { set } = got;
-    const report = device.reportOf(key, got);
+    const { set, report } = got;
     const reached = got.reached && device.contact.speaksForCluster(report);
     const { stored } = device.over(key, set, isComplete({ reached, report }) ? since : undefined);
     const read = { stored, reached, report };
@@ -340,8 +339,7 @@ export class Sender {
   }
 
   #retryOptionsOf(key: Key): Timed {
-    const onSilence = () => this.#drafts.of(key).forEach((draft) => (draft.isLate = true));
-    return { retryMs: this.#drafts.of(key)[0]?.caller?.retryMs, onSilence };
+    return { retryMs: this.#drafts.of(key)[0]?.caller?.retryMs };
   }
 
   /** An answer has shown the waiting updates as much as a read would. */

@@ -6,9 +6,8 @@
  * A guess is the result of an `update` or `create` that found nothing on the device. It has a common operation id
  * (`OperationIds.common`) from the start, so every other write outranks it.
  *
- * A delete of an unknown key cannot tell the versions that were written before it from later ones, because the clocks
- * of devices can be hours apart. Once its call has resolved it therefore removes nothing, and is reported. Only a call
- * that a reload has interrupted is finished, within RESUMED_MS: it is then no different from a slow delete.
+ * A delete of an unknown key removes nothing once its call has resolved, and is reported. Only a call that a reload has
+ * interrupted is finished, within RESUMED_MS: it is then no different from a slow delete.
  *
  * Limits: a key gets conflicts up to CONFLICTS_MAX siblings or CONFLICT_BYTES_MAX. Further ones become refused writes.
  */
@@ -19,7 +18,7 @@ import type { RequestReport } from "../../core/dynamo/protocol/message.ts";
 import { type DvvSet, type Sibling, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
 import type { RequestHost } from "./request-host.ts";
-import { writtenAt } from "../values/call-order.ts";
+import { ageOf } from "../values/call-order.ts";
 import { isLiveAt, readableAt } from "../values/expiry.ts";
 import { inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
@@ -139,14 +138,10 @@ export class StaleRows {
     // A write that was acknowledged once keeps its rank, unless another device's returning write had replaced it.
     if (row.lost) return isWitnessed(real.clock, dotOf(row)) ? outbox.remove(row) : outbox.amend(row, beside);
     if (!isConditional(row)) {
-      const isResumed = Math.abs(wall - row.clearsUntil!) <= RESUMED_MS;
-      const isLater = (one: Sibling) => {
-        const datedAt = writtenAt(report, one);
-        const calledAt = row.clearsUntil!;
-        // A call in the future shows that the clock has been set back, so nothing recent is known to precede it.
-        return datedAt === undefined ? one.at > calledAt : datedAt >= calledAt || wall < calledAt;
-      };
-      const spared = unseen.filter((one) => isLiveAt(reading, one) && (!isResumed || isLater(one)));
+      // No monotonic clock outlasts a reload. A call in the future shows that the wall clock has been set back.
+      const elapsedMs = wall - row.clearsUntil!;
+      const isEarlier = (one: Sibling) => elapsedMs >= 0 && elapsedMs < Math.min(RESUMED_MS, ageOf(report, one) ?? 0);
+      const spared = unseen.filter((one) => isLiveAt(reading, one) && !isEarlier(one));
       outbox.amend(row, widened(plain, clockWithout(real.clock, spared)));
       return spared.length > 0 ? this.#reportRemoval(row) : undefined;
     }

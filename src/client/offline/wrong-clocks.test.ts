@@ -23,7 +23,7 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
         const [before, after] = [`before ${adaMs} ${bobMs} ${follows}`, `after ${adaMs} ${bobMs} ${follows}`];
         const follow = (key: string) => (follows ? lists(ada).live(key) : undefined)?.subscribe(() => undefined);
         await lists(bob).put(before, ["bob"]);
-        if (adaMs !== bobMs) await cluster.pass(500);
+        await cluster.pass(500);
         follow(before);
         await write(before);
         expect(await stored(before), before).toEqual(own);
@@ -35,11 +35,12 @@ describe.each(["guest", "guest without a cache", "member"] as const)("a %s", (ro
     }
   });
 
-  test("replaces a slow write that has just been acknowledged, if the clocks agree", async () => {
+  test("replaces a slow write that was acknowledged a round trip before its call", async () => {
     const { cluster, server, ada, bob } = await sharedList({ role, follows: false });
     // Bob's request is slow and its reply fast. For Ada it is the other way round.
     bob.faults.addLatency(300);
     await Promise.all([lists(bob).put("b", ["bob"]), cluster.pass(100).then(() => bob.faults.addLatency(0))]);
+    await cluster.pass(700);
     ada.faults.addLatency(20);
     await Promise.all([lists(ada).delete("b"), cluster.pass(10).then(() => ada.faults.addLatency(300))]);
     expect((await lists(server).get("b")).values).toEqual([]);

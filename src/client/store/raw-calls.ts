@@ -17,7 +17,6 @@ import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import { checkQuorum, parseOperation, parseValue } from "../../host/driver/request.ts";
 import type { Deadline } from "../../host/driver/time-limit.ts";
 import { expiryOf, readableAt, withDeadline } from "../values/expiry.ts";
-import { onOwnClock } from "../values/call-order.ts";
 import { loneServerFor } from "./lone-requests.ts";
 import type { Listeners } from "./listeners.ts";
 import type { StoreHost } from "./parts.ts";
@@ -65,11 +64,7 @@ export class RawCalls {
     };
     this.#host.assertOpen();
     assertAllowed(this.#host, "read", key);
-    const askedAt = this.#host.wall();
-    return this.#host
-      .driver()
-      .get(key, quorum, timeLimitOf(options), options.signal)
-      .then((got) => ({ ...got, report: onOwnClock(got.report, askedAt, this.#host.wall()) }));
+    return this.#host.driver().get(key, quorum, timeLimitOf(options), options.signal);
   }
 
   resultOf(key: Key, { set, first, report }: Got): GetResult {

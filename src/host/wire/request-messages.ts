@@ -105,7 +105,6 @@ const found = choice<ReplicaGetReply["outcome"]>("the outcome of a get", [
 const age = struct<WriteAge>({
   operation: operationId,
   ageMs: uint("the age of a write"),
-  arrivedAt: uint("the arrival of a write"),
 });
 const recentAges = list("ages of writes", SIBLINGS_DECODED_MAX, OPERATION_BYTES + 1, age);
 

@@ -146,10 +146,10 @@ export class BucketWrite<Value> {
     if (former?.key === address && former.state === "paused" && (isServed || !host.device.isOpen)) return former;
     if (former !== undefined) host.drafts.end(former);
     if (!isServed) return (this.draft = undefined);
-    const planner: Planner = ({ set, standing, read, isLate }) => {
+    const planner: Planner = ({ set, standing, read }) => {
       const wall = host.expiry.reading();
       const siblings = set.siblings.map((sibling) => readableAt(wall, sibling));
-      const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing, isLate });
+      const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing });
       return plan && { value: plan.value, options: { ...quorums, ...plan.options } };
     };
     const saw = overwrites === "seen" ? host.seen.wrote.bind(host.seen, address) : undefined;

@@ -25,7 +25,8 @@ import { PACED_MAX, UNPACED_MAX } from "../../offline/guest-support.ts";
 import { OVERLOADED_PAUSE_MS, endOf, pause, retryPauseMs } from "../../offline/kept-requests.ts";
 import { type KeyForms, keyWithin } from "./key-forms.ts";
 import type { PendingClears } from "./pending-clears.ts";
-import type { CallTime, PutValue } from "./put.ts";
+import type { PutValue } from "./put.ts";
+import type { CallTime } from "../../values/call-order.ts";
 import type { Timed } from "../../offline/request-host.ts";
 
 const REQUESTS_MAX = 32;

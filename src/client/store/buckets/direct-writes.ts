@@ -11,7 +11,7 @@ import { type Clock, covers, descends, joinClocks } from "../../../core/dynamo/r
 import { rowOf } from "../../offline/outbox-row.ts";
 import { putResult } from "../../offline/waiting-calls.ts";
 import { expiring } from "../../values/expiry.ts";
-import { writtenAt } from "../../values/call-order.ts";
+import { ageOf } from "../../values/call-order.ts";
 import { solitaryIdOf } from "../../values/version-order.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { keptPut, pause } from "../../offline/kept-requests.ts";
@@ -185,9 +185,9 @@ async function write<Value>(
 
 /** The versions of others that an update with this context, and the updates before it, have built on. */
 function givenBy(host: BucketHost, key: Key, { siblings, report }: Found, context: Clock): Given {
-  const { written = [], given = { clock: [], at: 0 } } = host.seen.of(key) ?? {};
+  const { written = [], given = { clock: [], at: -Infinity } } = host.seen.of(key) ?? {};
   return siblings
-    .flatMap((one) => one.dots.map((dot) => ({ dot, at: writtenAt(report, one) ?? one.at })))
+    .flatMap((one) => one.dots.map((dot) => ({ dot, at: host.now() - (ageOf(report, one) ?? 0) })))
     .filter(({ dot }) => covers(context, dot) && !covers(written, dot))
     .reduce((all, { dot, at }) => ({ clock: joinClocks(all.clock, [dot]), at: Math.max(all.at, at) }), given);
 }

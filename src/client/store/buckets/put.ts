@@ -1,10 +1,16 @@
-/** `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context. */
+/**
+ * `Bucket.put` and `Bucket.delete`: decides what a write replaces if its caller has passed no context.
+ *
+ * A put replaces the versions that its page has seen. A delete, and a put of an unread key, also replace what the tab
+ * held at the call, and what a replica proves to be older than the call. Doubt leaves a sibling. A page that has read
+ * the key never replaces a hidden value that it has not got.
+ */
 
-import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
-import { ROUNDING_MS, writtenAt } from "../../values/call-order.ts";
+import { type CallTime, ageOf, elapsedSince } from "../../values/call-order.ts";
 import { FIRST_GUESS, type Version, clockWithout, dateToOutrank, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { WriteOptions } from "../../offline/request-host.ts";
@@ -16,9 +22,6 @@ const PRESUMED_BYTES_MAX = 4_096;
 /** The buckets whose last key that was written without having been seen was not new, unlike the keys of an import. */
 const overwriting = new WeakSet<object>();
 
-/** When a version was written, relative to the call. A pushed version has no age, and is "unknown" until a read. */
-type Order = "before" | "after" | "unknown";
-
 /** What the page knew of one form of the key when it made the call. */
 interface Known {
   readonly address: Key;
@@ -28,7 +31,7 @@ interface Known {
   readonly replacesUnseen: boolean;
   /** The hidden values that the write leaves in place. Undefined if it replaces those too, as of an unread key. */
   readonly hidden: readonly Version[] | undefined;
-  readonly isLive: boolean;
+  /** A live value or list has shown the key as missing. That is a read too, although it has left no clock. */
   readonly wasShownMissing: boolean;
   /** The page has shown the key as missing while an absent member may have had it. */
   readonly wasMissedInDoubt: boolean;
@@ -37,14 +40,12 @@ interface Known {
   /** Earlier calls of the key had not been handed on yet, so their dots are not known. */
   readonly isBehind: boolean;
   value?: Uint8Array | null;
-  /** The versions that were found after the call, by operation id. */
-  orders?: Map<string, Order>;
+  /** The device has learned of versions since the call, and only a read can show their ages. */
+  needsAges?: boolean;
 }
 
 /** Null for a delete. A bulk call passes an object that encodes its value on demand. */
 export type PutValue = Uint8Array | null | { readonly bytes: Uint8Array | null };
-
-export type CallTime = Readonly<Record<"wall" | "now", Millis>>;
 
 export class Put<Value> implements WriteCall {
   /** Called whenever the write finds that its key has a value. */
@@ -53,9 +54,7 @@ export class Put<Value> implements WriteCall {
   readonly #value: PutValue;
   readonly #given: WriteOptions;
   #options: Plan["options"] | undefined;
-  /** The time of the call by the wall clock, and by the monotonic clock. */
-  readonly #calledAt: Millis;
-  readonly #startedAt: Millis;
+  readonly #called: CallTime;
   readonly #known: readonly Known[];
 
   constructor(steps: BucketSteps<Value>, forms: KeyForms, value: PutValue, given: WriteOptions, called?: CallTime) {
@@ -63,8 +62,7 @@ export class Put<Value> implements WriteCall {
     this.#steps = steps;
     this.#value = value;
     this.#given = given;
-    this.#calledAt = called?.wall ?? host.wall();
-    this.#startedAt = called?.now ?? host.now();
+    this.#called = called ?? { wall: host.wall(), now: host.now() };
     this.#known = forms.all.map((form) => this.#knownOf(form, host.hasTurns(forms.fresh)));
   }
 
@@ -79,7 +77,7 @@ export class Put<Value> implements WriteCall {
       replacesEarlier,
       isFinal: reads === "never" && !known.isBehind,
       get reads() {
-        if (known.orders && [...known.orders.values()].includes("unknown")) return "always";
+        if (known.needsAges === true) return "always";
         return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
       },
     };
@@ -110,7 +108,8 @@ export class Put<Value> implements WriteCall {
       known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
     // An earlier update may have been given a value that the page did not have at this call. Its result then stays.
     const given = host.seen.of(address)?.given;
-    const hadAll = !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at < this.#calledAt);
+    const hadAll =
+      !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at <= this.#called.now);
     if (this.#replacesSeen && known.isBehind && hadAll)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
     const hidden = known.hidden ? unseenBy(known.clock, versions.conflicting(address, found.siblings)) : [];
@@ -124,7 +123,7 @@ export class Put<Value> implements WriteCall {
     // Where values are merged, a delete of a key that the device does not know must find the key's versions later.
     const isBlind =
       this.#deletesAll && (found.standing ?? "known") !== "known" && !versions.showsNewest && !versions.lastWriteWins;
-    const conditions = isBlind ? { clearsUntil: this.#calledAt } : undefined;
+    const conditions = isBlind ? { clearsUntil: this.#called.wall } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
     const operation = this.#operationOf(known, found, () => clock);
     const [context, laterThan] = [contextOf(host, address, clock), dateToOutrank(known.hidden ?? [])];
@@ -211,7 +210,6 @@ export class Put<Value> implements WriteCall {
       clock: joinClocks(clock, erased),
       replacesUnseen: wantsAll && !isShown,
       hidden: sparesHidden && seen !== undefined ? host.seen.hiddenOf(address) : undefined,
-      isLive,
       wasShownMissing,
       wasMissedInDoubt,
       isBehind,
@@ -219,45 +217,22 @@ export class Put<Value> implements WriteCall {
   }
 
   /** The clock of a record that was found after the call, without the versions that may have been written since. */
-  #existedAtCall(address: Key, known: Known, found: Found): Clock {
-    const { offline, versions } = this.#steps;
-    if (offline !== "keep" && !(versions.showsNewest && known.isBehind)) return found.clock;
-    // Nodes may not know the ages, so after a silence the write replaces no more than it would offline.
-    if (versions.showsNewest && found.isLate === true) return known.clock;
-    const spared = unseenBy(known.clock, found.siblings).filter((one) => {
-      const order = known.orders?.get(one.operation) === "after" ? "after" : this.#orderOf(address, one, found);
-      (known.orders ??= new Map()).set(one.operation, order);
-      return order !== "before";
-    });
-    return clockWithout(found.clock, spared);
-  }
-
-  #orderOf(address: Key, version: Sibling, { report }: Found): Order {
-    const { host } = this.#steps;
-    const calledAt = this.#calledAt;
-    const { at, dots, operation } = version;
-    const { isLive, wasShownMissing, orders } = this.#knownAt(address);
-    const isOwn = dots.some(({ actor }) => actor.startsWith(host.self()));
-    // A page that follows the key has read it, even if it was shown nothing. Only tombstones are left out of lists.
-    const hadRead = wasShownMissing && !this.#deletesAll && this.#replacesSeen && this.#steps.versions.showsNewest;
-    if (hadRead && !isOwn && version.value !== null) return "after";
-    const datedAt = writtenAt(report, version);
-    if (datedAt !== undefined && !isOwn) {
-      // The wall clock may have been set back since the call.
-      const sinceCallMs = host.now() - this.#startedAt - ROUNDING_MS;
-      return datedAt < Math.min(calledAt, host.wall() - sinceCallMs) ? "before" : "after";
-    }
-    if (report === undefined && !isOwn) {
-      const followed = host.device.contact.isLinked ? host.followed.recordOf(address) : undefined;
-      const isPushed = followed?.set.siblings.some((one) => one.operation === operation) === true;
-      const isCachedSince = host.device.cache.savedAt(address) > calledAt;
-      if (isPushed || isCachedSince || orders?.get(operation) === "unknown") return "unknown";
-    }
-    // A date in the future comes from a fast clock, and means nothing unless an earlier write would have been shown.
-    // If the version has reached this device since the call and no node knows its age, it may be new, so it stays.
-    if (at > host.wall() && !isLive) return orders?.get(operation) === "unknown" ? "after" : "before";
-    // Another page's write from the very millisecond of the call cannot have been acknowledged before it.
-    return at < calledAt || (at === calledAt && isOwn) ? "before" : "after";
+  #existedAtCall(address: Key, known: Known, { clock, siblings, report }: Found): Clock {
+    const { host, offline, versions } = this.#steps;
+    // As in Dynamo, a delete in a bucket with a codec replaces what its read has found.
+    if (offline !== "keep" && !versions.showsNewest) return clock;
+    const elapsedMs = elapsedSince(this.#called, host);
+    const hadRead = known.wasShownMissing && !this.#deletesAll && this.#replacesSeen && versions.showsNewest;
+    const existed = (one: Sibling): boolean => {
+      // The writes of this device are dated by the same clock as the call.
+      if (one.dots.some(({ actor }) => actor.startsWith(host.self()))) return one.at <= this.#called.wall;
+      if (host.device.outbox.find(address, one.operation)) return one.at < this.#called.wall;
+      // Lists leave out tombstones, so a page that was shown nothing may not know of one.
+      return !(hadRead && one.value !== null) && (ageOf(report, one) ?? 0) > elapsedMs;
+    };
+    const spared = unseenBy(known.clock, siblings).filter((one) => !existed(one));
+    known.needsAges = report === undefined && spared.length > 0;
+    return clockWithout(clock, spared);
   }
 
   #readsOf(address: Key): Terms["reads"] {

@@ -17,7 +17,7 @@ import { type Version, clockWithout, compareAge, unseenBy } from "../../values/v
 
 const KEYS_MAX = 20_000;
 
-/** Some versions, and the date of the newest. */
+/** Some versions, and a time on the monotonic clock by which they all existed. */
 export interface Given {
   readonly clock: Clock;
   readonly at: number;

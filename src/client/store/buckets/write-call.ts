@@ -16,7 +16,7 @@ export type RequestOptions = CallOptions & Timed;
 
 /** The record that a write is computed from. `reached` and `report` are set if it has just been read. */
 export type Found = Pick<GetResult, "siblings" | "clock"> &
-  Partial<Pick<Base, "standing" | "isLate"> & Pick<Looked, "reached" | "report">>;
+  Partial<Pick<Base, "standing"> & Pick<Looked, "reached" | "report">>;
 
 export interface Plan {
   /** Null for a delete. */

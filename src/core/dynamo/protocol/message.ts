@@ -906,16 +906,14 @@ export interface RequestReport {
   readonly hintedFor: readonly NodeId[];
   /** From the start of coordination to the answer. */
   readonly elapsedMs: Millis;
-  /** The versions of a get that its replicas have received recently. Absent if there are none. */
+  /** The ages of a get's versions. Absent if there are none. */
   readonly ages?: readonly WriteAge[] | undefined;
 }
 
-/** How long ago a write reached a node, by that node's monotonic clock. */
+/** For how long a replica has held a version at the least, by its monotonic clock (`replica/write-ages.ts`). */
 export interface WriteAge {
   readonly operation: OperationId;
   readonly ageMs: Millis;
-  /** The arrival by that node's wall clock. A store converts it to its own clock (`client/values/call-order.ts`). */
-  readonly arrivedAt: Millis;
 }
 
 export type ClientResult =

@@ -601,7 +601,7 @@ export class Replica implements DiskOwner {
     const changed = before === undefined || !equal(merged, before.set);
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "merged", key: state.key, purpose, siblings: merged.siblings.length, changed });
-    if (purpose === "write") this.ages.onWrite(state.key, known(state), merged, this.#env);
+    this.ages.onWrite(state.key, known(state), merged, this.#env.now);
     // An incoming record that is already superseded here was still current at its sender, which may now drop it. Keep
     // it in the history.
     const came = before === undefined || equal(merged, set) ? undefined : { was: set, now: merged };
@@ -651,7 +651,7 @@ export class Replica implements DiskOwner {
     if (siblings >= SIBLINGS_WARN) this.#env.note({ what: "many-siblings", key: state.key, siblings });
     const entries = set.clock.length;
     if (entries >= CLOCK_ENTRIES_WARN) this.#env.note({ what: "long-clock", key: state.key, entries });
-    this.ages.onWrite(state.key, all, set, this.#env);
+    this.ages.onWrite(state.key, all, set, this.#env.now);
     const fresh = existing === undefined;
     if (this.#env.isQuiet !== true)
       this.#env.note({ what: "minted", key: state.key, actor, counter: dot.counter, fresh });

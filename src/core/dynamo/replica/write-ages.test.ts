@@ -1,23 +1,46 @@
 import { expect, test } from "vitest";
+import { Prng } from "../../../base/prng.ts";
 import type { Key } from "../protocol/identifiers.ts";
 import { type DvvSet, EMPTY, type Sibling } from "./dvvset.ts";
-import { WriteAges } from "./write-ages.ts";
+import { WriteAges, greatestAges } from "./write-ages.ts";
 
-const setOf = (...ids: string[]): DvvSet => ({
+const key = "key" as Key;
+/** Each version is named by its date. */
+const setOf = (...dates: number[]): DvvSet => ({
   clock: [],
-  siblings: ids.map((operation) => ({ operation }) as Sibling),
+  siblings: dates.map((at) => ({ operation: `${at}`, at }) as Sibling),
+});
+const agesOf = (ages: readonly { ageMs: number }[]) => ages.map(({ ageMs }) => ageMs);
+
+test("a version's age counts from its arrival, or from the node's start if it was there before", () => {
+  const ages = new WriteAges(8);
+  ages.onStart(50);
+  ages.onWrite(key, setOf(1), setOf(1, 2), 100);
+  ages.onWrite(key, setOf(1, 2), setOf(1, 2, 3), 400);
+  expect(agesOf(ages.of(key, setOf(1, 2, 3), 500.5))).toEqual([450, 400, 100]);
 });
 
-test("a version's age counts from its own arrival, and is reported for half a minute", () => {
-  const [ages, key, all] = [new WriteAges(8), "key" as Key, setOf("a", "b", "repaired")];
-  ages.onWrite(key, EMPTY, setOf("a"), { now: 100, wall: 5_100 });
-  ages.onWrite(key, setOf("a", "repaired"), all, { now: 400, wall: 5_400 });
-  expect(ages.of(key, all, 500.5)).toEqual([
-    { operation: "a", ageMs: 400, arrivedAt: 5_100 },
-    { operation: "b", ageMs: 100, arrivedAt: 5_400 },
-  ]);
-  const reported = all.siblings.map(({ operation }) => ({ operation, ageMs: 200, arrivedAt: 7 }));
-  expect(ages.of(key, all, 500, reported).map(({ ageMs }) => ageMs)).toEqual([400, 200, 100, 200, 200]);
-  expect(ages.of("other" as Key, all, 500)).toEqual([]);
-  expect(ages.of(key, all, 30_400)).toEqual([{ operation: "b", ageMs: 30_000, arrivedAt: 5_400 }]);
+test("many later writes do not make an old version look new", () => {
+  const ages = new WriteAges(8);
+  for (let n = 1; n <= 1_000; n++) ages.onWrite(key, EMPTY, setOf(n), n);
+  expect(agesOf(ages.of(key, setOf(1, 500), 1_000))).toEqual([999, 500]);
+});
+
+test("no age is too high, however wrong the dates are", () => {
+  const [ages, random] = [new WriteAges(8), new Prng([1, 1, 3, 0])];
+  const dates = Array.from(
+    { length: 40_000 },
+    (_, now) => now + (now % 7 === 0 ? -random.below(50) - 1 / (now + 2) : 0),
+  );
+  dates.forEach((at, now) => ages.onWrite(key, EMPTY, setOf(at), now));
+  expect(dates.filter((at, now) => ages.of(key, setOf(at), 40_000)[0]!.ageMs > 40_000 - now)).toEqual([]);
+});
+
+test("a coordinator reports each version's greatest age, including its own wait", () => {
+  const [{ operation }] = setOf(1).siblings as [Sibling];
+  const reported = [
+    { operation, ageMs: 30, heardAt: 100 },
+    { operation, ageMs: 50, heardAt: 140 },
+  ];
+  expect(greatestAges(setOf(1, 2), reported, 150)).toEqual([{ operation, ageMs: 80 }]);
 });

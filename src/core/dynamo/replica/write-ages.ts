@@ -1,10 +1,12 @@
 /**
- * Remembers when clients' writes reached this node, by both of its clocks. A get reports their ages, so that a page
- * can tell which versions are older than its call even if a device's clock is wrong (`client/values/call-order.ts`).
+ * Knows for how long this node has held each version, at the least, by its monotonic clock. A get reports these ages.
+ * A version that is older than the time since a page's call existed at that call, whatever any wall clock says.
  *
- * Repairs and transfers are not recorded, because they can bring versions of any age.
+ * The last `writeAgesMax` arrivals are remembered exactly. Of earlier ones, only the dates that their writers gave them
+ * are kept: a version cannot have arrived after the last one with its date or an earlier one. That needs no correct
+ * clock, and keeps a large import from making the old versions of other keys look new.
  *
- * Limits: the last `writeAgesMax` writes, in memory only. Ages above AGE_MS_MAX are not reported.
+ * Limits: DATES_MAX dates, in memory only. A version from before this start counts as arrived at the start.
  */
 
 import { BoundedMap } from "../../../base/bounded-map.ts";
@@ -12,11 +14,12 @@ import { type Key, type Millis, SIBLINGS_DECODED_MAX } from "../protocol/identif
 import type { WriteAge } from "../protocol/message.ts";
 import type { DvvSet } from "./dvvset.ts";
 
-const AGE_MS_MAX: Millis = 30_000;
+const DATES_MAX = 16_384;
 
-interface Time {
+/** When a version with the date `at` has reached this node. */
+interface Arrival {
+  readonly at: Millis;
   readonly now: Millis;
-  readonly wall?: Millis | undefined;
 }
 
 export function withAges<Reply extends object>(reply: Reply, ages: readonly WriteAge[]): Reply {
@@ -25,31 +28,70 @@ export function withAges<Reply extends object>(reply: Reply, ages: readonly Writ
 
 export class WriteAges {
   /** By operation id and key. */
-  readonly #arrivedAt: BoundedMap<string, Time>;
+  readonly #recent: BoundedMap<string, Arrival>;
+  /** The recent arrivals in a ring, which names the one that the map evicts next. */
+  readonly #ring: Arrival[] = [];
+  readonly #recentMax: number;
+  #count = 0;
+  /** The evicted arrivals that no later one with the same or an earlier date has followed. Both fields ascend. */
+  #earlier: Arrival[] = [{ at: -Infinity, now: 0 }];
 
-  constructor(writesMax: number) {
-    this.#arrivedAt = new BoundedMap(writesMax);
+  constructor(recentMax: number) {
+    this.#recentMax = recentMax;
+    this.#recent = new BoundedMap(recentMax);
   }
 
   get memory(): unknown {
-    return [...this.#arrivedAt];
+    return [...this.#recent];
   }
 
-  onWrite(key: Key, before: DvvSet, after: DvvSet, { now, wall }: Time): void {
-    for (const { operation } of after.siblings)
-      if (!before.siblings.some((old) => old.operation === operation))
-        this.#arrivedAt.set(operation + key, { now, wall });
+  onStart(now: Millis): void {
+    this.#earlier = [{ at: -Infinity, now }];
   }
 
-  /** `reported` has the ages at other replicas. All are passed on, because each comes from a different clock. */
-  of(key: Key, { siblings }: DvvSet, now: Millis, reported: readonly WriteAge[] = []): WriteAge[] {
-    const ages = siblings.flatMap(({ operation }) => {
-      const others = reported.filter((other) => other.operation === operation);
-      const arrival = this.#arrivedAt.get(operation + key);
-      if (arrival === undefined || now - arrival.now > AGE_MS_MAX) return others;
-      const arrivedAt = Math.max(0, Math.floor(arrival.wall ?? 0));
-      return [{ operation, ageMs: Math.floor(now - arrival.now), arrivedAt }, ...others];
+  onWrite(key: Key, before: DvvSet, after: DvvSet, now: Millis): void {
+    for (const { operation, at } of this.#recentMax === 0 ? [] : after.siblings) {
+      if (before.siblings.some((old) => old.operation === operation) || this.#recent.has(operation + key)) continue;
+      const slot = this.#count++ % this.#recentMax;
+      if (this.#ring[slot] !== undefined) this.#summarize(this.#ring[slot]);
+      this.#recent.set(operation + key, (this.#ring[slot] = { at, now }));
+    }
+  }
+
+  /** `set` must be this node's own copy of the key. */
+  of(key: Key, set: DvvSet, now: Millis): WriteAge[] {
+    return set.siblings.slice(0, this.#recentMax === 0 ? 0 : SIBLINGS_DECODED_MAX).map(({ operation, at }) => {
+      const arrival = this.#recent.get(operation + key) ?? this.#lastUpTo(at);
+      return { operation, ageMs: Math.floor(now - arrival.now) };
     });
-    return ages.slice(0, SIBLINGS_DECODED_MAX);
   }
+
+  #summarize(arrival: Arrival): void {
+    const earlier = this.#earlier;
+    while (earlier.at(-1)!.at >= arrival.at) earlier.pop();
+    // The first entry stands for all that are dropped, so it takes the last arrival among them.
+    if (earlier.push(arrival) > DATES_MAX)
+      earlier.splice(0, DATES_MAX / 8, { at: -Infinity, now: earlier[DATES_MAX / 8 - 1]!.now });
+  }
+
+  #lastUpTo(at: Millis): Arrival {
+    let [low, high] = [0, this.#earlier.length];
+    while (high - low > 1) {
+      const middle = (low + high) >>> 1;
+      if (this.#earlier[middle]!.at <= at) low = middle;
+      else high = middle;
+    }
+    return this.#earlier[low]!;
+  }
+}
+
+/** The age of a version, and when the coordinator of a get has learned it. */
+export type ReportedAge = WriteAge & { readonly heardAt: Millis };
+
+/** The greatest age of each version at any replica. A version goes on ageing while the coordinator waits for others. */
+export function greatestAges({ siblings }: DvvSet, reported: readonly ReportedAge[], now: Millis): WriteAge[] {
+  return siblings.slice(0, SIBLINGS_DECODED_MAX).flatMap(({ operation }) => {
+    const ages = reported.flatMap((each) => (each.operation === operation ? each.ageMs + now - each.heardAt : []));
+    return ages.length === 0 ? [] : { operation, ageMs: Math.floor(Math.max(...ages)) };
+  });
 }

@@ -26,7 +26,7 @@ import { BULK_ABOVE_BYTES, PROGRESS_EVERY_MS } from "../protocol/link-progress.t
 import { recordBytes } from "../replica/record-size.ts";
 import { HEDGE_AFTER_MS_MIN, type Hedging } from "./hedging.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ReplicaGetReply, RequestFailure, RequestReport, WriteAge } from "../protocol/message.ts";
+import type { ReplicaGetReply, RequestFailure, RequestReport } from "../protocol/message.ts";
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type RequestState, advance, isAwaited } from "./request-state.ts";
 import type { ReadTargets } from "./read-targets.ts";
@@ -34,7 +34,7 @@ import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import type { Digest } from "../repair/merkle-forest.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ReplicaServer } from "../replica/replica-server.ts";
-import { withAges } from "../replica/write-ages.ts";
+import { type ReportedAge, greatestAges, withAges } from "../replica/write-ages.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Timer } from "../protocol/timers.ts";
@@ -82,8 +82,7 @@ interface Get {
   /** The record of each node that has replied; empty if the node's disk failed or its record is corrupt. */
   readonly replies: Map<NodeId, DvvSet>;
   merged: DvvSet;
-  /** The ages in the replies of other nodes. */
-  readonly ages: WriteAge[];
+  readonly ages: ReportedAge[];
   /** The node that replied first. It is preferred as the coordinator of the next put (paper, section 5). */
   first: NodeId | undefined;
   /** Whether a quorum member has replied. Fallbacks alone cannot establish that a key does not exist. */
@@ -235,8 +234,9 @@ export class GetCoordinator {
     if (get === undefined || completion.kind !== "read") return;
     // The local replica was read again after this node became a quorum member. Only the last read counts.
     if (--get.ownReads > 0) return;
-    const { self } = this.#env;
+    const { self, now } = this.#env;
     const isOwner = this.#env.listOf(get.key)?.owners.includes(self) === true;
+    for (const age of this.#replica.ages.of(get.key, completion.set, now)) get.ages.push({ ...age, heardAt: now });
     this.#countReply(get, self, completion.outcome, isOwner, completion.set);
     this.#onDeferred(get.digests.onOwnCopy(completion.set));
   }
@@ -252,7 +252,7 @@ export class GetCoordinator {
     this.#targets.onReply(from, now - sent.at);
     get.sent.delete(request);
     this.#bySent.delete(request);
-    if (reply.ages !== undefined) get.ages.push(...reply.ages);
+    for (const age of reply.ages ?? []) get.ages.push({ ...age, heardAt: now });
     // The replica may name quorum members that this node does not know.
     if (isAwaited(get)) this.#extend(get, counted);
     const resolution = get.digests.resolve(from, reply, sent.has, isAwaited(get), now);
@@ -550,7 +550,7 @@ export class GetCoordinator {
         assert(get.replies.size >= get.tally.needed, "a get succeeded with fewer replies than its quorum");
         advance(get, "answered");
         const { request, merged: set, first = this.#env.self } = get;
-        const report = withAges(this.#report(get), this.#replica.ages.of(get.key, set, this.#env.now, get.ages));
+        const report = withAges(this.#report(get), greatestAges(set, get.ages, this.#env.now));
         this.#clients.onAnswer(request, { outcome: "got", set, first, report });
         this.#setTimer(get, "get-timeout", this.#env.now + this.#env.config.readRepairMs);
       } else if (outcome === "unreachable" && !get.awaitsNewRing) {

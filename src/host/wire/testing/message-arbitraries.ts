@@ -308,7 +308,7 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
   }),
 );
 
-const ages = fc.array(record({ operation: operationId, ageMs: fc.nat(), arrivedAt: fc.nat() }), {
+const ages = fc.array(record({ operation: operationId, ageMs: fc.nat() }), {
   minLength: 1,
   maxLength: 3,
 });
