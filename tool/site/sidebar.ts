@@ -34,7 +34,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "SECURITY.md",
   ],
   "Details and edge cases": [
-    ...docs("guarantee-details", "conflict-details", "offline-details"),
+    ...docs("guarantee-details", "conflict-details", "merged-updates", "offline-details"),
     ...docs("edge-cases", "table-edge-cases"),
   ],
   Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),

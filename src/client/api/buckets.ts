@@ -70,9 +70,10 @@ export interface BucketOptions<Value> {
    * Which versions a put without a `context` replaces.
    * - "nothing": none. The new value becomes a sibling of any existing values.
    * - "seen": the versions of the key that this store had read, shown or written when the put was called. If there are
-   *   none, the put reads the key, and replaces the versions from before its call.
+   *   none, the put reads the key, and replaces the versions from before its call. A hidden value counts as read only
+   *   once the page has read `values`, or a `conflict` listener was told of it.
    *
-   * A delete without a `context` reads the key and removes every version from before its call, unless you explicitly
+   * A delete without a `context` reads the key and removes the versions from before its call, unless you explicitly
    * pass "nothing".
    */
   readonly overwrites?: "nothing" | "seen";
@@ -173,7 +174,7 @@ export interface BucketSettings {
 
 /** The result of {@link Bucket.get}. */
 export interface BucketGetResult<Value> extends Omit<GetResult, "values"> {
-  /** The values of all siblings. */
+  /** The values of all siblings. Once you have read this, the store's next put or delete replaces them all. */
   readonly values: readonly Value[];
   /** The value, reconciled if there are siblings. Undefined if the key has no value. */
   readonly value: Value | undefined;
@@ -277,8 +278,9 @@ export interface Bucket<Value, Input = Value> {
    */
   put(key: string, value: Writable<Value, Input>, options?: PutOptions): Promise<BucketPutResult>;
   /**
-   * Deletes a key. Without a `context`, removes all values from before the call. With a `context`, removes only the
-   * values seen by the read that returned the context. Rejects like `get` and `put`.
+   * Deletes a key. Without a `context`, removes the values from before the call. If the page has read the key, hidden
+   * values that it has not got stay. With a `context`, removes exactly the values that the context's read has found.
+   * Rejects like `get` and `put`.
    *
    * ```ts
    * await notes.delete("yesterday");
@@ -314,9 +316,10 @@ export interface Bucket<Value, Input = Value> {
    * `UnrepeatableUpdateError`. To detect this in a page, a function that has no result at the call is also run on
    * undefined or on a placeholder. Those results are never stored.
    *
-   * The result becomes a sibling below the key's value if it cannot be computed again: after a reload, or if, once
-   * the call has resolved, those parts cannot be placed or it throws. So does an offline update of an unknown key
-   * that ignores the real value. An update leaves such siblings in place, unless its `context` covers them.
+   * After a reload, the change to a JSON value is merged into the newer value without the function. The result becomes
+   * a sibling below the key's value if the changes collide, or if, once the call has resolved, those parts cannot be
+   * placed or `change` throws. So does an offline update of an unknown key that ignores the real value. An update
+   * leaves such siblings in place, unless its `context` covers them.
    *
    * Rejects like `get` and `put`, and with any error that `change` throws. If it throws on the device's value, there is
    * no result to save, so the call waits for the nodes.

@@ -45,8 +45,8 @@ export interface LiveValue<Value> extends Live<Value | undefined> {
   readonly author?: Person | undefined;
   /**
    * The values of all siblings, as `get` returns them. Concurrent writes have left a conflict if there are several, or
-   * if there is one while `current` is undefined. This store's next put replaces them all. Listeners are also called
-   * when only a conflict changes. `Bucket.live` always sets this property.
+   * if there is one while `current` is undefined. Once you have read this, the store's next put replaces them all.
+   * Listeners are also called when only a conflict changes. `Bucket.live` always sets this property.
    */
   readonly values?: readonly Value[];
 }
