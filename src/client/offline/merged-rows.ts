@@ -40,6 +40,7 @@ const SINGLE_STEPS_BYTES_MAX = 8 * 2 ** 20;
 /** The part of a bucket that knows its values; see `VersionReader`. */
 export interface Merger {
   readonly isPlain: boolean;
+  readonly seal: { readonly cipher?: unknown; load(): Promise<void> } | undefined;
   shown<One extends Version>(versions: readonly One[]): One[];
   hidden<One extends Version>(versions: readonly One[]): One[];
   /** Undefined if no step can be merged. `isWhole` means that all were. */

@@ -275,6 +275,8 @@ export class Sender {
   async #read(key: Key, isPatient: boolean, readsAll = false): Promise<Read> {
     const device = this.#device;
     const drafts = this.#drafts;
+    const loading = drafts.stale.loading(key);
+    if (loading !== undefined) await this.requests.briefly(loading);
     const since = device.cache.tick;
     const waiting = drafts.of(key);
     const get = (quorum: ReadOptions | undefined) =>

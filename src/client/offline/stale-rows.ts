@@ -75,6 +75,12 @@ export class StaleRows {
     this.#stamps = stamps;
   }
 
+  /** Resolves when the code that a merge of the key needs has loaded. Undefined if there is nothing to wait for. */
+  loading(key: Key): Promise<void> | undefined {
+    const seal = this.#outbox.rowsOf(key).some(({ base }) => base) ? this.#host.mergerOf(key)?.seal : undefined;
+    return seal === undefined || seal.cipher !== undefined ? undefined : seal.load();
+  }
+
   settle(key: Key, real: DvvSet, report?: RequestReport): void {
     const outbox = this.#outbox;
     // The last step comes first, because its conflict includes the earlier ones.

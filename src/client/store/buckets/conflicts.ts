@@ -30,7 +30,7 @@ const KEYS_MAX = 10_000;
 const TOLD_MAX = 20_000;
 
 type Listener = (event: ConflictEvent) => void;
-type Reader = Merger & Pick<VersionReader<unknown>, "name" | "seal" | "showsNewest" | "fieldConflicts" | "conflictIn">;
+type Reader = Merger & Pick<VersionReader<unknown>, "name" | "showsNewest" | "fieldConflicts" | "conflictIn">;
 
 interface ConflictsHost extends RequestHost {
   /** The key's record as far as the page knows it, without the outbox. */
