@@ -161,7 +161,7 @@ export class TabringStore implements Store {
         // oxlint-disable-next-line no-console -- A page without listeners would otherwise lose the values silently.
         console.warn(
           `Tabring: ${JSON.stringify(key)} has too many unresolved conflicts, so this write replaces the oldest ` +
-            `${count} of its hidden values. Read the key's \`values\`, or listen to the event "conflict", to merge them.`,
+            `${count} of its hidden values. To merge them, read \`values\` or listen to the event "conflict".`,
         );
       },
       put: (key, value, options, terms) => this.#raw.putKey(clientKey(key), value, options, terms),

@@ -178,7 +178,7 @@ export type Step = readonly [base: unknown, result: unknown];
 
 /**
  * Merges the steps that collide neither with `theirs` nor with the absence of an earlier step that does. Each step is
- * merged whole or not at all. `accept` gets the value after each, and may reject it. Returns the number of merged steps.
+ * merged whole or not at all. `accept` gets the value after each, and may reject it. Returns how many are merged.
  */
 export function mergeSteps(steps: readonly Step[], theirs: unknown, accept: (value: unknown) => boolean): number {
   const [base] = steps[0]!;
