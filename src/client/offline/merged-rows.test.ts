@@ -47,7 +47,7 @@ describe.each<[Role, number]>([
       ...{ cluster, ada, bob, heal, conflicts, disk },
       openSister: () => cluster.add({ ...kind, sameBrowserAs: 2 }),
       enterTunnel: () => (cluster.cut([0, 1]), cluster.pass(20_000)),
-      async reload() {
+      reload: async () => {
         const store = await cluster.restart(2);
         store.on("conflict", (event) => void conflicts.push(event));
         cards(store, options);

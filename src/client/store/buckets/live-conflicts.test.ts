@@ -63,7 +63,7 @@ describe.each(["member", "server", "light client", "store without a cache", "gue
     return {
       ...{ cluster, store, other, notes: store.bucket<string>("notes") },
       /** Each value hides those before it. */
-      async conflict(key: string, ...values: string[]) {
+      conflict: async (key: string, ...values: string[]) => {
         for (const value of values) await theirs.put(key, value).then(() => cluster.pass(100));
       },
       stored: async (key: string) => (await theirs.get(key)).values.toSorted(),
