@@ -75,12 +75,12 @@ import { ClientRequests } from "./dynamo/requests/client-requests.ts";
 import { Eligibility } from "./dynamo/requests/eligibility.ts";
 import type { ForwardedRequest } from "./dynamo/requests/forwarded-request.ts";
 import { Forwarding, type ForwardingClients } from "./dynamo/requests/forwarding.ts";
-import { KeyReservations } from "./dynamo/requests/key-reservations.ts";
 import { GetCoordinator } from "./dynamo/requests/get-coordinator.ts";
 import { Hedging } from "./dynamo/requests/hedging.ts";
 import { PutCoordinator } from "./dynamo/requests/put-coordinator.ts";
 import { ReadTargets } from "./dynamo/requests/read-targets.ts";
-import { arbiterFor } from "./dynamo/requests/update-arbiter.ts";
+import { UpdateQueue } from "./dynamo/requests/update-queue.ts";
+import { soleServerFor } from "./dynamo/requests/update-route.ts";
 import { getQuorum, putQuorum, underPolicy } from "./dynamo/requests/request-quorum.ts";
 import { failureBeforeMinting } from "./dynamo/requests/sole-attempts.ts";
 import type { StatisticsCollector } from "./dynamo/statistics/cluster-statistics.ts";
@@ -158,7 +158,7 @@ export class NodeParts {
   readonly puts: PutCoordinator;
   readonly gets: GetCoordinator;
   readonly forwarding: Forwarding;
-  readonly reservations: KeyReservations;
+  readonly updates: UpdateQueue;
   readonly handoff: HintedHandoff;
   readonly gossip: Gossip;
   readonly detector: FailureDetector;
@@ -261,6 +261,7 @@ export class NodeParts {
       stored: (key, set, isHint) => {
         this.diskLists?.onStored(key, set, isHint);
         this.followServer.onStored(key, set, !isHint);
+        this.updates.onStored(key, set);
       },
       failed: (key) => {
         this.diskLists?.onStoreFailed(key);
@@ -329,7 +330,7 @@ export class NodeParts {
         host.phase() === "member" &&
         this.readTargets.readsDirectly(env.listOf(key)!, getQuorum(env.ring!.view, key, r, pr)),
       preferred: (what) =>
-        what.kind === "put" ? (this.fence.coordinatorFor(what.key) ?? arbiterFor(env, what.write)) : undefined,
+        what.kind === "put" ? (this.fence.coordinatorFor(what.key) ?? soleServerFor(env, what.write)) : undefined,
       coordinate: (request, what, timeoutMs) => {
         if (!this.merge.delays(request, what, undefined, timeoutMs)) this.#coordinate(request, what, timeoutMs);
       },
@@ -360,7 +361,7 @@ export class NodeParts {
       this.requests,
       served,
     );
-    this.reservations = new KeyReservations(env, this.replica, this.requests, {
+    this.updates = new UpdateQueue(env, this.replica, this.requests, {
       coordinate: (request, what, timeoutMs) => this.#startCoordinator(request, what, timeoutMs),
       forward: (request, what, plan, timeoutMs) => {
         touched(what.key);
@@ -368,8 +369,8 @@ export class NodeParts {
       },
     });
     const forwardingClients: ForwardingClients = {
-      onAnswer: (request, result, isPartial = false) => {
-        this.reservations.onAnswer(request, result, isPartial);
+      onAnswer: (request, result) => {
+        this.updates.onAnswer(request, result);
         this.requests.onAnswer(request, result);
       },
       onProgress: (request) => this.requests.onProgress(request),
@@ -578,7 +579,7 @@ export class NodeParts {
 
   /** Coordinates a get or a put at this node, as an owner or as a fallback. */
   #coordinate(request: RequestId, what: ForwardedRequest, timeoutMs: Millis): void {
-    if (what.kind === "get" || !this.reservations.takes(request, what, timeoutMs))
+    if (what.kind === "get" || !this.updates.takes(request, what, timeoutMs))
       this.#startCoordinator(request, what, timeoutMs);
   }
 
@@ -627,7 +628,7 @@ export class NodeParts {
       !this.puts.concerns(key) &&
       !this.gets.concerns(key) &&
       !this.forwarding.concerns(key) &&
-      !this.reservations.concerns(key) &&
+      !this.updates.concerns(key) &&
       this.access?.requests.concerns(key) !== true &&
       this.partitionReader?.concerns(this.#partitionOf(key)) !== true &&
       !this.handoff.concerns(key) &&
@@ -666,7 +667,6 @@ export class NodeParts {
   /** Called when a peer becomes reachable, over a direct link or through other members. */
   #peerReached(peer: NodeId, mayShareData = true): void {
     this.fence.onPeerUp(peer);
-    this.reservations.onLinkChanged(peer);
     this.merge.onPeerUp();
     this.autoRemoval?.onPeerUp(peer);
     this.dormancy.onPeerUp(peer);
@@ -695,7 +695,6 @@ export class NodeParts {
     this.copies.onPeerDown(peer);
     this.puts.onPeerDown(peer);
     this.gets.onPeerDown(peer);
-    this.reservations.onLinkChanged(peer);
     this.forwarding.onPeerDown(peer);
     this.handoff.onPeerDown(peer);
     this.transfer.onPeerDown(peer);

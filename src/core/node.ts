@@ -476,7 +476,7 @@ export class MemberNode {
     "forward-timeout": (request) => this.#parts.forwarding.onTimeout(request),
     "forward-slow": (request) => this.#parts.forwarding.onSlow(request),
     queue: () => this.#parts.requests.onQueueTimer(),
-    "reservation-timeout": (request) => this.#parts.reservations.onTimeout(request),
+    "update-timeout": (request) => this.#parts.updates.onTimeout(request),
     "queue-timeout": (request) => this.#parts.requests.onQueueTimeout(request),
     "sizes-timeout": (request) => this.#parts.sizes.onTimeout(request),
     "survey-timeout": (request) => this.#parts.collector?.onTimeout(request),
@@ -567,7 +567,7 @@ export class MemberNode {
   readonly #onCompleted: Handlers<Origin, [Completion]> = {
     put: (_, completion) => this.#parts.puts.onCompletion(completion),
     get: (_, completion) => this.#parts.gets.onCompletion(completion),
-    reservation: ({ request }, completion) => this.#parts.reservations.onCompletion(request, completion),
+    update: (_, completion) => this.#parts.updates.onCompletion(completion),
     peer: (origin, completion) => this.#parts.replicaServer.onCompletion(origin, completion),
     handoff: (_, completion) => this.#parts.handoff.onCompletion(completion),
     transfer: (_, completion) => this.#parts.transfer.onCompletion(completion),

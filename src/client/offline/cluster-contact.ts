@@ -195,27 +195,24 @@ export class ClusterContact {
    * The node that orders the key's conditional writes: its first reachable owner, or the cluster's only server. No
    * other node may stand in for that server, or a tab on a silent link would accept its own update.
    */
-  arbiterOf(key: Key): { readonly node: NodeId; readonly isPinned: boolean } {
+  ordererOf(key: Key): { readonly node: NodeId; readonly isPinned: boolean } {
     const owners = this.#store.preferenceList(key).filter(({ role, reachable }) => role === "owner" && reachable);
     const { servers } = this;
-    const server = servers.length === 1 ? owners.find(({ node }) => node === servers[0]) : undefined;
-    return { node: (server ?? owners[0] ?? this.#host.parts()).node, isPinned: server !== undefined };
+    const server = owners.find(({ node }) => servers.includes(node));
+    return { node: (server ?? owners[0] ?? this.#host.parts()).node, isPinned: !!server && servers.length === 1 };
   }
 
   /**
-   * The same for an update that only another device may accept. Links can break after the sender has chosen the update,
-   * so the request itself must enforce that: it is pinned to the server, or goes by `key-reservations.ts`.
+   * The same for an update that another device has to check. Links can break after the sender has chosen the update,
+   * so the request itself must enforce that: it is pinned to the server, or goes by `update-route.ts`.
    */
-  arbiterElsewhere(key: Key): { readonly node: NodeId } & Pick<ClientWrite, "isPinned" | "needsOtherDevice"> {
+  ordererElsewhere(key: Key): { readonly node: NodeId } & Pick<ClientWrite, "isPinned" | "needsOtherDevice"> {
     const { links } = this;
-    const arbiter = this.arbiterOf(key);
-    if (arbiter.isPinned || (this.isLight && links.membersHere === 0)) return arbiter;
+    const orderer = this.ordererOf(key);
+    if (orderer.isPinned || (this.isLight && links.membersHere === 0)) return orderer;
     // The link to the server has broken since the decision. The request fails, and the sender decides again.
     if (links.facts!.servers === 1 && links.count() === "settling") return { node: this.servers[0]!, isPinned: true };
-    // A replica on this device makes the first check without a round trip over the network.
-    // All tabs choose the same one, which thereby orders their updates.
-    const near = this.reachableHoldersOf(key).find((node) => links.isHere(node));
-    return { node: this.state === "server" ? arbiter.node : (near ?? arbiter.node), needsOtherDevice: true };
+    return { node: orderer.node, needsOtherDevice: true };
   }
 
   reachableHoldersOf(key: Key): NodeId[] {

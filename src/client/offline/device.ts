@@ -30,6 +30,7 @@ import {
   fileRowsPrefix,
   includes,
   isStale,
+  isStored,
   needsRead,
   rowsPrefix,
   withoutRivals,
@@ -393,7 +394,9 @@ export class Device {
     const isBeside = (row: Row) =>
       outbox.holds.isInCall(row) ||
       (mayRunAgain ? !includes(row, update) : outbox.holds.isHeld(row) && isStale(row, stored));
-    const shown = rows.filter((row) => !row.spared || outbox.holds.isOwn(row) || !isBeside(row));
+    // An entry that a node has stored is one of the rivals, although it is no longer conditional.
+    const isRival = (row: Row) => hides && isStored(row) && !includes(row, update);
+    const shown = rows.filter((row) => (row.spared ? outbox.holds.isOwn(row) || !isBeside(row) : !isRival(row)));
     return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
   }
 

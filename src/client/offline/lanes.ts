@@ -7,6 +7,7 @@
  */
 
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import { unseenBy } from "../values/version-order.ts";
 import { UNPACED_MAX } from "./guest-support.ts";
 import { pause } from "./kept-requests.ts";
 import type { Answers, Batches } from "./batches.ts";
@@ -16,12 +17,11 @@ import type { DraftsHost } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored } from "./outbox-row.ts";
 import type { RowRequests } from "./row-requests.ts";
 import { SendWindow } from "./send-window.ts";
-import { unseenBy } from "../values/version-order.ts";
 import type { WaitingCalls } from "./waiting-calls.ts";
 
 const SOON_MS: Millis = 50;
-/** An update yields to other writers only after a round trip of this length, and for no longer than the maximum. */
-const YIELD_MS = { min: 20, max: 1_000 };
+const PAUSE_MS: Millis = 25;
+const RIVAL_MS_MAX: Millis = 1_000;
 
 export interface LanesHost extends DraftsHost {
   inTurnOfTabs(name: string, work: () => Promise<void>): Promise<void>;
@@ -41,10 +41,9 @@ export interface Lane extends Answers {
   losses: number;
   rejections: number;
   resumesAt: Millis;
-  /** The update that was acknowledged last; see `onAnswer`. */
-  won?: { readonly row: Row; readonly at: Millis; readonly yieldMs: Millis } | undefined;
-  /** Another page has written during the last yield. */
-  hasRival?: boolean;
+  /** Whether another page has written since the last acknowledgement, and the write that it is expected to follow. */
+  hasRival: boolean;
+  before?: Row | undefined;
   cancelTimer?: (() => void) | undefined;
 }
 
@@ -58,7 +57,7 @@ interface Parts {
 
 const newLane = (key: Key): Lane => ({
   ...{ key, state: "idle", request: new AbortController() },
-  ...{ isStalled: false, losses: 0, rejections: 0, resumesAt: 0 },
+  ...{ isStalled: false, losses: 0, rejections: 0, resumesAt: 0, hasRival: false },
 });
 
 export class Lanes {
@@ -106,9 +105,6 @@ export class Lanes {
     const lane = this.#laneOf(key);
     // Gathering the quorum of an earlier write can take long, and the new write usually replaces it.
     if (lane.sending !== undefined && isStored(lane.sending)) lane.request.abort();
-    // A program that awaits each update in a loop would lose half of its speed by yielding.
-    const isPrompt = lane.won !== undefined && this.#host.now() - lane.won.at < lane.won.yieldMs / 20;
-    if (isPrompt && this.#parts.calls.of(key).length === 0) lane.won = undefined;
     this.#wake([key]);
     return lane;
   }
@@ -123,20 +119,40 @@ export class Lanes {
   }
 
   /**
-   * Another page needs a round trip to see an update and send its own, so it would lose every race against updates that
-   * follow each other at once. The winner therefore waits that long, or until it sees the other's write.
+   * A rival has probably used its turn while this write was waiting for its quorum, and an update that ignored that
+   * would only be rejected. The page also keeps one loss, so that its own next rejection already comes with a turn.
    */
-  onAnswer(lane: Lane, row: Row, tookMs: Millis): void {
-    const yields = row.spared !== undefined && tookMs >= YIELD_MS.min && row.order > (lane.stepsUntil ?? 0);
-    // A rival first has to wait for the rejection of its request in flight, which takes up to one more round trip.
-    const yieldMs = Math.min((lane.losses > 0 || lane.hasRival ? 2.1 : 1.1) * tookMs, YIELD_MS.max);
-    lane.won = yields ? { row, at: this.#host.now(), yieldMs } : undefined;
-    Object.assign(lane, { isStalled: false, losses: 0, rejected: undefined });
+  onAnswer(lane: Lane, row: Row, quorumMs: Millis): void {
+    const hasRival = row.spared !== undefined && lane.hasRival;
+    Object.assign(lane, { isStalled: false, losses: Number(hasRival), rejected: undefined, hasRival: false });
+    if (hasRival) this.#awaitRival(lane, row, Math.min(quorumMs, RIVAL_MS_MAX));
+  }
+
+  /** Another write came first. Only the same write, rejected again, has to pause. */
+  onRejection(lane: Lane, row: Row): void {
+    lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
+    Object.assign(lane, { isStalled: false, losses: lane.losses + 1, rejected: row, hasRival: true });
+    // A member gets the winner along with the rejection, but shows it only when it has stored it. That saves a read.
+    if (lane.rejections === 1) this.#awaitRival(lane, row, PAUSE_MS);
+    else lane.resumesAt = this.#host.now() + PAUSE_MS * lane.rejections;
   }
 
   /** The members have reported the key's record. */
   onPushed(key: Key): void {
-    if (this.#lanes.get(key)?.won !== undefined) this.#wake([key]);
+    const lane = this.#lanes.get(key);
+    if (lane?.before === undefined) return;
+    const { clock, spared = [] } = lane.before;
+    if (unseenBy(clock, this.#host.followed(key)?.set.siblings ?? []).length <= spared.length) return;
+    Object.assign(lane, { before: undefined, hasRival: true, resumesAt: 0 });
+    this.#wake([key]);
+  }
+
+  /** Pauses until the members report a write that `row` has not seen. */
+  #awaitRival(lane: Lane, row: Row, msMax: Millis): void {
+    if (this.#host.followed(lane.key)?.isLive !== true) return;
+    lane.before = row;
+    lane.resumesAt = this.#host.now() + msMax;
+    this.onPushed(lane.key);
   }
 
   /** After silence, the calls that have not even started would wait for many times as long. */
@@ -238,18 +254,10 @@ export class Lanes {
 
   #waitOf(lane: Lane): Millis {
     const host = this.#host;
-    const { calls, batches, device } = this.#parts;
-    const { key, won } = lane;
+    const { calls, batches } = this.#parts;
+    const { key } = lane;
     const hasCalls = calls.of(key).length > 0;
     if (host.closed.aborted) return hasCalls ? 0 : Infinity;
-    if (won !== undefined) {
-      const others = unseenBy(won.row.clock, host.followed(key)?.set.siblings ?? []);
-      const next = device.outbox.rowsOf(key).findLast((row) => !isStored(row));
-      const leftMs = won.at + won.yieldMs - host.now();
-      if (leftMs > 0 && others.length <= won.row.spared!.length && (next ?? won.row).spared) return leftMs;
-      lane.hasRival = others.length > won.row.spared!.length;
-      lane.won = undefined;
-    }
     return Math.max(lane.resumesAt - host.now(), hasCalls ? 0 : (batches.next(key, lane)?.waitMs ?? Infinity));
   }
 

@@ -60,7 +60,7 @@ test("an update that goes through a member takes turns with those at the server"
   expect((await cluster.during(lists(server.store).get("a"))).values.map(({ length }) => length)).toEqual([20]);
 });
 
-test("an update of a key with a conflict outlasts a reservation that rejects it many times", async () => {
+test("an update of a key with a conflict outlasts a replica that rejects it many times", async () => {
   const cluster = await OfflineCluster.of(3);
   const [ada, bob] = [cluster.tabs[0]!.store, cluster.tabs[1]!.store];
   await cluster.during(Promise.all([lists(ada).put("a", ["bread"]), lists(bob).put("a", ["bread", "milk"])]));

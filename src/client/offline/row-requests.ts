@@ -36,6 +36,8 @@ export interface Attempt extends Pick<SendOptions, "signal" | "retryMs"> {
   readonly isConditional: boolean;
   /** Whether to bear silence for the full time of a request, because no caller is waiting. */
   readonly isPatient: boolean;
+  /** The races for the key that this page has lost in a row. */
+  readonly losses?: number;
 }
 
 export class RowRequests {
@@ -89,16 +91,16 @@ export class RowRequests {
     const host = this.#host;
     const { outbox, contact } = this.#device;
     const { key, operation, at, pw, dw, spared } = last;
-    const { isConditional, isPatient, ...rest } = attempt;
+    const { isConditional, isPatient, losses = 0, ...rest } = attempt;
     const plan = draft?.caller && draft.plan;
     const isCreation = draft?.terms.kind === "create";
     const mayStay = departure === "any-node" || departure === "own-device";
-    const arbiter = !mayStay
-      ? contact.arbiterElsewhere(key)
+    const orderer = !mayStay
+      ? contact.ordererElsewhere(key)
       : spared || isCreation
-        ? contact.arbiterOf(key)
+        ? contact.ordererOf(key)
         : undefined;
-    const { node: prefer = plan?.prefer, ...route } = arbiter ?? {};
+    const { node: prefer = plan?.prefer, ...route } = orderer ?? {};
     const w = isStored(last) ? contact.writersAsked(key, last.w) : contact.writersOf(key, last.w);
     const lost = rows.flatMap((row) => row.lost ?? []);
     const write: ClientWrite = {
@@ -109,6 +111,7 @@ export class RowRequests {
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.
       policy: plan === undefined ? "siblings" : plan.policy,
       ...(isConditional && { siblingsMax: 1, spared, ...route }),
+      ...(isConditional && spared && losses > 0 && { losses }),
     };
     const restamped: Restamped | undefined = rows.every((row) => this.#isNew(row))
       ? (since) => rows.map((row) => outbox.restamp(row, since)).every(Boolean)

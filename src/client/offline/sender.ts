@@ -29,7 +29,7 @@ import {
   WriteTooOldError,
 } from "../../base/errors.ts";
 import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
-import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { EMPTY, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { loanIn } from "../../host/driver/request-errors.ts";
 import { isAbsence, isComplete, keptGet, pause, pauseWhile } from "./kept-requests.ts";
@@ -59,26 +59,18 @@ import { WaitingCalls } from "./waiting-calls.ts";
 
 /** A write that is rejected this often, although reads show no other version, does not fit into the key. */
 const REJECTIONS_MAX = 12;
-/** The random pause after a lost race grows by this much with each further loss, up to BACKOFF_MS_MAX. */
-const BACKOFF_MS: Millis = 25;
-const BACKOFF_MS_MAX: Millis = 750;
-
-export interface SenderHost extends LanesHost {
-  /** A random whole number from 0 to `bound` - 1. */
-  below(bound: number): number;
-}
 
 export class Sender {
   readonly calls: WaitingCalls;
   readonly requests: RowRequests;
   readonly lanes: Lanes;
-  readonly #host: SenderHost;
+  readonly #host: LanesHost;
   readonly #device: Device;
   readonly #drafts: Drafts;
   readonly #batches: Batches;
   readonly #keysInTurn = new Set<Key>();
 
-  constructor(host: SenderHost, device: Device, drafts: Drafts) {
+  constructor(host: LanesHost, device: Device, drafts: Drafts) {
     this.#host = host;
     this.#device = device;
     this.#drafts = drafts;
@@ -321,9 +313,8 @@ export class Sender {
     assert(lane.isConditional || batch.departure === "any-node", "an update is sent without its condition");
     const clocks = batch.drafts.map(({ row }) => row!.clock);
     for (const each of batch.drafts) if (each.state !== "ended") each.become("sent");
-    const sentAt = host.now();
     const attempt = { isConditional: lane.isConditional, isPatient: lane.isStalled, signal: request.signal };
-    const answer = await requests.send(batch, { ...attempt, ...this.#retryOptionsOf(key) });
+    const answer = await requests.send(batch, { ...attempt, losses: lane.losses, ...this.#retryOptionsOf(key) });
     // After a crash, `unspread` must still count a write that only this device's nodes have.
     const { answered } = answer.report;
     if (!device.contact.isReached(key, last.w, answered)) await requests.briefly(device.draftsSaved());
@@ -336,7 +327,7 @@ export class Sender {
     });
     // The entry remains if it was stored before, and still lacks its quorum.
     if (isStored(last)) this.#batches.backOff(last);
-    this.lanes.onAnswer(lane, last, host.now() - sentAt);
+    this.lanes.onAnswer(lane, last, answer.report.elapsedMs);
     if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#markAsRead(key);
   }
 
@@ -383,8 +374,7 @@ export class Sender {
     else if (loanIn(error) === undefined) {
       const isInvalid = error instanceof AccessError && error.reason === "invalid";
       const isWaiting = sent.draft?.caller !== undefined;
-      // Tabs keep rejecting an update that fits only while this device's reads miss the version that they have, or
-      // while they have reserved the key for a write that is stuck on a link.
+      // Tabs keep rejecting an update that fits only while this device's reads miss the version that they have.
       const mayFitLater =
         error instanceof TooManySiblingsError && this.#isUpdateThatFits(sent.last) && contact.state !== "server";
       if (mayFitLater || (isInvalid && this.#batches.order.hasOvertaken(sent.last))) {
@@ -415,15 +405,9 @@ export class Sender {
     return spared.length === 0 || bytes <= SIBLING_BYTES_MAX[this.#host.guest() === undefined ? "member" : "guest"];
   }
 
-  /**
-   * Another write came first. Pauses for a random time, so that the two writers do not collide again, and lets the
-   * update run again. Returns false if it has been rejected too often for a race.
-   */
+  /** Another write came first, so the update runs again. Returns false if it has been rejected too often for a race. */
   #onLostRace(lane: Lane, row: Row): boolean {
-    lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
-    lane.rejected = row;
-    lane.isStalled = false;
-    lane.resumesAt = this.#host.now() + this.#host.below(1 + Math.min(BACKOFF_MS * lane.losses++, BACKOFF_MS_MAX));
+    this.lanes.onRejection(lane, row);
     this.#markAsRead(lane.key);
     return lane.rejections < REJECTIONS_MAX;
   }

@@ -270,6 +270,8 @@ const clientWrite = struct<Omit<ClientWrite, "isPinned">>({
   lendAbove: optional("whether a dot may be lent", uint("a number of entries")),
   spared: optional("whether siblings are spared", spared),
   needsOtherDevice: flag("whether another device is needed"),
+  checks: optional("whether the update is being ordered", uint("a number of checks", 0, 2)),
+  losses: optional("whether the writer has lost", uint("a number of losses")),
   spansDevices: flag("whether the write spans devices"),
 });
 

@@ -1,4 +1,4 @@
-/** Deliberate bugs in puts that spare siblings or are pinned to one coordinator. */
+/** Deliberate bugs in puts that spare siblings, wait for each other, or are pinned to one coordinator. */
 
 import { type Mutant, mutantsIn } from "./mutants.ts";
 
@@ -14,67 +14,49 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       replace: "siblings.length > expected.size",
     },
   },
-  "core/dynamo/requests/key-reservations.ts": {
+  "core/dynamo/requests/update-route.ts": {
     "own-zone-coordinates": {
       trap: "The second tab of an offline laptop accepts an update, which later hides the others' edits.",
       bug: "An update is passed to any reachable node.",
       ...by("update-needs-another-device"),
-      find: " && !excluded.includes(this.#zoneOf(node))",
+      find: "zoneOf(env, node) !== config.zone;",
+      replace: "node !== self;",
     },
-    "reservation-is-ignored": {
-      trap: "Two connected devices update a key at once, and one edit is hidden.",
-      bug: "A conditional put does not wait for the reservation of its key.",
-      ...by("updates-cross-between-devices"),
-      find: "isFree && write.needsOtherDevice !== true",
-      replace: "write.needsOtherDevice !== true",
-    },
-    "unanswered-put-is-forgotten": {
-      trap: "Two devices update a key while their link stalls, and one edit is hidden.",
-      bug: "A node accepts the rival of a put that is still on its way.",
-      ...by("updates-cross-after-their-timeouts"),
-      find: "this.#racesUnansweredPut(from, what)",
-      replace: "false",
-    },
-    "only-check-ignores-the-doubt": {
-      trap: "A laptop with two tabs and a phone update a key while a third device is down, and one edit is hidden.",
-      bug: "The only node that checks a put accepts it, although its rival is on the way to the writer's device.",
-      ...by("update-checked-by-one-node-after-a-stall"),
-      find: "return this.#isCheckedOnlyOnThisDevice(from, what)",
-      replace: "return false",
-    },
-    "own-second-tab-counts-as-a-check": {
-      trap: "A laptop that holds two replicas returns to the network, and an edit that it had just sent is hidden.",
-      bug: "A put that only two tabs of one device check is accepted, although its rival is on the way elsewhere.",
-      ...by("update-checked-by-one-device-after-a-stall"),
-      find: "(this.#coordinatorsOf({ from, what }) ?? []).every(isHere)",
-      replace: "this.#coordinatorsOf({ from, what }) === undefined",
-    },
-    "first-holder-is-skipped-at-once": {
-      trap: "A tab returns to the network while a key moves, and updates it along with another. One edit is hidden.",
-      bug: "Among more than three holders, a node bypasses the first one before its link has had time to return.",
-      ...by("update-before-all-links-return"),
-      find: "holders.length <= 3 || this.#env.reachable(holders[0]!)",
-      replace: "true",
-    },
-    "one-rejection-ends-the-doubt": {
-      trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
-      bug: "After a failover, one coordinator's rejection counts for all that were sent the put.",
-      ...by("updates-cross-beside-a-second-tab"),
-      find: "isPartial ? own : this.#unansweredPuts.get(key)",
-      replace: "this.#unansweredPuts.get(key)",
-    },
-    "second-tab-bypasses-reservation": {
-      trap: "A phone that lacks a link to one tab of a laptop updates a key along with it, and one edit is hidden.",
-      bug: "Any holder of a device accepts another device's update.",
-      ...by("update-reaches-only-a-second-tab"),
-      find: "holders.indexOf(self) > 0 ? holders[0] : undefined",
+    "writers-device-accepts": {
+      trap: "A laptop's link dies just after it has accepted its own update, and two other devices go on without it.",
+      bug: "The second holder accepts an update of its own device, although a third device is reachable.",
+      ...by("update-is-accepted-by-a-third-device"),
+      find: "fallbacks.length > 0 ? fallbacks : undefined",
       replace: "undefined",
     },
-    "reservations-deadlock": {
-      trap: "Two connected devices update a key at once, and both calls time out.",
-      bug: "Neither of two puts that wait for each other yields.",
+    "updates-pass-backwards": {
+      trap: "Two connected devices update a key at once, and one call times out.",
+      bug: "A node passes an update to an earlier node of the preference list.",
+      ...by("update-bypasses-a-silent-orderer"),
+      find: "pool.some(isLater) ? pool.filter(isLater) : pool",
+      replace: "pool",
+    },
+  },
+  "core/dynamo/requests/update-queue.ts": {
+    "orderer-does-not-wait": {
+      trap: "Two connected devices update a key at once, and one edit is hidden.",
+      bug: "The orderer passes an update on before the one before it is answered.",
       ...by("updates-cross-between-devices"),
-      find: "for (const put of waiting.filter(mustYield)) this.#reject(put);",
+      find: '    queue.state = "passing";\n    queue.passed = put;\n    this.#passing.set(request, queue);\n',
+    },
+    "second-node-does-not-wait": {
+      trap: "Two devices disagree about a key's orderer, and one of their edits is hidden.",
+      bug: "A node accepts an update while it is ordering a competing one.",
+      ...by("update-bypasses-a-silent-orderer"),
+      find: "!this.#queues.has(key) && !hasLost",
+      replace: "!hasLost",
+    },
+    "turn-is-ignored": {
+      trap: "The device that is nearest to the orderer wins every race, and the others wait for half a minute.",
+      bug: "A put does not wait for the turn of a writer that has lost more often.",
+      ...by("update-waits-for-a-turn"),
+      find: "lossesOf(put) === 0 ||",
+      replace: "true ||",
     },
   },
   "core/dynamo/requests/forwarding.ts": {

@@ -184,6 +184,7 @@ export class ScenarioClients {
     const write = {
       ...((spared !== undefined || words.includes("conditional")) && { siblingsMax: 1, spared }),
       ...(words.includes("elsewhere") && { needsOtherDevice: true as const }),
+      ...(numbersOf(words).has("losses") && { losses: numbersOf(words).get("losses") }),
       ...(pin !== undefined && { isPinned: true }),
       value,
       context: put.context,

@@ -136,7 +136,7 @@ export function bucketHost(
   const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
   const below = (bound: number) => random().below(bound);
   const writing = {
-    ...{ ...requests, undeliverable, inTurnOfTabs, below },
+    ...{ ...requests, undeliverable, inTurnOfTabs },
     followed: (key: Key) => followed.recordOf(key),
     mergerOf: (key: Key) => conflicts.readerOf(key),
   };
@@ -205,7 +205,7 @@ export function bucketHost(
     assertAdmitted: () => assertAdmitted(storeHost),
     operations: new OperationUses({
       ...requests,
-      firstOwner: (key) => device.contact.arbiterOf(key).node,
+      firstOwner: (key) => device.contact.ordererOf(key).node,
       read: (key, timeoutMs, signal) => driver().get(key, undefined, timeoutMs, signal),
     }),
     expired,

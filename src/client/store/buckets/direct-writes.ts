@@ -157,7 +157,7 @@ async function write<Value>(
   const leavesSiblings = (spared?.length ?? host.seen.hiddenOf(key).length) > 0;
   const write =
     leavesSiblings && !host.guest() && !unnamed.actor ? contact.dots().assign(key, unnamed, undefined) : unnamed;
-  const prefer = isConditional ? contact.arbiterOf(key).node : prepared.prefer;
+  const prefer = isConditional ? contact.ordererOf(key).node : prepared.prefer;
   const asked = { endsAt, signal, retryMs, isChecked, prefer, isCallersId: options.isCallersId === true };
   const given = options.conditions?.spared && givenBy(host, key, got, write.context);
   let clock: typeof write.context | undefined = write.context;

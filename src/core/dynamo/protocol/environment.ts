@@ -22,7 +22,7 @@ import type { TimerTable } from "./timers.ts";
 export type Origin =
   | { readonly kind: "put"; readonly request: RequestId }
   | { readonly kind: "get"; readonly request: RequestId }
-  | { readonly kind: "reservation"; readonly request: RequestId }
+  | { readonly kind: "update" }
   /** A peer's `replica-put` or `replica-get`. It expires at `until`, or when the link that carried it is lost. */
   | {
       readonly kind: "peer";

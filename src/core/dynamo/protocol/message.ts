@@ -841,10 +841,12 @@ export interface ClientWrite {
    * unreachable or silent, the put fails with "quorum". Has no effect without a preferred node, and is never sent.
    */
   readonly isPinned?: boolean | undefined;
-  /**
-   * With `siblingsMax` 1: no node in the writer's zone may coordinate the put; see `key-reservations.ts`.
-   */
+  /** With `siblingsMax` 1: a node outside the writer's zone must check the put; see `update-route.ts`. */
   readonly needsOtherDevice?: true | undefined;
+  /** How many nodes have checked this update. Set once it is on its way to its orderer. */
+  readonly checks?: number | undefined;
+  /** How many races for the key the writer has lost in a row, if any; see `update-queue.ts`. */
+  readonly losses?: number | undefined;
   /**
    * The coordinator does not answer with the acknowledgements of one browser's tabs while a node elsewhere may still
    * reply.

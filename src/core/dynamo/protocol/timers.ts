@@ -16,9 +16,9 @@ export type RequestTimer =
   | "put-slow"
   | "put-timeout"
   | "queue-timeout"
-  | "reservation-timeout"
   | "sizes-timeout"
-  | "survey-timeout";
+  | "survey-timeout"
+  | "update-timeout";
 
 /** Timers that exist once per node. */
 export type NodeTimer =

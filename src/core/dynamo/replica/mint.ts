@@ -109,6 +109,12 @@ function failsCondition({ siblings }: DvvSet, { operation, siblingsMax, spared }
   return siblingsMax !== 1 || siblings.some((sibling) => !expected.has(sibling.operation));
 }
 
+/** Whether this version makes the write's condition fail. Under last-write-wins, a write replaces every version. */
+export function isRival({ operation, dots }: Pick<Sibling, "operation" | "dots">, write: ClientWrite): boolean {
+  if (write.policy === "last-write-wins" || operation === write.operation) return false;
+  return write.spared?.includes(operation) !== true && !dots.every((dot) => covers(write.context, dot));
+}
+
 const valueBytes = ({ siblings }: DvvSet): number => siblings.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 
 /** The clock of what the write replaces: what its caller has read or, under last-write-wins, all known versions. */

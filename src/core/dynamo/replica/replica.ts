@@ -551,7 +551,9 @@ export class Replica implements DiskOwner {
   }
 
   #completeRead(state: State, read: Extract<Completion, { kind: "read" }>): void {
-    const awaited = read.origin.kind === "follow" && read.outcome === "found" ? this.#unacknowledgedStores(state) : [];
+    // Followers hear of a write when it is stored, and an update that it has beaten should be rejected only after that.
+    const waits = (read.origin.kind === "follow" || read.origin.kind === "update") && read.outcome === "found";
+    const awaited = waits ? this.#unacknowledgedStores(state) : [];
     if (awaited.length > 0) this.#heldReads.hold(read, awaited);
     else this.#env.complete(read);
   }

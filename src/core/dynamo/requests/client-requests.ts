@@ -21,6 +21,7 @@ import { recordBytes } from "../replica/record-size.ts";
 import type { ClientResult, ClientWrite, CoordinateGet, CoordinatePut, CoordinateReply } from "../protocol/message.ts";
 import { underPolicy } from "./request-quorum.ts";
 import { SeenAttempts } from "./sole-attempts.ts";
+import { needsOrderer } from "./update-route.ts";
 import type { Environment } from "../protocol/environment.ts";
 import type { StatisticsRecorder } from "../statistics/statistics-recorder.ts";
 import { WriteClock } from "../replica/write-clock.ts";
@@ -222,7 +223,9 @@ export class ClientRequests {
     const timeoutMs = caller.timeoutMs - (caller.begunAt - caller.startedAt);
     const preferred = this.#node.preferred?.(what);
     const isPinned = caller.kind === "client" && caller.pinnedTo !== undefined;
-    const countsHere = !isPinned && !this.#isLight && this.#node.mayCoordinate(what);
+    // Any member finds an update's orderer itself, when it is about to coordinate the update.
+    const isUpdate = !this.#isLight && needsOrderer(what);
+    const countsHere = !isPinned && !this.#isLight && (isUpdate || this.#node.mayCoordinate(what));
     if (caller.kind === "peer") {
       const { from, hops } = caller;
       const prefer = preferred === from ? undefined : preferred;
@@ -234,7 +237,7 @@ export class ClientRequests {
       return this.#node.forward(own, this.#withFixedDot(what), plan, timeoutMs);
     }
     if (caller.pinnedTo === this.#env.self && !this.#isLight) return this.#node.coordinate(own, what, timeoutMs);
-    const prefer = preferred ?? caller.prefer;
+    const prefer = preferred ?? (isUpdate ? undefined : caller.prefer);
     if (countsHere && !this.#prefersOtherMember(what.key, prefer)) return this.#node.coordinate(own, what, timeoutMs);
     if (what.kind === "get" && this.#node.readsDirectly?.(what) === true)
       return this.#node.coordinate(own, what, timeoutMs);

@@ -21,11 +21,11 @@ export interface ForwardingPlan {
   readonly prefer?: NodeId | undefined;
   /** The only node that may be asked, whether or not it is a quorum member. This node then never coordinates. */
   readonly pinnedTo?: NodeId | undefined;
-  /** The nodes to ask in place of the quorum members. If none of them answers, the request fails. */
+  /** The nodes to ask in place of the quorum members. If none answers, the request fails unless `countsHere`. */
   readonly among?: readonly NodeId[] | undefined;
   /** Nodes that must not be asked. */
   readonly tried?: readonly NodeId[];
-  /** True if this node is also a quorum member. It then tries only `prefer` before coordinating itself. */
+  /** True if this node is also a quorum member. It then coordinates after `prefer` or `among` have failed. */
   readonly countsHere?: boolean;
   /** How many nodes have forwarded the request, this one included. A light client does not count. */
   readonly hops: number;

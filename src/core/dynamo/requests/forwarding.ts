@@ -63,7 +63,7 @@ interface Forwarded {
   hedged: boolean;
   /** The only node that may coordinate this put, because two coordinators could each accept a competing update. */
   readonly pinnedTo: NodeId | undefined;
-  /** The only nodes that may coordinate this put, in order; see `key-reservations.ts`. */
+  /** The only nodes that may coordinate this put, in order; see `update-route.ts`. */
   readonly among: readonly NodeId[] | undefined;
   /** This node is a quorum member itself, so it coordinates the request if the preferred node does not. */
   readonly countsHere: boolean;
@@ -93,10 +93,7 @@ const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
 const isSoleLoan = (what: ForwardedRequest): what is ForwardedPut =>
   what.kind === "put" && what.write.lendAbove !== undefined && needsAfter(what.write);
 
-export interface ForwardingClients extends Pick<ClientRequests, "onProgress"> {
-  /** `isPartial` means that another coordinator was sent the request too, and has not answered. */
-  onAnswer(request: RequestId, result: ClientResult, isPartial?: boolean): void;
-}
+export type ForwardingClients = Pick<ClientRequests, "onProgress" | "onAnswer">;
 
 export class Forwarding {
   readonly #env: Environment;
@@ -201,13 +198,11 @@ export class Forwarding {
       if (!this.#ask(forwarded, from, true)) this.#askNext(forwarded);
       return;
     }
-    // The node that reserves a key has asked for a later attempt. Another node would bypass its reservations.
-    const isReserving = forwarded.what.kind === "put" && forwarded.what.write.needsOtherDevice === true;
     const retry =
       result.outcome === "failed" &&
       (result.failure.code === "not-ready" ||
         result.failure.code === "storage" ||
-        (result.failure.code === "overloaded" && !(isReserving && forwarded.unanswered === 0)) ||
+        result.failure.code === "overloaded" ||
         isUnchecked(result.failure));
     if (retry && forwarded.pinnedTo === undefined) {
       if (result.outcome === "failed" && isUnwritten(result.failure)) this.#restoreSoleAttempt(forwarded);
@@ -215,7 +210,7 @@ export class Forwarding {
       this.#askNext(forwarded);
     } else {
       this.#end(forwarded);
-      this.#clients.onAnswer(forwarded.request, result, forwarded.unanswered > 0);
+      this.#clients.onAnswer(forwarded.request, result);
     }
   }
 
@@ -316,7 +311,9 @@ export class Forwarding {
   }
 
   #askAmong(forwarded: Forwarded, nodes: readonly NodeId[]): void {
-    if (nodes.some((node) => this.#ask(forwarded, node)) || forwarded.sent.size > 0) return;
+    if (nodes.some((node) => this.#ask(forwarded, node))) return;
+    if (forwarded.countsHere) return this.#coordinateHere(forwarded);
+    if (forwarded.sent.size > 0) return;
     const { request, refusal, unanswered } = forwarded;
     // A refusal says that nothing was written, which a silent coordinator may have made untrue.
     if (refusal === undefined || unanswered > 0) return this.onTimeout(request);

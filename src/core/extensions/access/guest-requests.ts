@@ -41,6 +41,8 @@ import {
   joinClocks,
 } from "../../dynamo/replica/dvvset.ts";
 import { LentActors } from "../../dynamo/replica/lent-actors.ts";
+import { isRival } from "../../dynamo/replica/mint.ts";
+import { dotOfWrite } from "../../dynamo/replica/operation-dots.ts";
 import { recordBytes } from "../../dynamo/replica/record-size.ts";
 import { CLOCKS_DIFFER_MS } from "../../dynamo/replica/write-clock.ts";
 import { underPolicy } from "../../dynamo/requests/request-quorum.ts";
@@ -233,7 +235,7 @@ export class GuestRequests {
         if (isInDebt(request)) return readyAt[asked.kind] > startBy;
         // A put's context may cover the put before it, which can be verified only after that one is stored.
         const earlier = this.#isChecked(asked) ? [...this.#running.values()] : own;
-        return asked.kind === "coordinate-get" || !earlier.some((each) => isPutOf(each, asked.key));
+        return asked.kind === "coordinate-get" || !earlier.some((each) => this.#mustPrecede(each.asked, asked));
       });
       if (at < 0) continue;
       const request = queue.splice(at, 1)[0]!;
@@ -249,6 +251,18 @@ export class GuestRequests {
       else if (!this.#isChecked(request.asked)) this.#read(request, "reading", 1);
       else this.#read(request, "rereading", Math.max(1, this.#promptReplicasOf(request.asked.key)));
     }
+  }
+
+  /**
+   * Of two updates that reject each other, only one is stored, so the second need not wait. It may have the turn for
+   * which the first is waiting (`update-queue.ts`).
+   */
+  #mustPrecede(first: Asked, second: CoordinatePut): boolean {
+    if (first.kind !== "coordinate-put" || first.key !== second.key) return false;
+    const rejects = ({ write }: CoordinatePut, other: CoordinatePut) =>
+      other.write.siblingsMax === 1 &&
+      isRival({ ...write, dots: [dotOfWrite(write)] }, underPolicy(this.#env.ring!.view, other.key, other.write));
+    return second.write.losses === undefined || !rejects(first, second) || !rejects(second, first);
   }
 
   #onRead(request: Request, result: ClientResult): void {

@@ -265,6 +265,8 @@ const clientWrite: fc.Arbitrary<ClientWrite> = record({
   after: maybe(fc.nat()),
   lendAbove: maybe(fc.nat()),
   needsOtherDevice: maybe(fc.constant(true as const)),
+  checks: maybe(fc.nat(2)),
+  losses: maybe(fc.nat()),
   spansDevices: maybe(fc.constant(true as const)),
 });
 

@@ -1,0 +1,242 @@
+/**
+ * Lets the conditional puts of a key through one at a time, and fairly. `update-route.ts` says which nodes do that.
+ *
+ * The writer that is nearest to the orderer would win every race. So a put says how often its writer has lost in a row
+ * (`ClientWrite.losses`), and the put with the most losses goes first. If it is rejected again, its writer gets a
+ * **turn**: puts with fewer losses wait until that writer has sent its next result. Timers only end waits. They never
+ * decide whether a put is accepted.
+ *
+ * States of a key:
+ *
+ *   open      No put may go now. The key is forgotten once it has no put and no turn.
+ *   reading   This node reads its own copy, to test the conditions of the waiting puts.
+ *   passing   A put has passed that test, and neither the next node's answer nor the put's record has arrived yet.
+ *
+ * Limits: `requestsMax` puts, each with its timeout.
+ */
+
+import { assert } from "../../../base/assert.ts";
+import type { Completion, Environment } from "../protocol/environment.ts";
+import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
+import type { ClientResult, RequestFailure } from "../protocol/message.ts";
+import type { Timer } from "../protocol/timers.ts";
+import { type DvvSet, EMPTY, covers } from "../replica/dvvset.ts";
+import { earlierMint, isRival } from "../replica/mint.ts";
+import { dotOfWrite } from "../replica/operation-dots.ts";
+import type { Replica } from "../replica/replica.ts";
+import type { ClientRequests } from "./client-requests.ts";
+import { type ForwardedPut, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
+import { unansweredReport, underPolicy } from "./request-quorum.ts";
+import { needsOrderer, nextCheckersOf, orderersOf } from "./update-route.ts";
+
+/** A turn ends after this time if its writer does not return, for example because its function has thrown. */
+const TURN_MS: Millis = 1_000;
+/**
+ * A put that has lost is told so in its turn, so that its writer computes only once more. After this time it is told in
+ * any case, or its writer would take this node for silent.
+ */
+const UNTOLD_MS: Millis = 500;
+
+export interface UpdateActions {
+  coordinate(request: RequestId, what: ForwardedPut, timeoutMs: Millis): void;
+  forward(request: RequestId, what: ForwardedPut, plan: ForwardingPlan, timeoutMs: Millis): void;
+}
+
+interface Put {
+  readonly request: RequestId;
+  readonly what: ForwardedPut;
+  /** The node that has forwarded the put, or this one. */
+  readonly from: NodeId;
+  readonly arrivedAt: Millis;
+  readonly timer: Timer;
+}
+
+interface Queue {
+  readonly key: Key;
+  state: "open" | "reading" | "passing";
+  passed?: Put | undefined;
+  /** The most losses first, and otherwise in the order of arrival. */
+  waiting: readonly Put[];
+  /** `losses` is what the next put of the turn's writer will have. */
+  turn: { losses: number; readonly request: RequestId; readonly timer: Timer } | "expired" | undefined;
+}
+
+type Clients = Pick<ClientRequests, "onAnswer" | "senderOf">;
+
+const lossesOf = ({ what }: Put): number => what.write.losses ?? 0;
+
+export class UpdateQueue {
+  readonly #env: Environment;
+  readonly #replica: Pick<Replica, "read">;
+  readonly #clients: Clients;
+  readonly #node: UpdateActions;
+  readonly #queues = new Map<Key, Queue>();
+  /** The queues in the state "passing", by the request of their put. */
+  readonly #passing = new Map<RequestId, Queue>();
+
+  constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: UpdateActions) {
+    this.#env = env;
+    this.#replica = replica;
+    this.#clients = clients;
+    this.#node = actions;
+  }
+
+  /** The number of waiting puts. */
+  get size(): number {
+    return [...this.#queues.values()].reduce((sum, { waiting }) => sum + waiting.length, 0);
+  }
+
+  get memory(): unknown {
+    const brief = ({ timer: _, ...put }: Put) => put;
+    return [...this.#queues.values()].map(({ key, state, passed, waiting, turn }) => [
+      [key, state, passed && brief(passed), waiting.map(brief)],
+      typeof turn === "object" ? [turn.losses, turn.request] : turn,
+    ]);
+  }
+
+  concerns(key: Key): boolean {
+    return this.#queues.has(key);
+  }
+
+  /** Takes over a put that this node is about to coordinate. Returns false if the put may start at once. */
+  takes(request: RequestId, given: ForwardedPut, timeoutMs: Millis): boolean {
+    const { now, self, timers, ring } = this.#env;
+    const { key, write } = given;
+    // The check of a guest's put may have found that it has lost, and made it unstorable. It still gets its turn.
+    const hasLost = write.losses !== undefined && write.omittedChecksum === undefined;
+    if (ring === undefined || (write.siblingsMax !== 1 && !hasLost)) return false;
+    const what: ForwardedPut = needsOrderer(given) ? { ...given, write: { ...write, checks: 0 } } : given;
+    const orderers = what === given ? [] : orderersOf(this.#env, key);
+    if (orderers.length > 0 && orderers[0] !== self) {
+      const countsHere = orderers.includes(self);
+      const among = countsHere ? orderers.slice(0, orderers.indexOf(self)) : orderers;
+      this.#node.forward(request, what, { among, countsHere, hops: HOPS_MAX }, timeoutMs);
+      return true;
+    }
+    const from = this.#clients.senderOf(request) ?? self;
+    if (!this.#queues.has(key) && !hasLost && nextCheckersOf(this.#env, what, from) === undefined) return false;
+    const queue = this.#queues.get(key) ?? { key, state: "open", waiting: [], turn: undefined };
+    const timer = timers.replace(undefined, "update-timeout", request, now + timeoutMs);
+    const put = { request, what, from, arrivedAt: now, timer };
+    queue.waiting = [...queue.waiting, put].sort((a, b) => lossesOf(b) - lossesOf(a));
+    this.#queues.set(key, queue);
+    this.#advance(queue);
+    return true;
+  }
+
+  onCompletion(completion: Completion): void {
+    if (completion.kind === "read") this.#decide(this.#queues.get(completion.key)!, completion.set);
+  }
+
+  /** A request that this node has forwarded has ended. */
+  onAnswer(request: RequestId, result: ClientResult): void {
+    const queue = this.#passing.get(request);
+    if (queue === undefined) return;
+    if (result.outcome === "failed" && result.failure.code === "too-many-siblings")
+      this.#giveTurn(queue, queue.passed!);
+    this.#reopen(queue);
+  }
+
+  /** The record of an accepted put usually arrives a round trip before the answer, which waits for a quorum. */
+  onStored(key: Key, { clock }: DvvSet): void {
+    const queue = this.#queues.get(key);
+    if (queue?.passed !== undefined && covers(clock, dotOfWrite(queue.passed.what.write))) this.#reopen(queue);
+  }
+
+  /** The time of a waiting put is over, or the turn that followed its rejection. */
+  onTimeout(request: RequestId): void {
+    const { self, ring } = this.#env;
+    for (const queue of [...this.#queues.values()]) {
+      const put = queue.waiting.find((each) => each.request === request);
+      if (put !== undefined) {
+        this.#remove(queue, put);
+        const report = ring && unansweredReport(self, ring.view, put.what, []);
+        this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "quorum" }, report });
+      } else if (typeof queue.turn === "object" && queue.turn.request === request) queue.turn = "expired";
+      else continue;
+      return this.#advance(queue);
+    }
+  }
+
+  #reopen(queue: Queue): void {
+    assert(queue.state === "passing", "a key stops waiting for a put that it has not passed on");
+    this.#passing.delete(queue.passed!.request);
+    queue.state = "open";
+    queue.passed = undefined;
+    this.#advance(queue);
+  }
+
+  #advance(queue: Queue): void {
+    const { key, waiting, turn } = queue;
+    // An answer can start further requests in the same step, which may have replaced the queue.
+    if (queue.state !== "open" || this.#queues.get(key) !== queue) return;
+    if (!waiting.some((put) => mayGo(queue, put))) {
+      if (typeof turn !== "object") this.#queues.delete(key);
+      return;
+    }
+    queue.state = "reading";
+    // The copy of a node that is fenced, or is handing the key over, may have versions that were replaced long ago.
+    if (this.#env.mayStore(key)) this.#replica.read(key, { kind: "update" });
+    else this.#decide(queue, EMPTY);
+  }
+
+  /** Rejects the puts that have lost, up to the first that gets a turn or may be written. */
+  #decide(queue: Queue, set: DvvSet): void {
+    assert(queue.state === "reading", "the puts of a key are decided without a read");
+    const { ring, now } = this.#env;
+    const rejection: RequestFailure = { code: "too-many-siblings", siblings: set.siblings.length };
+    let winner: Put | undefined;
+    for (const put of queue.waiting) {
+      const write = ring === undefined ? put.what.write : underPolicy(ring.view, queue.key, put.what.write);
+      const hasLost = earlierMint(set, write) === undefined && set.siblings.some((one) => isRival(one, write));
+      const isNext = winner === undefined && mayGo(queue, put);
+      if (isNext && !hasLost) winner = put;
+      else if (hasLost && (isNext || now - put.arrivedAt >= UNTOLD_MS)) {
+        this.#remove(queue, put);
+        if (isNext) this.#giveTurn(queue, put);
+        this.#clients.onAnswer(put.request, { outcome: "failed", failure: rejection, report: undefined });
+      }
+    }
+    queue.state = "open";
+    if (typeof queue.turn === "object" && winner !== undefined) this.#env.timers.stop(queue.turn.timer);
+    if (queue.turn === "expired" || winner !== undefined) queue.turn = undefined;
+    if (winner !== undefined) this.#start(queue, winner);
+    this.#advance(queue);
+  }
+
+  #start(queue: Queue, put: Put): void {
+    const { request, what, from, timer } = put;
+    this.#remove(queue, put);
+    // From here on, forwarding or the coordinator times the put, and extends its time on a slow link.
+    const leftMs = Math.max(1, timer.at - this.#env.now);
+    const among = nextCheckersOf(this.#env, what, from);
+    if (among === undefined) return this.#node.coordinate(request, what, leftMs);
+    queue.state = "passing";
+    queue.passed = put;
+    this.#passing.set(request, queue);
+    // The writer's next result comes here again, so a turn at the next node would only delay it.
+    const write = { ...what.write, checks: what.write.checks! + 1, losses: undefined };
+    this.#node.forward(request, { ...what, write }, { among, hops: HOPS_MAX }, leftMs);
+  }
+
+  #giveTurn(queue: Queue, put: Put): void {
+    const { timers, now } = this.#env;
+    const { request } = put;
+    // A first loss is usually a chance meeting of two writers. And once a turn has gone unused, the other functions may
+    // throw as well, for example because the last ticket is sold.
+    if (lossesOf(put) === 0 || queue.turn === "expired") return;
+    // A writer that has not heard of the last winner yet keeps its turn, but gets no more time.
+    queue.turn ??= { losses: 0, request, timer: timers.replace(undefined, "update-timeout", request, now + TURN_MS) };
+    queue.turn.losses = lossesOf(put) + 1;
+  }
+
+  #remove(queue: Queue, put: Put): void {
+    queue.waiting = queue.waiting.filter((other) => other !== put);
+    this.#env.timers.stop(put.timer);
+  }
+}
+
+/** An update that another node has ordered already waits for no turn. */
+function mayGo({ turn }: Queue, put: Put): boolean {
+  return typeof turn !== "object" || lossesOf(put) >= turn.losses || (put.what.write.checks ?? 0) > 0;
+}
