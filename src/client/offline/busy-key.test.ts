@@ -11,7 +11,7 @@ const CALLS = 16 * WRITERS;
 async function writersOf(setup: string) {
   const checks =
     setup === "checked guests"
-      ? { counts: check({ allow: ({ value, previous = 0 }) => value > previous }) }
+      ? { counts: check<number>({ allow: ({ value, previous = 0 }) => value! > previous }) }
       : undefined;
   const cluster = await testCluster(setup === "tabs" ? WRITERS : 1, { servers: setup === "tabs" ? 0 : 1, checks });
   onTestFinished(() => cluster.close());

@@ -51,6 +51,12 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       find: "!this.#queues.has(key) && !hasLost",
       replace: "!hasLost",
     },
+    "orderer-forgets-the-winner": {
+      trap: "Two devices update a large value while they disagree about its orderer, and one edit is hidden.",
+      bug: "A node that has passed an update on waits for its record, although the answer has arrived first.",
+      ...by("update-is-answered-before-its-record"),
+      find: 'if (result.outcome === "put") this.#store(queue.passed!.what, result.clock);',
+    },
     "turn-is-ignored": {
       trap: "The device that is nearest to the orderer wins every race, and the others wait for half a minute.",
       bug: "A put does not wait for the turn of a writer that has lost more often.",

@@ -16,12 +16,13 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { crc32 } from "../../../base/crc32.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientResult, RequestFailure } from "../protocol/message.ts";
+import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
 import type { Timer } from "../protocol/timers.ts";
-import { type DvvSet, EMPTY, covers } from "../replica/dvvset.ts";
-import { earlierMint, isRival } from "../replica/mint.ts";
+import { type Clock, type DvvSet, EMPTY, covers } from "../replica/dvvset.ts";
+import { earlierMint, isRival, mint } from "../replica/mint.ts";
 import { dotOfWrite } from "../replica/operation-dots.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ClientRequests } from "./client-requests.ts";
@@ -67,14 +68,14 @@ const lossesOf = ({ what }: Put): number => what.write.losses ?? 0;
 
 export class UpdateQueue {
   readonly #env: Environment;
-  readonly #replica: Pick<Replica, "read">;
+  readonly #replica: Pick<Replica, "read" | "merge">;
   readonly #clients: Clients;
   readonly #node: UpdateActions;
   readonly #queues = new Map<Key, Queue>();
   /** The queues in the state "passing", by the request of their put. */
   readonly #passing = new Map<RequestId, Queue>();
 
-  constructor(env: Environment, replica: Pick<Replica, "read">, clients: Clients, actions: UpdateActions) {
+  constructor(env: Environment, replica: Pick<Replica, "read" | "merge">, clients: Clients, actions: UpdateActions) {
     this.#env = env;
     this.#replica = replica;
     this.#clients = clients;
@@ -134,6 +135,7 @@ export class UpdateQueue {
     if (queue === undefined) return;
     if (result.outcome === "failed" && result.failure.code === "too-many-siblings")
       this.#giveTurn(queue, queue.passed!);
+    if (result.outcome === "put") this.#store(queue.passed!.what, result.clock);
     this.#reopen(queue);
   }
 
@@ -156,6 +158,19 @@ export class UpdateQueue {
       else continue;
       return this.#advance(queue);
     }
+  }
+
+  /** The answer can overtake a large record, and this node would then let the winner's rivals through. */
+  #store(what: ForwardedPut, accepted: Clock): void {
+    const { key } = what;
+    const write = this.#writeOf(what);
+    if (!this.#env.mayStore(key) || write.policy === "last-write-wins" || !covers(accepted, dotOfWrite(write))) return;
+    const { set } = mint(EMPTY, write, write.actor!, write.value === null ? 0 : crc32(write.value));
+    this.#replica.merge(key, set, "write", { kind: "nobody" }, "relaxed");
+  }
+
+  #writeOf({ key, write }: ForwardedPut): ClientWrite {
+    return this.#env.ring === undefined ? write : underPolicy(this.#env.ring.view, key, write);
   }
 
   #reopen(queue: Queue): void {
@@ -183,11 +198,11 @@ export class UpdateQueue {
   /** Rejects the puts that have lost, up to the first that gets a turn or may be written. */
   #decide(queue: Queue, set: DvvSet): void {
     assert(queue.state === "reading", "the puts of a key are decided without a read");
-    const { ring, now } = this.#env;
+    const { now } = this.#env;
     const rejection: RequestFailure = { code: "too-many-siblings", siblings: set.siblings.length };
     let winner: Put | undefined;
     for (const put of queue.waiting) {
-      const write = ring === undefined ? put.what.write : underPolicy(ring.view, queue.key, put.what.write);
+      const write = this.#writeOf(put.what);
       const hasLost = earlierMint(set, write) === undefined && set.siblings.some((one) => isRival(one, write));
       const isNext = winner === undefined && mayGo(queue, put);
       if (isNext && !hasLost) winner = put;

@@ -72,7 +72,9 @@ export function nextCheckersOf(env: Environment, { key, write }: ForwardedPut, f
   // The orderer's own links may have just returned, so that it has a stale copy, and takes the holders for absent.
   if (!(holders.includes(self) && env.mayStore(key)) && holders.some(isThird)) return holders.filter(isThird);
   // If the writer's link died just after its own device had accepted, two other devices would go on without the update.
-  const fallbacks = isOwn ? others.filter((node) => isThird(node) && isLater(node)) : [];
+  // A third device with a holder has been asked already, and is silent.
+  const isNew = (node: NodeId) => holders.every((holder) => zoneOf(env, holder) !== zoneOf(env, node));
+  const fallbacks = isOwn ? others.filter((node) => isThird(node) && isLater(node) && isNew(node)) : [];
   return fallbacks.length > 0 ? fallbacks : undefined;
 }
 
