@@ -2,17 +2,21 @@
  * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
  * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
  *
- * A second result takes the next dot of the first one's actor, so it supersedes the first wherever that has got to.
- * Therefore, a record whose clock covers the dot of an entry includes that entry's change.
+ * Invariants, which `sim/exhaustive/update-model.ts` checks in all orders of events. None depends on a timer or a lease,
+ * because any result may have been stored: a rejection speaks for one node, and another tab may have sent the result.
  *
- * Without a single server, one node can reject a result that another has stored. Two rules keep that from losing or
- * repeating a change. A second result does not supersede a first one that may hold the only copy of a hidden value
- * (`#superseding`). And once a record shows that an earlier result was stored, the draft returns to it (`#restore`).
+ * 1. A dot names one value. A result never changes, and a second result gets a new dot.
+ * 2. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
+ *    another version, it leaves a witness of the dot instead (`#withNextDot`).
+ * 3. So a record with a trace of any of a call's dots may have its change, and the function never runs on that record.
+ *    If it is known which result was stored, the call ends with that one (`#restore`). Otherwise it becomes a conflict.
+ * 4. A key's calls run again together and in order, because each result has the changes of the earlier ones.
  */
 
 import { OperationReusedError } from "../../base/errors.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
+import { PERSON_DIGITS } from "../../core/dynamo/protocol/person.ts";
 import { deadlineOf, isSameValue } from "../../core/dynamo/replica/deadline.ts";
 import {
   type Clock,
@@ -25,6 +29,7 @@ import {
   sync,
 } from "../../core/dynamo/replica/dvvset.ts";
 import { dotOfWrite } from "../../core/dynamo/replica/operation-dots.ts";
+import { withWitnesses } from "../../core/dynamo/replica/witnesses.ts";
 import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
@@ -46,7 +51,7 @@ import {
   widened,
 } from "./outbox-row.ts";
 import { type MergingHost, StaleRows } from "./stale-rows.ts";
-import { baseOf, joinedBase, mayInclude } from "./update-bases.ts";
+import { type Trace, baseOf, joinedBase, mayInclude } from "./update-bases.ts";
 
 export interface DraftsHost extends MergingHost {
   /** The key's record in a list or live value. `isLive` means that the members are pushing its changes. */
@@ -394,8 +399,8 @@ export class Drafts {
     }
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
-    // Another tab has merged an earlier result while this page was frozen.
-    if (former && mayInclude(base.stored.clock, former)) throw new Unrepeatable();
+    // Invariant 3. For example, another tab has merged an earlier result while this page was frozen.
+    if (former && mayInclude(base.stored, former)) throw new Unrepeatable();
     // A result that has already expired would delete what others have written since the call.
     if (former?.state === "queued" && expiresMs !== undefined && deadline! - behindMs <= at) throw new Unrepeatable();
     const twin = outbox.named(key, operation);
@@ -411,8 +416,7 @@ export class Drafts {
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
     const firstDot = dotOfWrite({ actor: dotted.actor, context: isRepeat ? dotted.context : context });
-    // The second result of an earlier draft may cover the former dots without having this draft's change.
-    const formerDots = former?.base?.firstDots.filter((dot) => !covers(context, dot)) ?? [];
+    const formerDots = former?.base?.firstDots.map((dot) => this.#bounded(dot, draft, context)) ?? [];
     if (given !== undefined) row.base = baseOf(given, dotted.value!, [firstDot, ...formerDots]);
     // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
     const isSource = (old: Row) => old.write !== undefined && deadlineOf(old.write.value) === deadline;
@@ -441,6 +445,14 @@ export class Drafts {
       for (const later of this.of(key))
         if (later.order > order && later.terms.replacesEarlier) this.#widen(later, row.clock);
     return true;
+  }
+
+  /** The second results of earlier drafts, on which `context` builds, cover the dot without having this draft's change. */
+  #bounded(dot: Trace, { key, order }: Draft, context: Clock): Trace {
+    if (dot.until !== undefined || !covers(context, dot)) return dot;
+    const isLater = (row: Row) => row.order < order && row.write?.actor === dot.actor && covers(row.clock, dot);
+    const first = this.#device.outbox.rowsOf(key).find(isLater);
+    return { ...dot, until: counterOf(first?.clock ?? context, dot.actor) - 1 };
   }
 
   /** Makes a write replace more versions, and with it the later puts that replace it. */
@@ -496,13 +508,17 @@ export class Drafts {
 
   /** Returns a result of the draft with a dot that supersedes the earlier results. */
   #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
-    const { key, order, doubts } = draft;
+    const { key, row, order, doubts } = draft;
     const context = this.#superseding(draft, write.context, base);
-    const next = this.#withDot(key, { ...write, context }, order);
+    // An earlier result may be on the disk or in another tab. Whoever finds it there must see that it has had its effect.
+    const uncovered = row?.base && [...row.base.firstDots, dotOf(row)].filter((dot) => !covers(context, dot));
+    const dots = uncovered?.map(({ actor, counter }) => ({ actor, counter })) ?? [];
+    const witnessed = withWitnesses(context, dots, this.#host.self().slice(0, PERSON_DIGITS));
+    const next = this.#withDot(key, { ...write, context: witnessed }, order);
     if (context === write.context || !doubts.some(({ dot }) => dot.actor === next.actor)) return next;
     // Another tab that leaves this result in place lowers its context to the dot before. That dot stays unused, because
     // `#restore` would take an earlier result's dot in the record for proof that the result was stored.
-    return this.#withDot(key, { ...write, context: joinClocks(context, [dotOfWrite(next)]) }, order);
+    return this.#withDot(key, { ...write, context: joinClocks(witnessed, [dotOfWrite(next)]) }, order);
   }
 
   /** Returns the write with a dot from this store's actors. */

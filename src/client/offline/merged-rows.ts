@@ -65,7 +65,7 @@ export function mergedRow(host: RequestHost, merger: Merger, steps: readonly Row
   const last = steps.at(-1)!;
   const reading = host.expiry.reading();
   // The change of an entry that was sent long ago may have been applied without leaving a trace.
-  const isUnsafe = (step: Row) => mayInclude(real.clock, step) || (stampOf(step) ?? floor) < floor;
+  const isUnsafe = (step: Row) => mayInclude(real, step) || (stampOf(step) ?? floor) < floor;
   if (steps.some((step) => step.base === undefined || (merger.isPlain && !step.base.isPlain) || isUnsafe(step))) return;
   const versions = real.siblings.map((one) => readableAt(reading, one));
   const [[theirs], hidden] = [merger.shown(versions), merger.hidden(versions)];

@@ -9,7 +9,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
-import { type Clock, type Dot, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Dot, type DvvSet, counterOf, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
 
 /** What an update's function was given. */
@@ -23,24 +23,33 @@ export interface Given {
   readonly idStart?: string | undefined;
 }
 
+/**
+ * The first dot of the results that have a change. `until` is set if the actor's later dots belong to the second results
+ * of earlier calls, which cover these dots without having the change.
+ */
+export type Trace = Dot & { readonly until?: number };
+
 /** A stored format. */
 export interface UpdateBase extends Omit<Given, "value"> {
   /** The base has the first `head` and the last `tail` bytes of the entry's value, and `middle` between them. */
   readonly difference: { readonly head: number; readonly middle: Uint8Array; readonly tail: number } | null;
   /** For each actor, the first dot of a result with any part of the entry's change. The entry's own may be later. */
-  readonly firstDots: readonly Dot[];
+  readonly firstDots: readonly Trace[];
   /** Set if the entry is the result of a merge: the last dots of the original entries. */
   readonly mergedDots?: Clock | undefined;
 }
 
 interface Entry {
   readonly base?: UpdateBase | undefined;
+  readonly spared?: readonly unknown[] | undefined;
   readonly write?: { readonly value: Uint8Array | null } | undefined;
 }
 
-export function baseOf({ value, ...given }: Given, result: Uint8Array, dots: readonly Dot[]): UpdateBase {
+export function baseOf({ value, ...given }: Given, result: Uint8Array, dots: readonly Trace[]): UpdateBase {
   const ascending = [...dots].sort((a, b) => a.counter - b.counter);
-  const firstDots = ascending.filter((dot) => dot === ascending.find(({ actor }) => actor === dot.actor));
+  const firstDots = ascending.filter(
+    (dot) => dot === ascending.find(({ actor, until }) => actor === dot.actor && until === dot.until),
+  );
   return { ...given, firstDots, difference: value && differenceOf(value, withoutDeadline(result)) };
 }
 
@@ -82,5 +91,9 @@ export function joinedBase(steps: readonly Entry[]): UpdateBase | undefined {
 export const hasTraceOf = (clock: Clock, dot: Dot): boolean => covers(clock, dot) || isWitnessed(clock, dot);
 
 /** Whether the record may include some of the entry's change, so that applying it again could repeat that. */
-export const mayInclude = (clock: Clock, { base }: Entry): boolean =>
-  base?.firstDots.some((dot) => hasTraceOf(clock, dot)) === true;
+export function mayInclude({ clock, siblings }: DvvSet, { base, spared = [] }: Entry): boolean {
+  // A later dot hides the trace of an earlier one. But a value that descends from both comes from a new conflict.
+  const isHidden = ({ actor, until = Infinity }: Trace) => counterOf(clock, actor) > until;
+  const hasNewConflict = siblings.length > spared.length + 1;
+  return base?.firstDots.some((dot) => hasTraceOf(clock, dot) && (!isHidden(dot) || hasNewConflict)) === true;
+}

@@ -8,7 +8,7 @@ import type { NodeId } from "./identifiers.ts";
 /** Identifies a guest across tabs and reloads: 20 lower-case hexadecimal digits. */
 export type Person = string;
 
-const PERSON_DIGITS = 20;
+export const PERSON_DIGITS = 20;
 const GUEST_SUFFIX = "9e579e57";
 const SUFFIX_AT = 24;
 const OPERATION_PREFIX_DIGITS = 16;
