@@ -373,7 +373,11 @@ export class NodeParts {
         this.updates.onAnswer(request, result);
         this.requests.onAnswer(request, result);
       },
-      onProgress: (request) => this.requests.onProgress(request),
+      onProgress: (request) => {
+        const deadline = this.requests.onProgress(request);
+        if (deadline !== undefined) this.updates.onProgress(request, deadline);
+        return deadline;
+      },
     };
     this.forwarding = new Forwarding(env, this.hedging, forwardingClients, {
       exhausted: (request, what, timeoutMs) => this.#coordinate(request, what, timeoutMs),

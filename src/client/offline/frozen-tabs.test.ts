@@ -16,7 +16,7 @@ async function offlineLaptop() {
     ...disk,
     open: (listener) => disk.open({ ...listener, changed: (entries) => tab.isApart || listener.changed(entries) }),
     read: (...asked) => (tab.isApart ? Promise.reject(new Error("frozen")) : disk.read(...asked)),
-    write: async (entries) => void (tab.isApart || (await disk.write(entries))),
+    write: async (...change) => void (tab.isApart || (await disk.write(...change))),
     announce: (entries) => void (tab.isApart || disk.announce(entries)),
   };
   cluster.partsOf = (n) => (n > 2 ? {} : { zone: "laptop", device: n === 2 ? apart : device.disk() });
@@ -32,7 +32,8 @@ async function offlineLaptop() {
     /** Reconnects the laptop. One tab's requests go first, and each tab misses what the other does. */
     async reconnect(first: "frozen" | "other", between = (items: string[]) => items) {
       tab.isApart = true;
-      const { promise: released, resolve: release } = Promise.withResolvers<void>();
+      let release = (): void => undefined;
+      const released = new Promise<void>((resolve) => (release = resolve));
       const { send } = RowRequests.prototype;
       const spy = vi.spyOn(RowRequests.prototype, "send").mockImplementation(async function (
         this: RowRequests,

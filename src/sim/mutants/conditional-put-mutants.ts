@@ -32,7 +32,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
     "updates-pass-backwards": {
       trap: "Two connected devices update a key at once, and one call times out.",
       bug: "A node passes an update to an earlier node of the preference list.",
-      ...by("update-bypasses-a-silent-orderer"),
+      ...by("updates-cross-beside-a-second-tab"),
       find: "pool.some(isLater) ? pool.filter(isLater) : pool",
       replace: "pool",
     },
@@ -50,6 +50,13 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       ...by("update-bypasses-a-silent-orderer"),
       find: "!this.#queues.has(key) && !hasLost",
       replace: "!hasLost",
+    },
+    "key-opens-while-the-link-stalls": {
+      trap: "A laptop with two tabs and a phone update a key while their link stalls, and one edit is hidden.",
+      bug: "A node stops waiting for the next one as soon as the update's caller has given up.",
+      ...by("updates-cross-beside-a-second-tab"),
+      find: "Math.max(leftMs, this.#env.config.requestTimeoutMs)",
+      replace: "leftMs",
     },
     "orderer-forgets-the-winner": {
       trap: "Two devices update a large value while they disagree about its orderer, and one edit is hidden.",

@@ -49,7 +49,9 @@ interface Put {
   /** The node that has forwarded the put, or this one. */
   readonly from: NodeId;
   readonly arrivedAt: Millis;
-  readonly timer: Timer;
+  /** The nodes to which it has been passed on, in order. */
+  among?: readonly NodeId[] | undefined;
+  timer: Timer;
 }
 
 interface Queue {
@@ -118,7 +120,7 @@ export class UpdateQueue {
     if (!this.#queues.has(key) && !hasLost && nextCheckersOf(this.#env, what, from) === undefined) return false;
     const queue = this.#queues.get(key) ?? { key, state: "open", waiting: [], turn: undefined };
     const timer = timers.replace(undefined, "update-timeout", request, now + timeoutMs);
-    const put = { request, what, from, arrivedAt: now, timer };
+    const put: Put = { request, what, from, arrivedAt: now, timer };
     queue.waiting = [...queue.waiting, put].sort((a, b) => lossesOf(b) - lossesOf(a));
     this.#queues.set(key, queue);
     this.#advance(queue);
@@ -145,14 +147,20 @@ export class UpdateQueue {
     if (queue?.passed !== undefined && covers(clock, dotOfWrite(queue.passed.what.write))) this.#reopen(queue);
   }
 
-  /** The time of a waiting put is over, or the turn that followed its rejection. */
+  /** A put that was passed on is moving over a slow link, and its caller now waits until `deadline`. */
+  onProgress(request: RequestId, deadline: Millis): void {
+    const put = this.#passing.get(request)?.passed;
+    if (put !== undefined) put.timer = this.#env.timers.replace(put.timer, "update-timeout", request, deadline);
+  }
+
+  /** The time of a put is over, or the turn that followed its rejection. */
   onTimeout(request: RequestId): void {
     const { self, ring } = this.#env;
     for (const queue of [...this.#queues.values()]) {
-      const put = queue.waiting.find((each) => each.request === request);
+      const put = [queue.passed, ...queue.waiting].find((each) => each?.request === request);
       if (put !== undefined) {
         this.#remove(queue, put);
-        const report = ring && unansweredReport(self, ring.view, put.what, []);
+        const report = ring && unansweredReport(self, ring.view, put.what, put.among?.slice(0, 1) ?? []);
         this.#clients.onAnswer(request, { outcome: "failed", failure: { code: "quorum" }, report });
       } else if (typeof queue.turn === "object" && queue.turn.request === request) queue.turn = "expired";
       else continue;
@@ -176,6 +184,7 @@ export class UpdateQueue {
   #reopen(queue: Queue): void {
     assert(queue.state === "passing", "a key stops waiting for a put that it has not passed on");
     this.#passing.delete(queue.passed!.request);
+    this.#env.timers.stop(queue.passed!.timer);
     queue.state = "open";
     queue.passed = undefined;
     this.#advance(queue);
@@ -221,17 +230,22 @@ export class UpdateQueue {
 
   #start(queue: Queue, put: Put): void {
     const { request, what, from, timer } = put;
-    this.#remove(queue, put);
-    // From here on, forwarding or the coordinator times the put, and extends its time on a slow link.
     const leftMs = Math.max(1, timer.at - this.#env.now);
-    const among = nextCheckersOf(this.#env, what, from);
-    if (among === undefined) return this.#node.coordinate(request, what, leftMs);
+    const among = (put.among = nextCheckersOf(this.#env, what, from));
+    if (among === undefined) {
+      this.#remove(queue, put);
+      return this.#node.coordinate(request, what, leftMs);
+    }
+    queue.waiting = queue.waiting.filter((other) => other !== put);
     queue.state = "passing";
     queue.passed = put;
     this.#passing.set(request, queue);
     // The writer's next result comes here again, so a turn at the next node would only delay it.
     const write = { ...what.write, checks: what.write.checks! + 1, losses: undefined };
-    this.#node.forward(request, { ...what, write }, { among, hops: HOPS_MAX }, leftMs);
+    // A stalled link can still deliver the put when its caller has given up. So the key stays closed until that link
+    // works again or is declared down, which takes less than the default timeout.
+    const timeoutMs = Math.max(leftMs, this.#env.config.requestTimeoutMs);
+    this.#node.forward(request, { ...what, write }, { among, hops: HOPS_MAX }, timeoutMs);
   }
 
   #giveTurn(queue: Queue, put: Put): void {
