@@ -35,6 +35,7 @@ import {
   rowsPrefix,
   withoutRivals,
 } from "./outbox-row.ts";
+import { NamedUpdates } from "./named-updates.ts";
 import { Outbox } from "./outbox.ts";
 import { OvertakenReads } from "./overtaken-reads.ts";
 import { type Receipt, Receipts } from "./receipts.ts";
@@ -92,6 +93,7 @@ export class Device {
   readonly cache: KnownRecords;
   readonly replicas: ReplicaReader;
   readonly outbox: Outbox;
+  readonly named: NamedUpdates;
   readonly files: DeviceFiles;
   readonly receipts: Receipts;
   readonly contact: ClusterContact;
@@ -142,6 +144,7 @@ export class Device {
     });
     this.replicas = new ReplicaReader(this.cache, contact, clock, (keys) => this.#notify(keys));
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
+    this.named = new NamedUpdates(this.#writer);
     this.receipts = new Receipts(clock, contact, this.#writer, () => this.#disk);
     this.files = new DeviceFiles(
       () => clock.wall(),
@@ -614,6 +617,7 @@ export class Device {
     this.#strictBuckets ??= entries.find(([name]) => name === MET)?.[1] as string[] | undefined;
     this.contact.doubt.clockErrorMs ??= entries.find(([name]) => name === CLOCK_ERROR)?.[1] as Millis | undefined;
     const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
+    this.named.load(entries);
     this.outbox.load(entries, keys);
   }
 

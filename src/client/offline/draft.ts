@@ -9,7 +9,7 @@ import type { Deadline } from "../../host/driver/time-limit.ts";
 import type { TextHistory } from "../values/text-history.ts";
 import type { Conditions, Row } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
-import type { Given } from "./update-bases.ts";
+import type { Given, Trace } from "./update-bases.ts";
 
 /** What nodes have replied to a read, merged with the device's cache. */
 export interface Read {
@@ -70,6 +70,8 @@ export interface Terms {
   readonly replacesEarlier?: boolean;
   /** The call needs an answer of its own, so a later write is not sent in its place. */
   readonly isAlone?: boolean;
+  /** For an update with a caller's operation id: its id in `named-updates.ts`, and the dots of earlier calls with it. */
+  readonly named?: { readonly start: string; readonly traces: readonly Trace[] } | undefined;
   readonly isCallersId?: boolean | undefined;
   /** Frees the call's copies of its values, and moves those that it needs to `history`. Returns false if it cannot. */
   readonly shrink?: (history: TextHistory) => boolean;

@@ -78,6 +78,8 @@ const mayRunAgain = (row: Row): boolean => isConditional(row) || (row.origin !==
 /** The unsent updates of a key are folded once they are this many, or this large. */
 const FOLDED_FROM = { steps: 16, bytes: 2 ** 20 };
 
+const TRACES_MAX = 64;
+
 export class Drafts {
   readonly stale: StaleRows;
   readonly #host: DraftsHost;
@@ -117,6 +119,7 @@ export class Drafts {
     const { key, row, displaced } = draft;
     const { outbox } = this.#device;
     const chain = this.#chains.get(key)!;
+    const wasSent = draft.state === "sent";
     draft.become("ended");
     this.#countFolded(draft, 0);
     chain.drafts = chain.drafts.filter((other) => other !== draft);
@@ -124,7 +127,7 @@ export class Drafts {
     draft.failure?.uncount();
     if (row?.state !== "draft" || draft.isTaken) return;
     outbox.together(() => {
-      outbox.withdraw(row);
+      this.#withdraw(draft, row, wasSent);
       if (displaced !== undefined) outbox.amend(displaced, displaced);
       this.rebase(key);
     });
@@ -376,8 +379,24 @@ export class Drafts {
     }
     draft.plan = undefined;
     draft.wasWithdrawn ||= former !== undefined;
-    if (former !== undefined) outbox.withdraw(former);
+    if (former !== undefined) this.#withdraw(draft, former, false);
     return true;
+  }
+
+  /** Later results may cover the draft's dots without having its change, so only the dots of its requests count now. */
+  #withdraw(draft: Draft, row: Row, wasSent: boolean): void {
+    const sent = [...draft.doubts.map(({ dot }) => dot), ...(wasSent ? [dotOf(row)] : [])];
+    this.#setTraces(
+      draft,
+      sent.map((dot) => ({ ...dot, until: dot.counter })),
+    );
+    this.#device.outbox.withdraw(row);
+  }
+
+  #setTraces({ key, terms: { named }, at }: Draft, own: readonly Trace[]): void {
+    if (named === undefined) return;
+    const traces = [...named.traces, ...own].slice(-TRACES_MAX);
+    this.#device.named.set(key, named.start, traces.length > 0 ? { at, traces } : undefined);
   }
 
   /** Gives the draft an entry for this plan. Returns false if it needs none. */
@@ -434,6 +453,7 @@ export class Drafts {
         ),
     );
     if (former !== undefined) this.#chains.get(key)!.isUnsaved = true;
+    this.#setTraces(draft, row.base?.firstDots ?? [dotOf(row)]);
     if (twin !== undefined) outbox.remove(twin);
     if (former?.state !== "queued") outbox.hold(row, former);
     else {

@@ -131,6 +131,21 @@ describe.each<[Role, number]>([
     expect((await lists(bob).get("n")).values.toSorted()).toEqual([6, 7]);
   });
 
+  test.each(["online", "offline"])("a retry after a reload counts once, if the update was made %s", async (when) => {
+    const { ada, bob, enterTunnel, reload, heal } = await setup();
+    const named = (store: Store, id: string) => cards(store).update("a", vote, { operation: id.repeat(32) });
+    if (when === "offline") await enterTunnel();
+    await named(ada, "7");
+    await cards(ada).update("a", tag("ada"));
+    await reload();
+    await cards(bob).update("a", tag("bob"));
+    await heal();
+    const reloaded = await reload();
+    expect((await named(reloaded, "7")).value.votes).toBe(6);
+    await named(reloaded, "8");
+    expect((await cards(bob).get("a")).values).toMatchObject([{ votes: 7 }]);
+  });
+
   if (servers === 0) return;
 
   test("a sealed value is merged, and its schema judges the result", async () => {

@@ -90,10 +90,12 @@ export function joinedBase(steps: readonly Entry[]): UpdateBase | undefined {
 /** Whether a record has the write with this dot, or one that has replaced it. A guest can only leave a witness. */
 export const hasTraceOf = (clock: Clock, dot: Dot): boolean => covers(clock, dot) || isWitnessed(clock, dot);
 
+export const isTraceIn = (clock: Clock, trace: Trace): boolean =>
+  hasTraceOf(clock, trace) && counterOf(clock, trace.actor) <= (trace.until ?? Infinity);
+
 /** Whether the record may include some of the entry's change, so that applying it again could repeat that. */
 export function mayInclude({ clock, siblings }: DvvSet, { base, spared = [] }: Entry): boolean {
   // A later dot hides the trace of an earlier one. But a value that descends from both comes from a new conflict.
-  const isHidden = ({ actor, until = Infinity }: Trace) => counterOf(clock, actor) > until;
-  const hasNewConflict = siblings.length > spared.length + 1;
-  return base?.firstDots.some((dot) => hasTraceOf(clock, dot) && (!isHidden(dot) || hasNewConflict)) === true;
+  const test = siblings.length > spared.length + 1 ? hasTraceOf : isTraceIn;
+  return base?.firstDots.some((dot) => test(clock, dot)) === true;
 }

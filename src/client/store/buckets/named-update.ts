@@ -11,11 +11,19 @@ import { md5Of } from "../../../base/md5.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
 import type { Looked } from "../../offline/device-reads.ts";
+import { type Trace, isTraceIn } from "../../offline/update-bases.ts";
 import { halfId } from "../../values/version-order.ts";
 import type { Change } from "../change-traits.ts";
 import { CHANGE_INTENT } from "../extension-host.ts";
 import { type UpdateAttempt, type Use, refuseOtherCalls, useNow } from "./operation-uses.ts";
-import { type BucketSteps, type Found, type Plan, type RequestOptions, repeat } from "./write-call.ts";
+import {
+  type BucketSteps,
+  type Found,
+  type Plan,
+  type RequestOptions,
+  repeat,
+  resultWithoutWrite,
+} from "./write-call.ts";
 
 export class NamedUpdate<Value> {
   readonly address: Key;
@@ -27,12 +35,20 @@ export class NamedUpdate<Value> {
   readonly #operation: string;
   /** The common prefix of the ids of all attempts of this change. */
   readonly start: string;
+  /** The dots of this device's earlier calls with the id. */
+  readonly traces: readonly Trace[];
   readonly #use: Use;
   /** This store's last attempt before this call. */
   readonly #before: UpdateAttempt | undefined;
 
-  /** Throws if this store has used the id for a different write. */
-  constructor(steps: BucketSteps<Value>, address: Key, change: Change<Value>, given: RequestOptions) {
+  /** Throws if this store has used the id for a different write. The device's `traces` change when this call plans. */
+  constructor(
+    steps: BucketSteps<Value>,
+    address: Key,
+    change: Change<Value>,
+    given: RequestOptions,
+    traces?: readonly Trace[],
+  ) {
     const { operations } = steps.host;
     const ids = steps.host.ids();
     const operation = ids.own(parseOperation(given.operation));
@@ -46,6 +62,7 @@ export class NamedUpdate<Value> {
     this.#given = given;
     this.#operation = operation;
     this.start = ids.family(operation) + ids.intentMark + intent.slice(0, ids.hashDigits);
+    this.traces = traces ?? steps.host.device.named.tracesOf(address, this.start);
     this.#use = useNow(steps.host, `update ${intent}`, given);
     const isRetry = operations.check(address, operation, this.#use);
     this.#before = isRetry ? operations.updateOf(address, operation) : undefined;
@@ -59,7 +76,7 @@ export class NamedUpdate<Value> {
 
   /** What an earlier attempt has written, if this record or this store knows of one. */
   attemptIn(found: Found): { readonly value: Uint8Array | null } | undefined {
-    return this.#storedIn(found) ?? (this.#before?.result && { value: this.#before.bytes });
+    return this.#storedIn(found) ?? (this.#before?.result ? { value: this.#before.bytes } : this.#successorIn(found));
   }
 
   /** The outcome of an earlier attempt, if one was stored. Throws if the key has a different write with the id. */
@@ -67,7 +84,15 @@ export class NamedUpdate<Value> {
     const made = this.#storedIn(got);
     if (made !== undefined) return { bytes: made.value, outcome: repeat(made, got, this.#given) };
     // If the key no longer has an acknowledged attempt, a later write has built on that attempt and replaced it.
-    return this.#before?.result && { bytes: this.#before.bytes, outcome: this.#before.result };
+    if (this.#before?.result) return { bytes: this.#before.bytes, outcome: this.#before.result };
+    const successor = this.#successorIn(got);
+    return successor && { bytes: successor.value, outcome: resultWithoutWrite(got) };
+  }
+
+  /** The key's value, if it descends from an attempt of an earlier page, whose own result is no longer known. */
+  #successorIn({ clock, siblings }: Found): { readonly value: Uint8Array | null } | undefined {
+    if (!this.traces.some((trace) => isTraceIn(clock, trace))) return undefined;
+    return { value: this.#steps.versions.shown(siblings)[0]?.value ?? null };
   }
 
   #storedIn({ siblings }: Found): Found["siblings"][number] | undefined {

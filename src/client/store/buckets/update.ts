@@ -89,10 +89,14 @@ export class Update<Value> implements WriteCall {
     const change = this.#change;
     const runs = this.#runs;
     const isLastWins = this.#steps.isLastWriteWins(address, this.#given);
+    const namedOf = () => (this.#named?.address === address ? this.#named : undefined);
     return {
       kind: "update",
       get reads() {
         return isLastWins || runs.wantsRead?.() === true ? "always" : "if-unsure";
+      },
+      get named() {
+        return namedOf();
       },
       replacesShown: change[CHANGE_REMOVES] === true || change[CHANGE_REPLACES_SHOWN] === true,
       shrink: (history) => {
@@ -151,7 +155,8 @@ export class Update<Value> implements WriteCall {
 
   earlier(address: Key, got: Looked): Plan | BucketPutResult | undefined {
     // The key's earlier calls have ended since the draft was planned, and one of them may have had the same id.
-    if (this.#named?.isUsed !== true) this.#named = undefined;
+    if (this.#named?.isUsed === false && this.#named.address === address)
+      this.#named = new NamedUpdate(this.#steps, address, this.#change, this.#given, this.#named.traces);
     const earlier = this.#namedOf(address)?.earlier(got);
     this.#earlier = earlier && { address, bytes: earlier.bytes };
     return earlier?.outcome;
