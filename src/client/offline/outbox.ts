@@ -8,8 +8,9 @@
  * is neither shown nor sent.
  *
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
- * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does not fit stays in memory. An entry that
- * is counted is never evicted. The "stored" ones have their own limit, STORED_ROWS_MAX, at which new calls are rejected.
+ * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does
+ * not fit stays in memory. An entry that is counted is never evicted. The "stored" ones have a limit of their own,
+ * STORED_ROWS_MAX, at which new calls are rejected.
  */
 
 import { fail } from "../../base/assert.ts";
@@ -79,7 +80,7 @@ export class Outbox {
   /** The entries that can make room, oldest first: those that need no value, and those that are not counted. */
   readonly #expendable = { bytes: new Set<Row>(), entries: new Set<Row>() };
   #cancelAnnouncing: (() => void) | undefined;
-  #announcing: Promise<void> | undefined;
+  #isAnnouncingSoon = false;
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
   #lastOrder = 0;
@@ -272,8 +273,8 @@ export class Outbox {
     const replaced = this.#byKey.has(row.key) || this.has(row) ? this.#replacedBy(row) : [];
     const isAwaited = replaced.some((old) => old.state === "draft" && this.isAnnounced(old));
     this.#replace(row.key, replaced);
-    // Other tabs count the draft, and may wait for it, until the disk has dropped it.
-    if (isAwaited) this.#writer.flushSoon();
+    // Other tabs count the draft, and may wait for it, until the disk has dropped it. An import's deletes can wait.
+    if (isAwaited && this.#counted === 0) this.#writer.flushSoon();
   }
 
   /** The unsent entries that this one includes. */
@@ -461,8 +462,10 @@ export class Outbox {
 
   /** The drafts of one task share a message, which leaves before their transaction and their requests. */
   #announceSoon(): void {
-    this.#announcing ??= Promise.resolve().then(() => {
-      this.#announcing = undefined;
+    if (this.#isAnnouncingSoon) return;
+    this.#isAnnouncingSoon = true;
+    void Promise.resolve().then(() => {
+      this.#isAnnouncingSoon = false;
       this.#announce();
     });
   }

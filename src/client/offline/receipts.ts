@@ -211,7 +211,9 @@ export class Receipts {
   }
 
   async #dropReplaced(receipt: Receipt): Promise<void> {
-    const replaced = (await this.read(receipt.key)).filter((old) => old.actor !== receipt.actor && includes(receipt, old));
+    const replaced = (await this.read(receipt.key)).filter(
+      (old) => old.actor !== receipt.actor && includes(receipt, old),
+    );
     for (const old of replaced) this.replace(old);
     // A late delete would hit the next receipt that another open tab saves under the same name.
     if (replaced.length > 0) this.#writer.flushSoon();

@@ -4,7 +4,7 @@ import { TextHistory } from "./text-history.ts";
 
 const START = JSON.stringify(Array.from({ length: 2_000 }, (_, n) => `item ${n}`));
 
-test("each text is read as it was added, in any order", () => {
+test("each text is read as it was added, in any order", async () => {
   const edit = fc.tuple(fc.nat(START.length), fc.nat(300), fc.string({ unit: "binary" }));
   const property = fc.property(fc.array(fc.array(edit, { maxLength: 4 })), (changes) => {
     const history = new TextHistory();
@@ -15,7 +15,7 @@ test("each text is read as it was added, in any order", () => {
     });
     return [...added, ...added.toReversed()].every(([given, read]) => read() === given);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 test("a text that changes at both ends takes little memory", () => {

@@ -21,8 +21,8 @@ export const daysMutants = mutantsIn<Mutant>({
       trap: "Every phone stores all data of a large cluster.",
       bug: "A member whose records exceed the budget stops fetching copies, but keeps those that it has.",
       ...BEYOND,
-      find: 'this.#state === "exceeds" || !this.allowsCopies',
-      replace: "!this.allowsCopies",
+      find: 'this.#state === "exceeds" || view === undefined',
+      replace: "view === undefined",
     },
   },
   "core/extensions/copies/witness.ts": {

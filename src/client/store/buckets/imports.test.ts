@@ -132,7 +132,7 @@ test("after a reload in mid-import, the rest arrives as quickly, and each record
   expect(new Set(stored.map(({ values, clock }) => `${values.join()} ${clock.length}`))).toEqual(new Set(["new 1"]));
 });
 
-test("a live list of 400 entries announces a burst at most 30 times a second, but its own page's edit at once", async () => {
+test("a live list announces a burst at most 30 times a second, but its own page's edit at once", async () => {
   const cluster = await OfflineCluster.withServers(1);
   const tab = await cluster.light();
   const live = subscribed(notes(tab.store).live());
