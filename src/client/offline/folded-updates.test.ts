@@ -17,12 +17,14 @@ describe.each(["member", "guest"] as const)("a %s's", (role) => {
     await cluster.pass(1_000);
     await append(ada, LARGE);
     await enterTunnel();
-    if (pace === "in one task") await Promise.all(names(180).map((item) => append(ada, item)));
-    else for (const item of names(180)) await append(ada, item);
+    // The item depends on the list, so a merge of the results would differ from a second run.
+    const number = () => lists(ada).update("a", (items) => [...items!, `item ${items!.length}`]);
+    if (pace === "in one task") await Promise.all(Array.from({ length: 180 }, number));
+    else for (let n = 0; n < 180; n++) await number();
     await append(bob, "milk");
     await heal();
     await cluster.pass(30_000);
-    expect(withoutLarge((await stored()).values)).toEqual([["bread", "milk", ...names(180)]]);
+    expect(withoutLarge((await stored()).values)).toEqual([["bread", "milk", ...names(183).slice(3)]]);
     expect(ada.unspread.current).toBe(0);
   });
 });
