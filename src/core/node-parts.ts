@@ -373,6 +373,7 @@ export class NodeParts {
         this.updates.onAnswer(request, result);
         this.requests.onAnswer(request, result);
       },
+      onDoubt: (request) => this.requests.onDoubt(request),
       onProgress: (request) => {
         const deadline = this.requests.onProgress(request);
         if (deadline !== undefined) this.updates.onProgress(request, deadline);

@@ -3,6 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { TooManySiblingsError } from "../../base/errors.ts";
 import { nodeId } from "../../testing/memory-cluster.ts";
+import type { Store } from "../api.ts";
 import { RowRequests } from "./row-requests.ts";
 import { OfflineCluster } from "./testing/offline-cluster.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
@@ -72,4 +73,25 @@ test("an update of a key with a conflict outlasts a replica that rejects it many
   await cluster.during(append(ada, "eggs"));
   await cluster.pass(60_000);
   expect((await cluster.during(lists(bob).get("a"))).value).toEqual([...value!, "eggs"]);
+});
+
+test("without an outbox, an update does not run again after a silent node may have stored it", async () => {
+  const cluster = await OfflineCluster.of(3);
+  const { store: ada } = await cluster.light(null);
+  await cluster.during(append(ada, "bread"));
+  const isOrderer = ({ status }: Store) => status.node === ada.preferenceList("lists/a")[0]!.node;
+  const members = cluster.tabs.slice(0, 3).map(({ store }) => store);
+  const [orderer, others] = [members.find(isOrderer)!, members.filter((store) => !isOrderer(store))];
+  await cluster.during(lists(others[0]!).get("a"));
+  const updating = lists(ada).update("a", (items = []) => {
+    if (items.includes("bread")) orderer.faults.mute([ada, ...others].map(({ status }) => status.node));
+    return [...items, "ada"];
+  });
+  const outcome = updating.catch((error: unknown) => error);
+  await cluster.pass(200);
+  await cluster.during(lists(others[0]!).put("a", ["bob"]));
+  expect(await cluster.during(outcome)).toMatchObject({ code: "quorum", mayTakeEffect: true });
+  orderer.faults.heal();
+  await cluster.pass(60_000);
+  expect((await cluster.during(lists(ada).get("a"))).values.flat().sort()).toEqual(["ada", "bob", "bread"]);
 });

@@ -11,7 +11,7 @@ import { TabringError, TooManySiblingsError } from "../../base/errors.ts";
 import { type Generation, floorOf, horizonOf } from "../../core/dynamo/horizon/horizon.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
-import { newStampAfter } from "../../host/driver/request-errors.ts";
+import { leavesDoubt, newStampAfter } from "../../host/driver/request-errors.ts";
 import type { Era } from "../../reconcile/actor-ages.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 
@@ -70,7 +70,8 @@ export class WriteStamps {
     } catch (error) {
       const code = error instanceof TabringError ? error.code : "";
       // The caller is told of a write that is too old, so it makes a new write if it repeats the call.
-      if (code === "write-too-old" || (isFirst && UNWRITTEN.test(code))) this.#doubts.delete(name);
+      if (code === "write-too-old" || (isFirst && UNWRITTEN.test(code) && !leavesDoubt(error)))
+        this.#doubts.delete(name);
       const generation = newStampAfter(error);
       if (generation === undefined || generation <= since) throw error;
       this.#told = { generation: Math.max(generation, this.generation), floor: Math.max(since + 1, this.floor) };

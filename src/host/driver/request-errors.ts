@@ -58,6 +58,10 @@ export function newStampAfter(error: unknown): number | undefined {
 }
 
 const loans = new WeakMap<object, Dot | undefined>();
+const doubtful = new WeakSet<object>();
+
+/** Whether the error is one node's rejection of a put that another may have stored. */
+export const leavesDoubt = (error: unknown): boolean => doubtful.has(error as object);
 
 /** If a put was turned down because of its actor, returns the dot that the member has lent it instead. */
 export function loanIn(error: unknown): Dot | undefined {
@@ -75,8 +79,11 @@ export function requestError(
     case "quorum":
       if (view === undefined) return new QuorumError(what.kind, 1, [], [], undefined, undefined, {});
       return quorumError(what, timeoutMs, report ?? unansweredReport(node.id, view, what, []), view, node);
-    case "too-many-siblings":
-      return new TooManySiblingsError(failure.siblings, what.key);
+    case "too-many-siblings": {
+      const error = new TooManySiblingsError(failure.siblings, what.key);
+      if (failure.isInDoubt) doubtful.add(error);
+      return error;
+    }
     case "lent": {
       const error = new NotReadyError(MOVING);
       loans.set(error, failure.dot);

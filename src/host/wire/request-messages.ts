@@ -323,7 +323,7 @@ const reportOfGet: Field<RequestReport> = {
 const isFinal = flag("whether a rejection is final");
 const failure = variant<RequestFailure, "code">("code", "the code of a failure", {
   quorum: {},
-  "too-many-siblings": { siblings, isFinal },
+  "too-many-siblings": { siblings, isFinal, isInDoubt: flag("whether another node may have the put") },
   "not-ready": { isFinal },
   overloaded: {},
   storage: { isFinal },

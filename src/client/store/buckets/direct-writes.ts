@@ -111,6 +111,9 @@ async function changeDirectly<Value>(
     } catch (error) {
       if (!isConditional || !(error instanceof TooManySiblingsError)) throw error;
     }
+    // The value that has won may have been built on this very result, so the function must not run on it.
+    if (plan.options.conditions?.spared && host.device.stamps.isInDoubt(address, plan.options.operation))
+      throw new QuorumError("put", host.device.contact.writersOf(address, asked.w), [], []);
     const ms = host.below(tries * CHANGE_AGAIN_MS);
     if (ms >= (given.endsAt?.leftMs ?? Infinity)) throw new TimedOutError("other devices to stop writing the key");
     await pause(host, ms);

@@ -926,8 +926,14 @@ export type ClientResult =
 
 export type RequestFailure =
   | { readonly code: "quorum" }
-  /** `isFinal`: the put had `lendAbove`, so no node has stored it, and its dot is unused. */
-  | { readonly code: "too-many-siblings"; readonly siblings: number; readonly isFinal?: true | undefined }
+  | {
+      readonly code: "too-many-siblings";
+      readonly siblings: number;
+      /** The put had `lendAbove`, so no node has stored it, and its dot is unused. */
+      readonly isFinal?: true | undefined;
+      /** A node that was asked earlier has not answered, and may have stored the put. */
+      readonly isInDoubt?: true | undefined;
+    }
   /** Answers a put with `lendAbove`. Nothing was written, and the writer sends the put again with this dot. */
   | { readonly code: "lent"; readonly dot: Dot }
   /** `isFinal`, here and for "storage": the put had `lendAbove` and was not minted, so it can still get another dot. */

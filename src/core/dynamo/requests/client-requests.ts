@@ -60,6 +60,8 @@ type Caller = {
   readonly limitMs: Millis;
   /** Undefined while the request is queued. */
   begunAt: Millis | undefined;
+  /** A coordinator that was sent the request has not answered. */
+  isInDoubt?: true;
 } & (
   | {
       readonly kind: "client";
@@ -194,6 +196,12 @@ export class ClientRequests {
     return caller.startedAt + caller.timeoutMs;
   }
 
+  /** The request goes on without a coordinator that may still write it. */
+  onDoubt(request: RequestId): void {
+    const caller = this.#callers.get(request);
+    if (caller !== undefined) caller.isInDoubt = true;
+  }
+
   onQueueTimer(): void {
     const { get, put } = this.#lanes;
     for (const own of [...get.queue.take(), ...put.queue.take()]) this.#begin(own, this.#callers.get(own)!);
@@ -278,9 +286,10 @@ export class ClientRequests {
   }
 
   /** The coordinator has a result. It goes to the caller, unless another coordinator may still succeed. */
-  onAnswer(request: RequestId, result: ClientResult): void {
+  onAnswer(request: RequestId, answer: ClientResult): void {
     const caller = this.#callers.get(request);
     if (caller === undefined) return;
+    const result = caller.isInDoubt ? withDoubt(answer) : answer;
     const { now } = this.#env;
     const tookMs = result.outcome === "failed" ? undefined : now - caller.startedAt;
     if (tookMs !== undefined) this.#node.served(tookMs);
@@ -394,6 +403,11 @@ export class ClientRequests {
 
 function failure(code: "not-ready" | "overloaded"): ClientResult & { readonly outcome: "failed" } {
   return { outcome: "failed", failure: { code }, report: undefined };
+}
+
+function withDoubt(result: ClientResult): ClientResult {
+  if (result.outcome !== "failed" || result.failure.code !== "too-many-siblings") return result;
+  return { ...result, failure: { ...result.failure, isInDoubt: true } };
 }
 
 /** True if the local disk failed or the key has moved. Nothing was sent yet, so another node may coordinate. */

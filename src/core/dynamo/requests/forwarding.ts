@@ -83,7 +83,7 @@ const isUnchecked = (failure: RequestFailure): boolean => failure.code === "deni
 /** A rejection says nothing about the other nodes that were sent the put. */
 function inDoubt(result: ClientResult): ClientResult {
   if (result.outcome !== "failed" || result.failure.code !== "too-many-siblings") return result;
-  return { ...result, failure: { code: "too-many-siblings", siblings: result.failure.siblings } };
+  return { ...result, failure: { ...result.failure, isFinal: undefined } };
 }
 
 /** Whether the lent dot differs from the one that the context alone would give. */
@@ -93,7 +93,7 @@ const needsAfter = ({ actor, after = 0, context }: ClientWrite): boolean =>
 const isSoleLoan = (what: ForwardedRequest): what is ForwardedPut =>
   what.kind === "put" && what.write.lendAbove !== undefined && needsAfter(what.write);
 
-export type ForwardingClients = Pick<ClientRequests, "onProgress" | "onAnswer">;
+export type ForwardingClients = Pick<ClientRequests, "onProgress" | "onAnswer" | "onDoubt">;
 
 export class Forwarding {
   readonly #env: Environment;
@@ -209,6 +209,7 @@ export class Forwarding {
       forwarded.refusal = result;
       this.#askNext(forwarded);
     } else {
+      if (forwarded.unanswered > 0) this.#clients.onDoubt(forwarded.request);
       this.#end(forwarded);
       this.#clients.onAnswer(forwarded.request, result);
     }
@@ -351,6 +352,7 @@ export class Forwarding {
     // This node's own refusal would let the writer stamp the put again, although a silent coordinator may have it.
     if (what.kind === "put" && unanswered > 0 && sinceOf(what.write) < floorOf(this.#env.ring?.view))
       return this.onTimeout(forwarded.request);
+    if (unanswered > 0) this.#clients.onDoubt(forwarded.request);
     this.#end(forwarded);
     this.#node.exhausted(forwarded.request, forwarded.what, Math.max(1, forwarded.deadline - this.#env.now));
   }

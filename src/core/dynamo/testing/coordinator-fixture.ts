@@ -149,6 +149,7 @@ export class CoordinatorFixture {
     const clients = {
       onAnswer: (_request: RequestId, result: ClientResult) => this.answers.push(result),
       onProgress: () => this.renewedUntil?.(),
+      onDoubt: () => undefined,
     };
     const server = { readOwn: () => this.#ownReads++, largeWriteAt: -Infinity };
     const served = (): void => undefined;

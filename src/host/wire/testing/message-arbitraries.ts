@@ -300,6 +300,7 @@ const failure: fc.Arbitrary<RequestFailure> = fc.oneof(
     code: fc.constant("too-many-siblings"),
     siblings: fc.nat(4_096),
     isFinal: maybe(fc.constant(true as const)),
+    isInDoubt: maybe(fc.constant(true as const)),
   }),
   record({ code: fc.constant("lent"), dot: record({ actor, counter: fc.integer({ min: 1 }) }) }),
   record({
