@@ -11,6 +11,7 @@ import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
 import { type Clock, type Dot, type DvvSet, counterOf, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
+import { isCommon } from "../values/version-order.ts";
 
 /** What an update's function was given. */
 export interface Given {
@@ -41,7 +42,7 @@ export interface UpdateBase extends Omit<Given, "value"> {
 
 interface Entry {
   readonly base?: UpdateBase | undefined;
-  readonly spared?: readonly unknown[] | undefined;
+  readonly spared?: readonly string[] | undefined;
   readonly write?: { readonly value: Uint8Array | null } | undefined;
 }
 
@@ -95,7 +96,9 @@ export const isTraceIn = (clock: Clock, trace: Trace): boolean =>
 
 /** Whether the record may include some of the entry's change, so that applying it again could repeat that. */
 export function mayInclude({ clock, siblings }: DvvSet, { base, spared = [] }: Entry): boolean {
-  // A later dot hides the trace of an earlier one. But a value that descends from both comes from a new conflict.
-  const test = siblings.length > spared.length + 1 ? hasTraceOf : isTraceIn;
+  // A later dot hides the trace of an earlier one, but both are in the record only if it has forked. A result that has
+  // been turned into a conflict is no fork, because it descends from nothing.
+  const branches = siblings.filter((one) => !spared.includes(one.operation) && !isCommon(one));
+  const test = branches.length > 1 ? hasTraceOf : isTraceIn;
   return base?.firstDots.some((dot) => test(clock, dot)) === true;
 }

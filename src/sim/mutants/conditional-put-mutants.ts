@@ -26,7 +26,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       trap: "A laptop's link dies just after it has accepted its own update, and two other devices go on without it.",
       bug: "The second holder accepts an update of its own device, although a third device is reachable.",
       ...by("update-is-accepted-by-a-third-device"),
-      find: "fallbacks.length > 0 ? fallbacks : undefined",
+      find: "thirds.length > 0 ? thirds : undefined",
       replace: "undefined",
     },
     "updates-pass-backwards": {

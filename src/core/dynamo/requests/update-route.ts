@@ -6,7 +6,7 @@
  * (`update-queue.ts`). Three things follow:
  *
  * 1. Any two pairs of three holders share a node, so of two updates of one value only one succeeds, even while their
- *    writers disagree about who is up. With more holders, that needs both writers to reach the orderer.
+ *    writers disagree about who is up. With more holders, that needs both writers to reach one of the first two.
  * 2. A node waits only for later nodes of the list, so no two nodes wait for each other.
  * 3. A device whose link has silently died cannot accept its own update.
  */
@@ -50,7 +50,7 @@ export function orderersOf(env: Environment, key: Key): NodeId[] {
  */
 export function nextCheckersOf(env: Environment, { key, write }: ForwardedPut, from: NodeId): NodeId[] | undefined {
   const { self, config } = env;
-  if (write.checks === undefined || write.checks > 1 || isKeeper(config)) return undefined;
+  if (write.checks === undefined || write.checks > 1 || isKeeper(config) || env.ring === undefined) return undefined;
   const { holders, others } = candidatesOf(env, key);
   const line = [...holders, ...others];
   const isLater = (node: NodeId) => line.indexOf(node) > line.indexOf(self);
@@ -59,23 +59,25 @@ export function nextCheckersOf(env: Environment, { key, write }: ForwardedPut, f
   // browser with members, which may be this one.
   const writer = zoneOf(env, write.actor?.slice(0, self.length) as NodeId);
   const isOwn = write.needsOtherDevice === true && (writer ?? (write.checks === 0 && config.zone)) === config.zone;
+  // Skipping the writer's device saves a third check. But among more holders, two pairs might then share no node.
+  const maySkip = env.listOf(key)!.counted.length <= 3;
   if (write.checks === 0) {
     // Only a holder can test the condition, so no fallback stands in for one that is merely slow.
     const pool = (holders.some(isElsewhere) ? holders : others).filter(isElsewhere);
     if (pool.length === 0) return isOwn ? [] : undefined;
     // Only earlier nodes are left if the writer lacks a link to them. A timeout then ends any mutual wait.
     const next = pool.some(isLater) ? pool.filter(isLater) : pool;
-    const rank = (node: NodeId) => Number(zoneOf(env, node) === writer);
+    const rank = (node: NodeId) => Number(maySkip && zoneOf(env, node) === writer);
     return next.sort((a, b) => rank(a) - rank(b));
   }
   const isThird = (node: NodeId) => isElsewhere(node) && zoneOf(env, node) !== zoneOf(env, from);
   // The orderer's own links may have just returned, so that it has a stale copy, and takes the holders for absent.
   if (!(holders.includes(self) && env.mayStore(key)) && holders.some(isThird)) return holders.filter(isThird);
   // If the writer's link died just after its own device had accepted, two other devices would go on without the update.
-  // A third device with a holder has been asked already, and is silent.
+  // If the orderer may skip, it has already asked a third device that has a holder, which is silent.
   const isNew = (node: NodeId) => holders.every((holder) => zoneOf(env, holder) !== zoneOf(env, node));
-  const fallbacks = isOwn ? others.filter((node) => isThird(node) && isLater(node) && isNew(node)) : [];
-  return fallbacks.length > 0 ? fallbacks : undefined;
+  const thirds = isOwn ? line.filter((node) => isThird(node) && isLater(node) && (!maySkip || isNew(node))) : [];
+  return thirds.length > 0 ? thirds : undefined;
 }
 
 /** The reachable nodes in the order in which they check the key's updates. */
