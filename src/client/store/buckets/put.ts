@@ -226,9 +226,10 @@ export class Put<Value> implements WriteCall {
     const existed = (one: Sibling): boolean => {
       // The writes of this device are dated by the same clock as the call.
       if (one.dots.some(({ actor }) => actor.startsWith(host.self()))) return one.at <= this.#called.wall;
-      if (host.device.outbox.find(address, one.operation)) return one.at < this.#called.wall;
       // Lists leave out tombstones, so a page that was shown nothing may not know of one.
-      return !(hadRead && one.value !== null) && (ageOf(report, one) ?? 0) > elapsedMs;
+      if (hadRead && one.value !== null) return false;
+      if (host.device.outbox.find(address, one.operation)) return one.at < this.#called.wall;
+      return (ageOf(report, one) ?? 0) > elapsedMs;
     };
     const spared = unseenBy(known.clock, siblings).filter((one) => !existed(one));
     known.needsAges = report === undefined && spared.length > 0;

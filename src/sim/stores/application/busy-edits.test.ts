@@ -11,6 +11,7 @@ test.each([
   ["a holder whose link has just returned does not accept an update alone", 30158],
   ["a node that stops holding a key while an update waits does not accept it", 30231],
   ["a function that throws after an unanswered attempt does not claim that nothing was written", 5018],
+  ["a put of a key that is shown as missing spares another tab's waiting update", 5067],
   ["calls wait on the device although one node refuses their read", 5026],
   ["a delete spares a change from a fast clock that repair has brought", 5142],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
