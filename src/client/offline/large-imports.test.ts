@@ -23,8 +23,7 @@ test("an offline import of more rows than may wait in the outbox is counted whol
   expect(phone.store.unspread.current).toBe(length);
 }, 120_000);
 
-test("a write of a further key is rejected when the outbox can count no more", async () => {
-  const { cluster, phone } = await offlineMember();
+async function fillOutbox(cluster: OfflineCluster, phone: Tab) {
   await cluster.during(rows(phone).put("first", 1));
   await cluster.during(phone.store.close());
   const { values } = phone.device!;
@@ -32,6 +31,19 @@ test("a write of a further key is rejected when the outbox can count no more", a
   for (let n = 1; n < STORED_ROWS_MAX; n++)
     values.set(name.replace("first", `${n}`), { ...(entry as object), key: `rows/${n}`, write: undefined });
   await cluster.reload(phone);
+}
+
+test("the only tab of a cluster stays writable when the outbox can count no more", async () => {
+  const cluster = await OfflineCluster.of(1);
+  const phone = cluster.tabs[0]!;
+  await fillOutbox(cluster, phone);
+  await cluster.during(rows(phone).put("further", 1));
+  expect(phone.store.unspread.current).toBe(STORED_ROWS_MAX);
+}, 120_000);
+
+test("a write of a further key is rejected when the outbox can count no more", async () => {
+  const { cluster, phone } = await offlineMember();
+  await fillOutbox(cluster, phone);
   await expect(cluster.during(rows(phone).put("further", 1))).rejects.toThrow(OutboxFullError);
   await cluster.during(rows(phone).put("first", 2));
   expect(phone.store.unspread.current).toBe(STORED_ROWS_MAX);

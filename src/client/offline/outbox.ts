@@ -9,8 +9,8 @@
  *
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
  * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does
- * not fit stays in memory. An entry that is counted is never evicted. The "stored" ones have a limit of their own,
- * STORED_ROWS_MAX, at which new calls are rejected.
+ * not fit stays in memory. An entry that waits for another device is never evicted. The "stored" ones have a limit of
+ * their own, STORED_ROWS_MAX, at which new calls are rejected.
  */
 
 import { fail } from "../../base/assert.ts";
@@ -163,8 +163,10 @@ export class Outbox {
   }
 
   /** Must precede a call's request, because a write that a node has stored has to be counted whatever the limit. */
-  assertCanCount(key: Key): void {
+  assertCanCount(key: Key, hasOtherDevices: () => boolean): void {
     if (this.#stored < STORED_ROWS_MAX || this.rowsOf(key).some(({ state }) => state === "stored")) return;
+    // The only tab of a cluster never reaches its quorum, and must stay writable. Its writes have nowhere to go.
+    if (!hasOtherDevices()) for (const row of this.#rows.values()) if (row.state === "stored") return this.remove(row);
     throw new OutboxFullError(`${STORED_ROWS_MAX} writes that too few nodes have stored`, false);
   }
 

@@ -71,7 +71,9 @@ export class BucketWrite<Value> {
     const { host } = this.#steps;
     const { all, fresh } = this.#forms;
     const call = this.#call;
-    if (this.#steps.offline === "keep") host.device.outbox.assertCanCount(this.draft?.key ?? fresh);
+    const { outbox, contact } = host.device;
+    if (this.#steps.offline === "keep")
+      outbox.assertCanCount(this.draft?.key ?? fresh, () => contact.state !== "only-device");
     const isFree =
       turn === undefined && all.length === 1 && this.#given.operation === undefined && !host.hasTurns(fresh);
     if (this.draft !== undefined && isFree) return host.sender.submit(this.draft, asked);
