@@ -74,6 +74,10 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   ),
   "unsent edits of one key": from("client/offline/outbox", "STEPS_MAX"),
   "functions of unsent updates, in a page's memory": from("client/offline/folded-updates", "FOLDED_BYTES_MAX"),
+  "updates whose `operation` id the device remembers across reloads": from(
+    "client/offline/named-updates",
+    "NAMED_UPDATES_MAX",
+  ),
   "files on the device": from("client/offline/device-files", "FILES_MAX", "FILES_BYTES_MAX"),
   file: from("client/files/formats", "FILE_BYTES_MAX"),
   "file name": from("client/files/file-calls", "NAME_BYTES_MAX"),

@@ -29,14 +29,11 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   Reference: [
     ...docs("reference", "store-options", "bucket-options", "events", "errors", "error-reasons"),
     ...docs("server-options", "server-api", "commands"),
-    ...docs("guarantees", "limits", "security", "performance", "comparison"),
+    ...docs("guarantees", "writing", "limits", "security", "performance", "comparison"),
     "CHANGELOG.md",
     "SECURITY.md",
   ],
-  "Details and edge cases": [
-    ...docs("guarantee-details", "conflict-details", "merged-updates", "offline-details"),
-    ...docs("edge-cases", "table-edge-cases"),
-  ],
+  "Details and edge cases": [...docs("guarantee-details", "refused-writes"), ...docs("edge-cases", "table-edge-cases")],
   Teach: docs("exercises", "teaching", "homework", "checker", "writing-exercises"),
   Internals: [
     ...docs("internal-terms", "storage", "testing"),
