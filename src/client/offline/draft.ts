@@ -70,7 +70,7 @@ export interface Terms {
   readonly replacesEarlier?: boolean;
   /** The call needs an answer of its own, so a later write is not sent in its place. */
   readonly isAlone?: boolean;
-  /** For an update with a caller's operation id: its id in `named-updates.ts`, and the dots of earlier calls with it. */
+  /** For an update with a caller's operation id: its id in `named-updates.ts`, and the dots of earlier calls. */
   readonly named?: { readonly start: string; readonly traces: readonly Trace[] } | undefined;
   readonly isCallersId?: boolean | undefined;
   /** Frees the call's copies of its values, and moves those that it needs to `history`. Returns false if it cannot. */

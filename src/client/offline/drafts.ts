@@ -2,8 +2,8 @@
  * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
  * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
  *
- * Invariants, which `sim/exhaustive/update-model.ts` checks in all orders of events. None depends on a timer or a lease,
- * because any result may have been stored: a rejection speaks for one node, and another tab may have sent the result.
+ * Invariants, which `sim/exhaustive/update-model.ts` checks in all orders of events. None depends on a timer or a
+ * lease, because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
  *
  * 1. A dot names one value. A result never changes, and a second result gets a new dot.
  * 2. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
@@ -467,7 +467,7 @@ export class Drafts {
     return true;
   }
 
-  /** The second results of earlier drafts, on which `context` builds, cover the dot without having this draft's change. */
+  /** The second results of earlier drafts, which are in `context`, cover the dot without having this change. */
   #bounded(dot: Trace, { key, order }: Draft, context: Clock): Trace {
     if (dot.until !== undefined || !covers(context, dot)) return dot;
     const isLater = (row: Row) => row.order < order && row.write?.actor === dot.actor && covers(row.clock, dot);
@@ -530,7 +530,7 @@ export class Drafts {
   #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
     const { key, row, order, doubts } = draft;
     const context = this.#superseding(draft, write.context, base);
-    // An earlier result may be on the disk or in another tab. Whoever finds it there must see that it has had its effect.
+    // An earlier result may be on the disk or in another tab. Whoever finds it must see that it has had its effect.
     const uncovered = row?.base && [...row.base.firstDots, dotOf(row)].filter((dot) => !covers(context, dot));
     const dots = uncovered?.map(({ actor, counter }) => ({ actor, counter })) ?? [];
     const witnessed = withWitnesses(context, dots, this.#host.self().slice(0, PERSON_DIGITS));

@@ -30,11 +30,11 @@ async function offlineLaptop() {
     clock,
     ada: ada!,
     /** Reconnects the laptop. One tab's requests go first, and each tab misses what the other does. */
-    async reconnect(first: "frozen" | "other", between = (items: string[]) => items) {
+    reconnect: async (first: "frozen" | "other", between = (items: string[]) => items) => {
       tab.isApart = true;
       let release = (): void => undefined;
       const released = new Promise<void>((resolve) => (release = resolve));
-      const { send } = RowRequests.prototype;
+      const send = Reflect.get(RowRequests.prototype, "send");
       const spy = vi.spyOn(RowRequests.prototype, "send").mockImplementation(async function (
         this: RowRequests,
         ...request

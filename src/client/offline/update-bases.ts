@@ -25,8 +25,8 @@ export interface Given {
 }
 
 /**
- * The first dot of the results that have a change. `until` is set if the actor's later dots belong to the second results
- * of earlier calls, which cover these dots without having the change.
+ * The first dot of the results that have a change. `until` is set if the actor's later dots belong to the second
+ * results of earlier calls, which cover these dots without having the change.
  */
 export type Trace = Dot & { readonly until?: number };
 

@@ -1,7 +1,7 @@
 /**
  * A model of updates for the explorer: their way through two holders (`core/dynamo/requests/update-route.ts`), and the
- * rules by which a page runs its functions again (`client/offline/drafts.ts`). It has one key and three holders on three
- * devices, and uses the real records and conditions. There is no time, so any wait may end at any moment.
+ * rules by which a page runs its functions again (`client/offline/drafts.ts`). It has one key and three holders on
+ * three devices, and uses the real records and conditions. There is no time, so any wait may end at any moment.
  *
  * A call is a letter, and appends that letter to the value.
  */

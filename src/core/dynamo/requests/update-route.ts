@@ -12,13 +12,24 @@
  */
 
 import { isKeeper, memberOf, remainingMembers } from "../membership/membership.ts";
-import type { Environment } from "../protocol/environment.ts";
+import type { Config } from "../protocol/config.ts";
 import type { Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
+import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { ForwardedPut, ForwardedRequest } from "./forwarded-request.ts";
 
+/** The part of a node's environment that these rules read. */
+interface Surroundings {
+  readonly self: NodeId;
+  readonly config: Config;
+  readonly ring: Ring | undefined;
+  listOf(key: Key): PreferenceList | undefined;
+  reachable(node: NodeId): boolean;
+  mayStore(key: Key): boolean;
+}
+
 /** A cluster's only keeping server, if it should coordinate this write in place of this node. */
-export function soleServerFor(env: Environment, write: ClientWrite): NodeId | undefined {
+export function soleServerFor(env: Surroundings, write: ClientWrite): NodeId | undefined {
   if (write.spared === undefined || env.ring === undefined) return undefined;
   const [server, second] = remainingMembers(env.ring.view).flatMap((member) => (isKeeper(member) ? member.node : []));
   return server !== undefined && second === undefined && server !== env.self && env.reachable(server)
@@ -36,7 +47,7 @@ export function needsOrderer(what: ForwardedRequest): boolean {
 }
 
 /** The key's orderer, followed by the nodes that take its place if it is silent. */
-export function orderersOf(env: Environment, key: Key): NodeId[] {
+export function orderersOf(env: Surroundings, key: Key): NodeId[] {
   const { holders, others } = candidatesOf(env, key);
   const line = holders.length > 0 ? holders : others;
   const hasPartner = (node: NodeId, at: number) =>
@@ -48,7 +59,7 @@ export function orderersOf(env: Environment, key: Key): NodeId[] {
  * The nodes to which this node passes the update after its own check, in order. Undefined if this node accepts the
  * update, and empty if no node may. `from` has sent it here.
  */
-export function nextCheckersOf(env: Environment, { key, write }: ForwardedPut, from: NodeId): NodeId[] | undefined {
+export function nextCheckersOf(env: Surroundings, { key, write }: ForwardedPut, from: NodeId): NodeId[] | undefined {
   const { self, config } = env;
   if (write.checks === undefined || write.checks > 1 || isKeeper(config) || env.ring === undefined) return undefined;
   const { holders, others } = candidatesOf(env, key);
@@ -81,7 +92,7 @@ export function nextCheckersOf(env: Environment, { key, write }: ForwardedPut, f
 }
 
 /** The reachable nodes in the order in which they check the key's updates. */
-function candidatesOf(env: Environment, key: Key): { holders: NodeId[]; others: NodeId[] } {
+function candidatesOf(env: Surroundings, key: Key): { holders: NodeId[]; others: NodeId[] } {
   const { counted = [], joining = [], fallbacks = [] } = env.listOf(key) ?? {};
   const rank = (node: NodeId) => Number(!isKeeper(memberOf(env.ring!.view, node)!));
   return {
@@ -90,6 +101,6 @@ function candidatesOf(env: Environment, key: Key): { holders: NodeId[]; others: 
   };
 }
 
-function zoneOf({ ring }: Environment, node: NodeId): string | undefined {
+function zoneOf({ ring }: Surroundings, node: NodeId): string | undefined {
   return ring && memberOf(ring.view, node)?.zone;
 }
