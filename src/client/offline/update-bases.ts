@@ -9,7 +9,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
-import { type Clock, type Dot, type DvvSet, counterOf, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Dot, type DvvSet, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
 import { isCommon } from "../values/version-order.ts";
 
@@ -91,8 +91,8 @@ export function joinedBase(steps: readonly Entry[]): UpdateBase | undefined {
 /** Whether a record has the write with this dot, or one that has replaced it. A guest can only leave a witness. */
 export const hasTraceOf = (clock: Clock, dot: Dot): boolean => covers(clock, dot) || isWitnessed(clock, dot);
 
-export const isTraceIn = (clock: Clock, trace: Trace): boolean =>
-  hasTraceOf(clock, trace) && counterOf(clock, trace.actor) <= (trace.until ?? Infinity);
+export const isTraceIn = (clock: Clock, { actor, counter, until = Infinity }: Trace): boolean =>
+  hasTraceOf(clock, { actor, counter }) && !hasTraceOf(clock, { actor, counter: until + 1 });
 
 /** Whether the record may include some of the entry's change, so that applying it again could repeat that. */
 export function mayInclude({ clock, siblings }: DvvSet, { base, spared = [] }: Entry): boolean {
