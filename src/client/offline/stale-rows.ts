@@ -37,6 +37,7 @@ import {
 } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
 import {
+  LATEST_GUESS,
   clockWithout,
   collisionId,
   guessedAt,
@@ -98,12 +99,14 @@ export class StaleRows {
     const { siblings } = stored;
     this.#onConflict(row.key, stored);
     const ids = this.#host.ids();
-    // The key's value may itself descend from a guess, and the conflict must rank below it too.
-    const seconds = Math.max(guessedAt(row), siblings.length > 0 ? guessedAt(newestOf(siblings)) : 0);
     const common = isCommon(row) ? row.operation : ids.common(row.operation);
     // Readers take equal siblings for one value, which would make two increments look like one. But a retry with the
     // caller's operation id has to find a guess under the id that it had.
     const isCollision = row.spared !== undefined && !(isCommon(row) && row.base?.idStart);
+    // The key's value may itself descend from a guess, and the conflict must rank below it too. That value is still
+    // unknown if the entry has lost to another tab's while the device is offline.
+    const unknown = isCollision ? LATEST_GUESS : 0;
+    const seconds = Math.max(guessedAt(row), siblings.length > 0 ? guessedAt(newestOf(siblings)) : unknown);
     const operation = ids.guessed(isCollision ? collisionId(common) : common, seconds) as OperationId;
     const peers = siblings.filter((one) => isCommon(one) || guessedAt(one) > 0);
     const conflict: Row = {

@@ -44,7 +44,7 @@ export const isSolitary = ({ operation }: Pick<Version, "operation">): boolean =
 
 /** The mark of a guess that is neither common nor solitary. A guest's id has it in its second half, without a time. */
 const GUESS = "6e55ed1d";
-const LATEST_GUESS = 2 ** 32 - 1;
+export const LATEST_GUESS = 2 ** 32 - 1;
 /** The rank and mark of a guest's edit that must stay above other guesses, and still below every real version. */
 export const FIRST_GUESS = 1;
 const FIRST_GUESS_MARK = "f1a56e55";
