@@ -82,8 +82,11 @@ export function nextCheckersOf(env: Surroundings, { key, write }: ForwardedPut, 
     return next.sort((a, b) => rank(a) - rank(b));
   }
   const isThird = (node: NodeId) => isElsewhere(node) && zoneOf(env, node) !== zoneOf(env, from);
-  // The orderer's own links may have just returned, so that it has a stale copy, and takes the holders for absent.
-  if (!(holders.includes(self) && env.mayStore(key)) && holders.some(isThird)) return holders.filter(isThird);
+  // The orderer takes the other holders for absent, but they may have a newer value, or a put that it has given up on.
+  const unasked = holders.filter((node) => node !== self && zoneOf(env, node) !== zoneOf(env, from));
+  const rank = (node: NodeId) => Number(line.indexOf(node) < line.indexOf(from));
+  if (!(holders.includes(self) && env.mayStore(key)) && unasked.length > 0)
+    return unasked.sort((a, b) => rank(a) - rank(b));
   // If the writer's link died just after its own device had accepted, two other devices would go on without the update.
   // If the orderer may skip, it has already asked a third device that has a holder, which is silent.
   const isNew = (node: NodeId) => holders.every((holder) => zoneOf(env, holder) !== zoneOf(env, node));
