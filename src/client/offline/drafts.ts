@@ -435,7 +435,8 @@ export class Drafts {
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
     const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
     const firstDot = dotOfWrite({ actor: dotted.actor, context: isRepeat ? dotted.context : context });
-    const formerDots = former?.base?.firstDots.map((dot) => this.#bounded(dot, draft, context)) ?? [];
+    const formerDots = former?.base?.firstDots ?? [];
+    if (former !== undefined) this.#boundLaterTraces(row);
     if (given !== undefined) row.base = baseOf(given, dotted.value!, [firstDot, ...formerDots]);
     // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
     const isSource = (old: Row) => old.write !== undefined && deadlineOf(old.write.value) === deadline;
@@ -467,12 +468,14 @@ export class Drafts {
     return true;
   }
 
-  /** The second results of earlier drafts, which are in `context`, cover the dot without having this change. */
-  #bounded(dot: Trace, { key, order }: Draft, context: Clock): Trace {
-    if (dot.until !== undefined || !covers(context, dot)) return dot;
-    const isLater = (row: Row) => row.order < order && row.write?.actor === dot.actor && covers(row.clock, dot);
-    const first = this.#device.outbox.rowsOf(key).find(isLater);
-    return { ...dot, until: counterOf(first?.clock ?? context, dot.actor) - 1 };
+  /** A second result covers the dots of the later drafts without having their changes. */
+  #boundLaterTraces(second: Row): void {
+    const { actor, counter } = dotOf(second);
+    const isCovered = (dot: Trace) => dot.actor === actor && dot.counter < counter && dot.until === undefined;
+    const bounded = (dot: Trace) => (isCovered(dot) ? { ...dot, until: counter - 1 } : dot);
+    for (const row of this.#device.outbox.rowsOf(second.key))
+      if (row.order > second.order && row.base?.firstDots.some(isCovered))
+        row.base = { ...row.base, firstDots: row.base.firstDots.map(bounded) };
   }
 
   /** Makes a write replace more versions, and with it the later puts that replace it. */

@@ -3,14 +3,15 @@
  *
  * The writer that is nearest to the orderer would win every race. So a put says how often its writer has lost in a row
  * (`ClientWrite.losses`), and the put with the most losses goes first. If it is rejected again, its writer gets a
- * **turn**: puts with fewer losses wait until that writer has sent its next result. Timers only end waits. They never
- * decide whether a put is accepted.
+ * **turn**: puts with fewer losses wait until that writer has sent its next result. Timers only end waits. The worst
+ * that an early one can cause is a conflict.
  *
  * States of a key:
  *
- *   open      No put may go now. The key is forgotten once it has no put and no turn.
- *   reading   This node reads its own copy, to test the conditions of the waiting puts.
- *   passing   A put has passed that test, and neither the next node's answer nor the put's record has arrived yet.
+ *   open        No put may go now. The key is forgotten once it has no put and no turn.
+ *   reading     This node reads its own copy, to test the conditions of the waiting puts.
+ *   passing     A put has passed that test, and neither the next node's answer nor its record has arrived yet.
+ *   unanswered  The same, but the links to the next nodes are down. The key stays closed for the rest of the timeout.
  *
  * Limits: `requestsMax` puts, each with its timeout.
  */
@@ -51,12 +52,14 @@ interface Put {
   readonly arrivedAt: Millis;
   /** The nodes to which it has been passed on, in order. */
   among?: readonly NodeId[] | undefined;
+  /** When its key stops waiting for an answer. */
+  openAt?: Millis;
   timer: Timer;
 }
 
 interface Queue {
   readonly key: Key;
-  state: "open" | "reading" | "passing";
+  state: "open" | "reading" | "passing" | "unanswered";
   passed?: Put | undefined;
   /** The most losses first, and otherwise in the order of arrival. */
   waiting: readonly Put[];
@@ -74,7 +77,7 @@ export class UpdateQueue {
   readonly #clients: Clients;
   readonly #node: UpdateActions;
   readonly #queues = new Map<Key, Queue>();
-  /** The queues in the state "passing", by the request of their put. */
+  /** The queues that have passed a put on, by the request of their put. */
   readonly #passing = new Map<RequestId, Queue>();
 
   constructor(env: Environment, replica: Pick<Replica, "read" | "merge">, clients: Clients, actions: UpdateActions) {
@@ -135,10 +138,14 @@ export class UpdateQueue {
   onAnswer(request: RequestId, result: ClientResult): void {
     const queue = this.#passing.get(request);
     if (queue === undefined) return;
-    if (result.outcome === "failed" && result.failure.code === "too-many-siblings")
-      this.#giveTurn(queue, queue.passed!);
-    if (result.outcome === "put") this.#store(queue.passed!.what, result.clock);
-    this.#reopen(queue);
+    const put = queue.passed!;
+    if (result.outcome === "failed" && result.failure.code === "too-many-siblings") this.#giveTurn(queue, put);
+    if (result.outcome === "put") this.#store(put.what, result.clock);
+    // A link that counts as down can still deliver the put, if its stall ends just then.
+    const isLost = result.outcome === "failed" && result.failure.code === "quorum" && put.among!.length > 0;
+    if (!isLost) return this.#reopen(queue);
+    queue.state = "unanswered";
+    put.timer = this.#env.timers.replace(put.timer, "update-timeout", request, Math.max(this.#env.now, put.openAt!));
   }
 
   /** The record of an accepted put usually arrives a round trip before the answer, which waits for a quorum. */
@@ -157,6 +164,7 @@ export class UpdateQueue {
   onTimeout(request: RequestId): void {
     const { self, ring } = this.#env;
     for (const queue of [...this.#queues.values()]) {
+      if (queue.state === "unanswered" && queue.passed!.request === request) return this.#reopen(queue);
       const put = [queue.passed, ...queue.waiting].find((each) => each?.request === request);
       if (put !== undefined) {
         this.#remove(queue, put);
@@ -182,9 +190,9 @@ export class UpdateQueue {
   }
 
   #reopen(queue: Queue): void {
-    assert(queue.state === "passing", "a key stops waiting for a put that it has not passed on");
-    this.#passing.delete(queue.passed!.request);
-    this.#env.timers.stop(queue.passed!.timer);
+    assert(queue.passed !== undefined, "a key stops waiting for a put that it has not passed on");
+    this.#passing.delete(queue.passed.request);
+    this.#env.timers.stop(queue.passed.timer);
     queue.state = "open";
     queue.passed = undefined;
     this.#advance(queue);
@@ -242,9 +250,10 @@ export class UpdateQueue {
     this.#passing.set(request, queue);
     // The writer's next result comes here again, so a turn at the next node would only delay it.
     const write = { ...what.write, checks: what.write.checks! + 1, losses: undefined };
-    // A stalled link can still deliver the put when its caller has given up. So the key stays closed until that link
-    // works again or is declared down, which takes less than the default timeout.
+    // A stalled link can still deliver the put when its caller has given up. So the key stays closed for the default
+    // timeout, within which that link works again or is closed.
     const timeoutMs = Math.max(leftMs, this.#env.config.requestTimeoutMs);
+    put.openAt = this.#env.now + timeoutMs;
     this.#node.forward(request, { ...what, write }, { among, hops: HOPS_MAX }, timeoutMs);
   }
 

@@ -75,7 +75,9 @@ export function nextCheckersOf(env: Surroundings, { key, write }: ForwardedPut, 
   if (write.checks === 0) {
     // Only a holder can test the condition, so no fallback stands in for one that is merely slow.
     const pool = (holders.some(isElsewhere) ? holders : others).filter(isElsewhere);
-    if (pool.length === 0) return isOwn ? [] : undefined;
+    // A put can outlast its sender's link in the queue. This node is then as isolated as for an update of its own.
+    if (pool.length === 0)
+      return isOwn || (writer !== undefined && write.needsOtherDevice && !env.reachable(from)) ? [] : undefined;
     // Only earlier nodes are left if the writer lacks a link to them. A timeout then ends any mutual wait.
     const next = pool.some(isLater) ? pool.filter(isLater) : pool;
     const rank = (node: NodeId) => Number(maySkip && zoneOf(env, node) === writer);

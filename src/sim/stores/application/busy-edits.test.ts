@@ -28,6 +28,9 @@ test.each([
   ["a conflict between offline tabs ranks below another device's value", 168],
   ["the witness of an earlier call does not keep a later one from running again", 218],
   ["a fallback passes an update to a holder of its own device", 631],
+  ["a key stays closed although the link of its update counts as down", 734],
+  ["a second result does not pass for the later calls of its page", 910],
+  ["a node that has lost all links does not accept the update of another device", 915],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
   const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "members", "busy"] }, twice: false });
   expect(outcome.failure).toBeUndefined();
