@@ -10,6 +10,7 @@ import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
 import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
+import { dotOf } from "../../offline/outbox-row.ts";
 import { type CallTime, ageOf, elapsedSince } from "../../values/call-order.ts";
 import { FIRST_GUESS, type Version, clockWithout, dateToOutrank, unseenBy } from "../../values/version-order.ts";
 import type { KeyForms } from "./key-forms.ts";
@@ -233,7 +234,12 @@ export class Put<Value> implements WriteCall {
     };
     const spared = unseenBy(known.clock, siblings).filter((one) => !existed(one));
     known.needsAges = report === undefined && spared.length > 0;
-    return clockWithout(clock, spared);
+    // An unsent update that stays is going to run again, and needs the earlier steps that its result has replaced.
+    const { outbox } = host.device;
+    const steps = spared
+      .flatMap((one) => outbox.find(address, one.operation) ?? [])
+      .flatMap((row) => outbox.stepsOf(row));
+    return clockWithout(clock, [...spared, ...steps.map((row) => ({ dots: [dotOf(row)] }))]);
   }
 
   #readsOf(address: Key): Terms["reads"] {

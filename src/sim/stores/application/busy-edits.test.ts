@@ -31,6 +31,7 @@ test.each([
   ["a key stays closed although the link of its update counts as down", 734],
   ["a second result does not pass for the later calls of its page", 910],
   ["a node that has lost all links does not accept the update of another device", 915],
+  ["a put that spares another tab's unsent update spares its earlier steps too", 1157],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
   const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "members", "busy"] }, twice: false });
   expect(outcome.failure).toBeUndefined();
