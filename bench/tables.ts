@@ -97,6 +97,8 @@ const EVERYDAY: Readonly<Record<keyof EverydayFigures, string>> = {
   storedMb: "stored for each replica, MB",
   putMs: "a put shows in another tab, ms",
   fillMs: "all new items show in another tab, ms",
+  atOnceMs: "the same if no call waits for another, ms",
+  byPutsMs: "the same by a loop of puts, ms",
   storedPerSecond: "single puts on all disks, per second",
   reloadCpuMs: "CPU of all tabs for a reload, ms",
 };

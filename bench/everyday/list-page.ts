@@ -42,6 +42,10 @@ interface ListPage {
   readonly storedAt: Promise<number>;
   /** Each resolves with the time at which it began. */
   fill(): Promise<number>;
+  /** Like `fill`, but makes all calls in one task. y-webrtc's calls never wait, so this is the same for it. */
+  fillAtOnce(): Promise<number>;
+  /** The same with a put for each item. */
+  fillByPuts(): Promise<number>;
   retitle(title: string): Promise<number>;
   /** Writes the items one by one, PUTS_IN_FLIGHT at a time, and then marks the end in the first. */
   sustain(): Promise<number>;
@@ -88,15 +92,27 @@ export function startListPage(open: (visit: ListVisit, show: (list: ShownList) =
     onShown(now());
     onShown = undefined;
   });
+  const allEntries = () => Array.from({ length: visit.items }, (_, i): [string, Item] => [keyOfItem(i), itemOf(i)]);
   globalThis.listPage = {
     library,
     shownAt,
     titledAt,
     storedAt,
     async fill() {
-      const entries = Array.from({ length: visit.items }, (_, i): [string, Item] => [keyOfItem(i), itemOf(i)]);
-      const [opened, at] = [await library, now()];
+      const [entries, opened, at] = [allEntries(), await library, now()];
       while (entries.length > 0) await opened.putMany(entries.splice(0, ITEMS_PER_CALL));
+      return at;
+    },
+    async fillAtOnce() {
+      const [entries, opened, at] = [allEntries(), await library, now()];
+      const calls: unknown[] = [];
+      while (entries.length > 0) calls.push(opened.putMany(entries.splice(0, ITEMS_PER_CALL)));
+      await Promise.all(calls);
+      return at;
+    },
+    async fillByPuts() {
+      const [entries, opened, at] = [allEntries(), await library, now()];
+      await Promise.all(entries.map(([key, item]) => opened.put(key, item)));
       return at;
     },
     async retitle(title) {

@@ -29,10 +29,15 @@ export interface EverydayFigures {
   readonly storedMb: number;
   readonly putMs: number;
   readonly fillMs: number;
+  readonly atOnceMs: number;
+  readonly byPutsMs: number;
   readonly storedPerSecond: number;
   /** Of all browsers, until the reloaded tab is up to date and all tabs are idle. */
   readonly reloadCpuMs: number;
 }
+
+/** The figures that get new tabs, because their writes would change what the other tabs load and store. */
+type OwnFigure = "atOnceMs" | "byPutsMs" | "storedPerSecond";
 
 export interface EverydayRow extends EverydayFigures {
   readonly kind: "everyday";
@@ -64,6 +69,12 @@ async function putMsOf(writer: Page, reader: Page): Promise<number> {
   }
   const shown = new Map(await reader.evaluate(() => [...listPage.titledAt]));
   return median(begun.map((at, put) => shown.get(`put ${put}`)! - at));
+}
+
+/** The milliseconds until the last tab shows all items that the first one writes. */
+async function fillMsOf({ pages }: Room, how: "fill" | "fillAtOnce" | "fillByPuts"): Promise<number> {
+  const begunAt = await pages[0]!.evaluate((name) => listPage[name](), how);
+  return (await pages.at(-1)!.evaluate(() => listPage.shownAt)) - begunAt;
 }
 
 /** The rate of single puts of new items, until the disks of all tabs have them. */
@@ -102,10 +113,9 @@ async function* figuresOf(
   room: Room,
   system: Joiner,
   { plan, progress }: Job,
-): AsyncGenerator<void, Omit<EverydayFigures, "storedPerSecond">> {
+): AsyncGenerator<void, Omit<EverydayFigures, OwnFigure>> {
   const [writer, page, browser] = [room.pages[0]!, room.pages.at(-1)!, room.browsers.at(-1)!];
-  const begunAt = await writer.evaluate(() => listPage.fill());
-  const fillMs = (await page.evaluate(() => listPage.shownAt)) - begunAt;
+  const fillMs = await fillMsOf(room, "fill");
   progress(`${system}: all items shown after ${fillMs.toFixed(0)} ms`);
   await room.settle();
   yield;
@@ -161,21 +171,27 @@ export async function* everyday(job: Job): AsyncGenerator<EverydayRow> {
         tabs.browserVersion = room.browsers[0]!.browserVersion;
         turns.set(system, figuresOf(room, system, job));
       }
-      const figures = new Map<Joiner, Omit<EverydayFigures, "storedPerSecond">>();
+      const figures = new Map<Joiner, Omit<EverydayFigures, OwnFigure>>();
       while (turns.size > 0)
         for (const [system, steps] of turns) {
           const { done, value } = await steps.next();
           if (done === true && turns.delete(system)) figures.set(system, value);
         }
       await scope.close();
-      // These writes get new tabs, because they would change what the tabs above load and store.
       for (const [system, folder] of folders) {
-        const own = new Scope();
-        tabs.scope.defer(() => own.close());
-        const storedPerSecond = await storedPerSecondOf(await Room.open(own, system, folder, layout, items), items);
+        const inNewTabs = async (measure: (room: Room) => Promise<number>): Promise<number> => {
+          const own = new Scope();
+          tabs.scope.defer(() => own.close());
+          return measure(await Room.open(own, system, folder, layout, items)).finally(() => own.close());
+        };
+        const atOnceMs = await inNewTabs((room) => fillMsOf(room, "fillAtOnce"));
+        const byPutsMs = await inNewTabs((room) => fillMsOf(room, "fillByPuts"));
+        progress(
+          `${system}: ${atOnceMs.toFixed(0)} ms for all calls at once, ${byPutsMs.toFixed(0)} for a loop of puts`,
+        );
+        const storedPerSecond = await inNewTabs((room) => storedPerSecondOf(room, items));
         progress(`${system}: ${storedPerSecond.toFixed(0)} puts a second on all disks`);
-        await own.close();
-        yield { kind: "everyday", system, layout, items, ...figures.get(system)!, storedPerSecond };
+        yield { kind: "everyday", system, layout, items, ...figures.get(system)!, atOnceMs, byPutsMs, storedPerSecond };
       }
     }
 }
