@@ -258,9 +258,9 @@ export class NodeParts {
         return this.membership.beginBuffering();
       },
       ended: () => env.timers.set("buffer-ended", env.now + BUFFER_ENDED_AFTER_MS),
-      stored: (key, set, isHint) => {
+      stored: (key, set, isHint, digest) => {
         this.diskLists?.onStored(key, set, isHint);
-        this.followServer.onStored(key, set, !isHint);
+        this.followServer.onStored(key, set, !isHint, digest);
         this.updates.onStored(key, set);
       },
       failed: (key) => {
@@ -293,7 +293,7 @@ export class NodeParts {
     const newReader: NewPageReader = (ended) => new PageReader(env, this.replica, this.hints, ended);
     this.announcements = new Announcements(env, (to, version) => followers.tell(to, version));
     this.followServer = new FollowServer(env, this.writeLog, newReader, this.hints, {
-      announce: (to, version) => this.announcements.add(to, version),
+      announce: (to, version, leases) => this.announcements.add(to, version, leases),
       answersFor,
       sharesCopies: (partition, follower) => this.copies.sharesCopies(partition, follower),
       isSending: (key, to, begunBy) => this.puts.isSending(key, to, begunBy),

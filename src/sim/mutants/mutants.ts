@@ -1667,8 +1667,8 @@ export const mutants = mutantsIn<Mutant>({
       bug: "A renewal calls a window current although its changes are no longer known.",
       caughtBy: ["scenario"],
       scenario: "followed-past-a-short-log",
-      find: "position, room + 1);",
-      replace: "position, room + 1) ?? [];",
+      find: "position, RENEWED_MAX + 1);",
+      replace: "position, RENEWED_MAX + 1) ?? [];",
     },
   },
   "core/extensions/follow/disk-window.ts": {

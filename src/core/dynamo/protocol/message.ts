@@ -629,6 +629,7 @@ export interface FollowRenewed {
   readonly kind: "follow-renewed";
   /** 0 if a relay sends this message without a request. */
   readonly request: RequestId;
+  /** If there are RENEWED_MAX, further ones may follow `upTo`, and the follower renews again. */
   readonly changes: readonly { readonly key: Key; readonly digest: number }[];
   /** The ids of the windows whose changes are not listed. The follower must request each of them again. */
   readonly stale: readonly number[];

@@ -93,8 +93,8 @@ export interface Buffering {
 }
 /** What a replica reports to its node. */
 export interface ReplicaEvents extends Buffering {
-  /** A record or a hint is on the disk. */
-  stored(key: Key, set: DvvSet, isHint: boolean): void;
+  /** A record or a hint is on the disk. Only a record has a `digest`. */
+  stored(key: Key, set: DvvSet, isHint: boolean, digest?: Digest): void;
   /** The store of a record has failed, but may have reached the disk. */
   failed?(key: Key): void;
   /** The store of a record begins. `delta` is the change of its leaf's sum. */
@@ -367,7 +367,7 @@ export class Replica implements DiskOwner {
     if (leafChange !== undefined) this.#sums.onStored(state, leafChange);
     // The record in memory may be newer, and its own store may still fail.
     if (store.record !== null && at(state, place) !== undefined)
-      this.#node.stored(state.key, store.record.set, place !== "record");
+      this.#node.stored(state.key, store.record.set, place !== "record", leafChange?.digest);
     for (const read of this.#heldReads.release(ticket, true)) this.#env.complete(read);
     // The index drops a hint only once its removal is durable, so stores from before the removal are ignored.
     const latest = lastStoreOf(state, place) === ticket;

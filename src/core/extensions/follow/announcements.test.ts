@@ -8,12 +8,12 @@ function eagerAnnouncements() {
   const sent: string[] = [];
   const env = { config: { ...defaultConfig, isEager: true }, now: 0, timers: new TimerTable() };
   const announcements = new Announcements(env, (to, { key, clock }) => sent.push(`${to} ${key} ${clock[0]?.counter}`));
-  const add = (to: string, key: string, counter: number) =>
-    announcements.add(to as NodeId, {
-      kind: "follow-version",
-      key: key as Key,
-      clock: [{ actor: "a" as Actor, counter }],
-    });
+  const add = (to: string, key: string, counter: number, lease = {}) =>
+    announcements.add(
+      to as NodeId,
+      { kind: "follow-version", key: key as Key, clock: [{ actor: "a" as Actor, counter }] },
+      [lease],
+    );
   return { announcements, env, add, sent };
 }
 
@@ -34,4 +34,13 @@ test("versions are sent without waiting for the timer when many have gathered", 
   const { add, sent } = eagerAnnouncements();
   for (let i = 0; i < 1_500; i++) add("b", `key/${i}`, 1);
   expect(sent).toHaveLength(1_024);
+});
+
+test("of a burst in one window, only the first versions and the last one are announced", () => {
+  const { announcements, add, sent } = eagerAnnouncements();
+  const lease = {};
+  for (let i = 0; i < 2_000; i++) add("b", `${i}`, 1, lease);
+  add("b", "elsewhere", 1);
+  announcements.flush();
+  expect(sent.map((line) => line.split(" ")[1]).join()).toBe("0,1,2,3,4,5,6,7,elsewhere,1999");
 });

@@ -9,7 +9,7 @@ import { EMPTY } from "../../dynamo/replica/dvvset.ts";
 import { keysIn } from "../../dynamo/ring/key-range.ts";
 import { StubEnvironment, freshWrite, nodeNamed, viewOf } from "../../dynamo/testing/stub-environment.ts";
 import { FollowServer } from "./follow-server.ts";
-import { LEASE_MS } from "./followed.ts";
+import { LEASE_MS, RENEWED_MAX } from "./followed.ts";
 import { Leases } from "./leases.ts";
 import { PageReader } from "./page-reader.ts";
 
@@ -61,7 +61,7 @@ function member({ fails = false, isDamaged = false, logged = 1_000, bytes = 40_0
     while (env.completions.length > 0) server.reader.onCompletion(env.completions.shift()!);
   };
   const sent = () => pages.map(({ records }) => records.map(({ key }) => key.slice("carts/".length)).join(""));
-  return { server, hints, pages, renewals, reads, ask, sent };
+  return { server, log, hints, pages, renewals, reads, ask, sent };
 }
 
 test("expired leases free their slots, even if nothing was written under their prefixes", () => {
@@ -139,5 +139,25 @@ test("a renewal lists changes without reading them, and marks windows from anoth
       upTo: 5,
     },
   ]);
+  expect(reads).toEqual([]);
+});
+
+test("a renewal with more changes than fit lists them in parts, and reads no record", () => {
+  const { server, log, renewals, reads } = member();
+  const renew = (position: number) => {
+    const leases = [{ prefix: "carts/", isOneKey: false, window: WHOLE, log: LOG, position }];
+    server.onMessage(nodeNamed(2), { kind: "follow-renew", request: 7, leases, values: [] });
+    return renewals.at(-1)!;
+  };
+  const start = renew(log.head).upTo;
+  const keys = Array.from({ length: RENEWED_MAX + 10 }, (_, n) => `carts/new/${n}` as Key);
+  for (const key of keys) {
+    log.append(0, 8, key, 1);
+    server.onStored(key, freshWrite(EMPTY, 0, new Uint8Array(1)), true);
+  }
+  const first = renew(start);
+  const second = renew(first.upTo);
+  expect([first.changes.length, second.upTo, first.stale, second.stale]).toEqual([RENEWED_MAX, log.head, [], []]);
+  expect([...first.changes, ...second.changes].map(({ key }) => key)).toEqual(keys);
   expect(reads).toEqual([]);
 });

@@ -54,7 +54,7 @@ export interface FollowServerActions extends FollowReplies {
   /** Whether this node's records in the partition are only copies, and the follower keeps such copies itself. */
   sharesCopies?(partition: Partition, follower: NodeId): boolean;
   /** Sends a version whose value another holder sends, perhaps a little later; see `announcements.ts`. */
-  announce(to: NodeId, version: FollowVersion): void;
+  announce(to: NodeId, version: FollowVersion, leases: readonly Lease[]): void;
   /** Whether a put of the key that this node began by `begunBy` is still on its way to the node's replica. */
   isSending(key: Key, to: NodeId, begunBy: Millis): boolean;
 }
@@ -178,22 +178,27 @@ export class FollowServer {
       return lease === undefined ? [] : { lease, id: asked.window.id, position: asked.position };
     });
     this.#recall(renewed);
-    const changes = new Map<Key, Digest>();
+    const found = new Map<Key, Change>();
     const stale = new Set(leases.map(({ window }) => window.id));
     for (const { lease, id, position } of renewed) {
-      const room = RENEWED_MAX - changes.size;
-      const own = this.#changesOf(lease, position, room + 1);
-      if (own === undefined || own.length > room) continue;
-      for (const { key, digest } of own) changes.set(key, digest);
+      const own = this.#changesOf(lease, position, RENEWED_MAX + 1);
+      if (own === undefined) continue;
+      for (const change of own) found.set(change.key, change);
       stale.delete(id);
     }
+    // After an import, the follower usually has all these records, so listing them in parts spares it their values.
+    const sorted = found.size > RENEWED_MAX ? [...found.values()].sort((a, b) => a.position - b.position) : undefined;
+    const end = sorted?.[RENEWED_MAX]!.position ?? Infinity;
+    const changes = [...found.values()].filter(({ position }) => position < end);
+    // Changes at one position cannot be split across replies.
+    if (sorted && changes.length < RENEWED_MAX) for (const { id } of renewed) stale.add(id);
     const reply: FollowRenewed = {
       kind: "follow-renewed",
       request,
-      changes: [...changes].map(([key, digest]) => ({ key, digest })),
+      changes: changes.map(({ key, digest }) => ({ key, digest })),
       stale: [...stale],
       serves: [...ring.view.claims.keys()].filter((partition) => this.#node.answersFor(partition)),
-      upTo: head,
+      upTo: Math.min(head, end - 1),
     };
     this.#node.reply(from, reply, this.#env.epochOf(from));
   }
@@ -232,7 +237,7 @@ export class FollowServer {
   }
 
   #leasesOn(key: Key): Lease[] {
-    return [...this.#ownLeases.on(key, this.#env.now), ...this.#leases.on(key, this.#env.now)];
+    return this.#ownLeases.on(key, this.#env.now).concat(this.#leases.on(key, this.#env.now));
   }
 
   #remember(leases: readonly Lease[], key: Key, digest: Digest): void {
@@ -248,7 +253,7 @@ export class FollowServer {
   }
 
   /** Notifies followers that a record or hint was stored. An unreachable follower catches up at its next renewal. */
-  onStored(key: Key, set: DvvSet, isRecord: boolean): void {
+  onStored(key: Key, set: DvvSet, isRecord: boolean, digest?: Digest): void {
     const leases = this.#leasesOn(key).filter(({ node }) => !isRecord || !this.#sharesCopy(key, node));
     if (leases.length === 0) return;
     const partition = this.#env.ring?.partitionOf(key) ?? 0;
@@ -256,19 +261,19 @@ export class FollowServer {
     const isHolder = this.#node.answersFor(partition);
     // Nor is a fenced node, which withholds its updates even from its own follower.
     const uncertain = isHolder ? leases.filter(({ node }) => node !== this.#env.self) : leases;
-    if (isRecord && uncertain.length > 0) this.#remember(uncertain, key, recordDigest(key, set));
+    if (isRecord && uncertain.length > 0) this.#remember(uncertain, key, digest ?? recordDigest(key, set));
     const isLarge = recordBytes(set) > ANNOUNCED_BYTES_MAX;
     if (isLarge && this.#isRepeat(key, set)) return;
     // Hints are not in the log, so a follower could not fetch their values later. Always send the value.
     const isHint = this.#hints.targetsOf(key).size > 0;
     // A large value is sent only by the holder that the follower will probably choose. If none does, it is fetched.
     const sendsFirst = (node: NodeId) => isHolder && (!isLarge || this.#isLikelySender(key, node));
-    const wantsValue = new Map<NodeId, boolean>();
-    for (const { node, values } of leases)
-      wantsValue.set(node, wantsValue.get(node) === true || isHint || (values?.has(partition) ?? sendsFirst(node)));
-    for (const [node, isWanted] of wantsValue)
-      if (isWanted || node === this.#env.self) this.#node.tell(node, { kind: "follow-news", key, set });
-      else if (!isLarge) this.#node.announce(node, { kind: "follow-version", key, clock: set.clock });
+    const wantsValue = ({ node, values }: Lease) => isHint || (values?.has(partition) ?? sendsFirst(node));
+    const byNode = new Map<NodeId, Lease[]>();
+    for (const lease of leases) byNode.set(lease.node, [...(byNode.get(lease.node) ?? []), lease]);
+    for (const [node, own] of byNode)
+      if (node === this.#env.self || own.some(wantsValue)) this.#node.tell(node, { kind: "follow-news", key, set });
+      else if (!isLarge) this.#node.announce(node, { kind: "follow-version", key, clock: set.clock }, own);
   }
 
   #isLikelySender(key: Key, follower: NodeId): boolean {

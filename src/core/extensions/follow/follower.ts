@@ -63,6 +63,8 @@ const PROGRESS_MS: Millis = 2_000;
 /** How many complete windows may be loaded at once, to compare them with a member that has joined or restarted. */
 const RELOADED_MAX = 8;
 const VERSIONS_MAX = 16_384;
+/** After this many updates since a renewal, digests are compared before a missing version is fetched. */
+const REFETCHED_MAX = 256;
 /** The maximum number of records delivered to the caller at once. */
 const BATCH_RECORDS_MAX = 1_024;
 
@@ -209,6 +211,7 @@ export class Follower {
       // values, and only a window's current relay can take those back, by having it listed again.
       if (this.#isLight && !following.sources.has(from)) continue;
       following.changedAt = this.#env.now;
+      following.updates++;
       if (following.isUnloaded === true && from === this.#env.self) continue;
       this.#merge(following, from, key, set);
       // Trimming sorts the window, which is too expensive to do for every change, so allow twice the limit.
@@ -702,6 +705,7 @@ export class Follower {
     }
     // Changes made while the pages were being read are in the log after this position.
     source.log ??= source.begunAt;
+    source.updates = following.updates;
     source.begunAt = source.known = undefined;
     following.omissions?.onListed(from, (cursor) =>
       following.valuesAfter(cursor).filter((key) => this.#mayOmit(from, key)),
@@ -735,6 +739,7 @@ export class Follower {
         concerned.add(following);
       }
     const served = this.#coverage.setOf(from, serves);
+    const unfinished: Following[] = [];
     for (const following of concerned) {
       const source = following.sources.get(from);
       if (source === undefined) continue;
@@ -748,9 +753,13 @@ export class Follower {
       source.isStale ||= staleIds.has(following.id);
       if (source.asked === request) {
         this.#forgetRequest(source);
-        if (!source.isStale) {
+        if (!source.isStale && changes.length === RENEWED_MAX) {
+          source.log = { log: source.log!.log, position: Math.max(upTo, source.log!.position) };
+          unfinished.push(following);
+        } else if (!source.isStale) {
           source.log = { log: source.log!.log, position: upTo };
           source.serves = served;
+          source.updates = following.updates;
           source.usefulAt = this.#env.now;
           following.state = undefined;
         }
@@ -758,6 +767,7 @@ export class Follower {
       if (source.isStale && source.asked === undefined) this.#requestPage(following, from, source);
       this.#notifyCaller(following);
     }
+    if (unfinished.length > 0) this.#renew(from, unfinished);
   }
 
   #isReceiving({ sources }: Following): boolean {
@@ -780,12 +790,21 @@ export class Follower {
 
   /** Fetches an announced version, because the holder that should have sent its value is slow or missed the write. */
   #fetch(version: FollowVersion & { readonly from: NodeId }): void {
+    let isPostponed = false;
     for (const following of this.#lacking(version)) {
       const source = following.sources.get(version.from);
       if (source === undefined) continue;
+      // A fetch would repeat all changes since the last renewal, whereas a renewal skips those that have arrived.
+      const isLong = !this.#isLight && following.updates - (source.updates ?? 0) > REFETCHED_MAX;
+      if (isLong && this.#isRenewable(source) && this.#versions.length < VERSIONS_MAX) {
+        this.#renew(version.from, [following]);
+        isPostponed = true;
+        continue;
+      }
       source.isStale = true;
       if (source.asked === undefined) this.#requestPage(following, version.from, source);
     }
+    if (isPostponed) this.#versions.push({ ...version, dueAt: this.#env.now + VALUE_MS });
   }
 
   #notifyCaller(following: Following): void {

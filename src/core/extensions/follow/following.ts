@@ -35,6 +35,8 @@ export interface Source {
   /** What the last renewal told the source: the partitions whose values it should send, and the end of the window. */
   values: readonly Partition[] | undefined;
   until: Key | undefined;
+  /** `Following.updates` when `log` last reached the head of the source's log. */
+  updates?: number;
   /** If the source is this node: its `OwnReplica.withheldAt` when it was last asked. */
   withheldAt?: LogPosition | undefined;
 }
@@ -67,6 +69,8 @@ export class Following extends WindowRecords {
   wasRefused = false;
   listing: number | undefined;
   progressAt: Millis | undefined;
+  /** How many changes have been pushed. */
+  updates = 0;
   /** When following began, or a change last arrived. */
   changedAt: Millis = 0;
   /**
