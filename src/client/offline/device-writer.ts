@@ -62,13 +62,14 @@ export class DeviceWriter {
 
   /** Whether the latest value for this name has not been written to disk yet. */
   isPending(name: string): boolean {
-    return this.#changes.has(name) || [...this.#writing].some((changes) => changes.has(name));
+    for (const changes of this.#writing) if (changes.has(name)) return true;
+    return this.#changes.has(name);
   }
 
   set(name: string, change: Change): void {
     if (this.#disk === undefined) return;
-    const isAnnounced = change.isAnnounced === true || this.#changes.get(name)?.isAnnounced === true;
-    this.#changes.set(name, { ...change, isAnnounced });
+    const inherits = change.isAnnounced !== true && this.#changes.get(name)?.isAnnounced === true;
+    this.#changes.set(name, inherits ? { ...change, isAnnounced: true } : change);
     // Failures are ignored: a lost change only costs a cached record, or resends a write that has already arrived.
     this.#cancelTimer ??= this.#clock.after(WRITE_BEHIND_MS, () => void this.flush().catch(() => undefined));
   }

@@ -20,9 +20,10 @@ import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
 import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
+import { unbatched } from "./draft-batches.ts";
 import type { Base } from "./draft.ts";
 import type { HoldsHost } from "./holds.ts";
-import { KnownRecords } from "./known-records.ts";
+import { KnownRecords, isIdentical } from "./known-records.ts";
 import { withEarlierEntries } from "./migrations/earlier-entries.ts";
 import {
   type Row,
@@ -32,6 +33,7 @@ import {
   isStale,
   isStored,
   needsRead,
+  recordOf,
   rowsPrefix,
   withoutRivals,
 } from "./outbox-row.ts";
@@ -138,6 +140,10 @@ export class Device {
     this.cache = new KnownRecords(this.#saved, this.#writer, {
       wall: () => clock.wall(),
       floor: () => this.stamps.floor,
+      recordOfEntry: (key, operation) => {
+        const row = this.outbox.find(key, operation);
+        return row?.write && recordOf(row);
+      },
       isReplicated: (key) => contact.replicates(key),
       isWhole: () => contact.isWhole || (contact.view === undefined && this.replicas.hasNeighbour),
       changed: (...change) => this.#dropOldChunks(...change),
@@ -256,7 +262,7 @@ export class Device {
   }
 
   #read(disk: DeviceDisk, gone: readonly DeviceEntry[]): Promise<void> {
-    const reading = disk.read("").then((entries) => [...new Map([...gone, ...entries])]);
+    const reading = disk.read("").then((entries) => [...new Map([...gone, ...unbatched(entries)])]);
     return this.#reads.load(reading, (entries) => {
       this.#saved.load(entries);
       this.#load(entries, false, this.cache.reload(this.#saved.keys("")));
@@ -508,14 +514,16 @@ export class Device {
    */
   wrote(key: Key, record: DvvSet, hadRow: boolean, siblings = 1): void {
     if (this.#disk === undefined) return;
-    const { cache, stamps } = this;
+    const { cache, outbox, stamps } = this;
     // Beside a write that is just confirmed, an outdated value would pass for a confirmed one.
     const isSuperseded = cache.isOutdated(key) && this.contact.knowsPast(key);
     const known = pruned(sync(isSuperseded ? EMPTY : cache.get(key), record), stamps.floor);
     const since = equal(known, record) ? stamps.generation : (cache.sinceOf(key) ?? 0);
     // A guess must not be cached without the real value beside it, or the next offline update would build on it.
     const isPartial = known.siblings.length < siblings && record.siblings.some(isCommon);
-    cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow, since });
+    const row = outbox.find(key, record.siblings[0]!.operation);
+    const entry = row && outbox.isInBatch(row) && isIdentical(known, recordOf(row)) ? row.operation : undefined;
+    cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow, since, entry });
   }
 
   /** Keeps a receipt of the write once it is acknowledged. */

@@ -51,6 +51,15 @@ export class Holds {
     return (this.#name ??= `${this.#host.self()}@${this.#host.wall()}`);
   }
 
+  /** The number of entries that this tab holds. */
+  get size(): number {
+    return this.#own.size;
+  }
+
+  isOwnName(holder: string | undefined): boolean {
+    return holder !== undefined && holder === this.#name;
+  }
+
   isOwn(row: Row): boolean {
     return this.#own.has(row);
   }
@@ -79,11 +88,15 @@ export class Holds {
     if (this.#cancelRenewal !== undefined) return;
     this.#renew();
     // Another tab may read the entry from the disk before the commit is announced, and take it for a closed page's.
-    this.#announceLease();
+    this.announceLease();
   }
 
   delete(row: Row): void {
     this.#own.delete(row);
+  }
+
+  announceLease(): void {
+    if (this.#own.size > 0) this.#writer.announce([[LEASE + this.name, this.#host.wall() + HELD_MS_MAX]]);
   }
 
   /** Leaves this tab's entries to the other tabs, and to the next visit. */
@@ -99,7 +112,7 @@ export class Holds {
     const ended: string[] = [];
     for (const [name, until] of entries) {
       if (!name.startsWith(LEASE)) continue;
-      if (name === ROLL_CALL) this.#announceLease();
+      if (name === ROLL_CALL) this.announceLease();
       const holder = name.slice(LEASE.length);
       if (holder === this.#name && this.#cancelRenewal !== undefined) continue;
       const isFormerPage = holder.startsWith(this.#host.self());
@@ -120,10 +133,6 @@ export class Holds {
       this.#writer.announce([[ROLL_CALL, undefined]]);
     }
     return this.#asked.get(holder)!;
-  }
-
-  #announceLease(): void {
-    if (this.#own.size > 0) this.#writer.announce([[LEASE + this.name, this.#host.wall() + HELD_MS_MAX]]);
   }
 
   #renew(): void {

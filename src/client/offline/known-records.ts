@@ -13,7 +13,7 @@ import { utf8Decode } from "../../base/bytes.ts";
 import { MalformedMessageError } from "../../base/errors.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
 import { isFileChunk } from "../../core/dynamo/replica/key-cache.ts";
-import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, equal, sync } from "../../core/dynamo/replica/dvvset.ts";
 import type { DeviceEntry } from "../../host/driver/device-disk.ts";
 import type { SavedRecord } from "../../host/driver/shared-runs.ts";
@@ -46,7 +46,19 @@ interface Known {
 
 const UNDATED = { usedAt: 0, since: 0, lastUse: 0, tick: 0, isSaved: false };
 
+interface Setting {
+  readonly isConfirmed?: boolean;
+  readonly isAnnounced?: boolean;
+  readonly since?: Generation;
+  /** The outbox entry from which the other tabs can make the record themselves. */
+  readonly entry?: OperationId | undefined;
+}
+
+type Announced = SavedRecord | (Omit<SavedRecord, "record"> & { readonly entry: OperationId });
+
 interface KnownHost {
+  /** The record that this outbox entry creates, if the tab has the entry. */
+  recordOfEntry(key: Key, entry: OperationId): DvvSet | undefined;
   wall(): Millis;
   floor(): Generation;
   /** Whether the tab's own replica has the key. */
@@ -105,7 +117,7 @@ export class KnownRecords {
   }
 
   /** Replaces the key's record. An empty record removes the key. */
-  set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false, since = 0 } = {}): void {
+  set(key: Key, set: DvvSet, { isConfirmed = false, isAnnounced = false, since = 0, entry }: Setting = {}): void {
     const [host, before] = [this.#host, this.#of(key)];
     if (before !== undefined && !equal(before.set, set)) host.changed(key, before.set, set);
     if (set.siblings.length === 0 || isNeverKept(key, set)) return this.#remove(key);
@@ -125,7 +137,9 @@ export class KnownRecords {
     const known = this.#keep(key, set, { usedAt, since, lastUse: wall, tick, isSaved: isWanted });
     if (!isWanted && wasSaved) this.#saved.set(key, undefined);
     else if (isWanted && !(isSame && wasSaved && before!.isSaved)) this.#saved.set(key, () => savedOf(known));
-    if (isAnnounced) this.#writer.set(`${ANNOUNCED}${key}\0`, { value: () => savedOf(known), ...ONLY_ANNOUNCED });
+    if (!isAnnounced) return;
+    const value = (): Announced => (entry === undefined ? savedOf(known) : { entry, usedAt, since });
+    this.#writer.set(`${ANNOUNCED}${key}\0`, { value, isAnnounced, isOptional: true, isUnsaved: true });
   }
 
   /** Merges a record from a replica on this device, without saving it. Returns whether it has added anything. */
@@ -152,7 +166,7 @@ export class KnownRecords {
     return entries.flatMap(([name, value]) => {
       if (!name.startsWith(ANNOUNCED) || value === undefined) return [];
       const key = name.slice(ANNOUNCED.length, -1) as Key;
-      return this.#merge(key, this.#of(key), value as SavedRecord, true) ? key : [];
+      return this.#merge(key, this.#of(key), value as Announced, true) ? key : [];
     });
   }
 
@@ -181,11 +195,11 @@ export class KnownRecords {
   }
 
   /** Returns whether the record has changed. */
-  #merge(key: Key, before: Known | undefined, saved: SavedRecord, isAnnounced: boolean): boolean {
+  #merge(key: Key, before: Known | undefined, saved: Announced, isAnnounced: boolean): boolean {
     const floor = this.#host.floor();
     if (before !== undefined && saved.since < floor && before.since >= floor) return false;
-    const loaded = setOf(saved.record);
-    if (loaded === undefined) this.#saved.set(key, undefined);
+    const loaded = "entry" in saved ? this.#host.recordOfEntry(key, saved.entry) : setOf(saved.record);
+    if (loaded === undefined && "record" in saved) this.#saved.set(key, undefined);
     if (loaded === undefined) return false;
     const { set: own, since: ownSince, lastUse, tick } = before ?? { ...UNDATED, set: EMPTY };
     const set = before === undefined || (saved.since >= floor && ownSince < floor) ? loaded : sync(own, loaded);
@@ -228,8 +242,6 @@ export class KnownRecords {
   }
 }
 
-const ONLY_ANNOUNCED = { isAnnounced: true, isOptional: true, isUnsaved: true };
-
 function savedOf({ set, usedAt, since }: Known): SavedRecord {
   return { record: encodeRecord({ set, minted: undefined }), usedAt, since };
 }
@@ -258,7 +270,7 @@ function isUploadRecord(key: Key, { siblings }: DvvSet): boolean {
 }
 
 /** Copies of one version can differ, as when a member has lowered the timestamp of a guest's write. */
-function isIdentical(a: DvvSet, b: DvvSet): boolean {
+export function isIdentical(a: DvvSet, b: DvvSet): boolean {
   return (
     equal(a, b) &&
     a.siblings.every(({ at, checksum }, i) => at === b.siblings[i]!.at && checksum === b.siblings[i]!.checksum)

@@ -156,10 +156,9 @@ export function recordOf(row: Row): DvvSet {
 }
 
 export function rowOf(key: Key, { value, context, actor, operation, at, w, pw, dw }: ClientWrite, order = at): Row {
-  const row = { key, operation, at, w, pw, dw, order, state: "queued" } as const;
-  if (actor === undefined) return { ...row, clock: context };
+  if (actor === undefined) return { key, operation, at, w, pw, dw, order, state: "queued", clock: context };
   const clock = joinClocks(context, [{ actor, counter: counterOf(context, actor) + 1 }]);
-  return { ...row, clock, write: { value, context, actor } };
+  return { key, operation, at, w, pw, dw, order, state: "queued", clock, write: { value, context, actor } };
 }
 
 /** The stamp to send the entry with. Undefined for a new write. */
@@ -252,8 +251,15 @@ export const includes = (later: Pick<Row, "clock">, earlier: Pick<Row, "clock">)
 export const rowsPrefix = (key: Key): string => `${ROW}/${key}\0`;
 /** The same for the manifests of files. Both prefixes are a stored format. */
 export const fileRowsPrefix = (key: Key): string => `${ROW}-file/${key}\0`;
-export const nameOf = ({ key, operation, file }: Pick<Row, "key" | "operation" | "file">): string =>
-  (file ? fileRowsPrefix : rowsPrefix)(key) + operation;
+
+/** One change of an entry looks its name up many times, and each new string would have to be hashed again. */
+let named = { key: "", operation: "", name: "" };
+
+export function nameOf({ key, operation, file }: Pick<Row, "key" | "operation" | "file">): string {
+  if (file) return fileRowsPrefix(key) + operation;
+  if (operation !== named.operation || key !== named.key) named = { key, operation, name: rowsPrefix(key) + operation };
+  return named.name;
+}
 
 export const isUnsentFile = (row: Row): boolean => row.file !== undefined && !isStored(row);
 

@@ -10,7 +10,7 @@
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
  * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does
  * not fit stays in memory. An entry that waits for another device is never evicted. The "stored" ones have a limit of
- * their own, STORED_ROWS_MAX, at which new calls are rejected.
+ * their own, STORED_ROWS_MAX, at which new calls are rejected, and so have the drafts in `draft-batches.ts`.
  */
 
 import { fail } from "../../base/assert.ts";
@@ -24,6 +24,7 @@ import { hasBirthBelow } from "./dated-bases.ts";
 import { inherit, isApart } from "./dated-rows.ts";
 import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
+import { DraftBatches } from "./draft-batches.ts";
 import { Holds, type HoldsHost } from "./holds.ts";
 import {
   NEXT_STATES,
@@ -53,6 +54,8 @@ const STEPS_MAX = 1_000;
 /** Other tabs do not show a conditional draft, so they are told of it only after this delay. Most calls end sooner. */
 const ANNOUNCE_MS: Millis = 100;
 
+const NO_ROWS: readonly Row[] = [];
+
 const bytesOf = ({ key, write, base }: Row): number =>
   write === undefined ? 0 : key.length + (write.value?.length ?? 0) + (base?.difference?.middle.length ?? 0);
 
@@ -67,6 +70,7 @@ export class Outbox {
   foldSteps: (key: Key, saved: readonly Row[], isFull: boolean) => void = () => undefined;
   readonly #host: HoldsHost;
   readonly #writer: DeviceWriter;
+  readonly #batches: DraftBatches;
   readonly #changed: (keys: readonly Key[]) => void;
   /** The entries by name, oldest first. */
   readonly #rows = new Map<string, Row>();
@@ -83,6 +87,8 @@ export class Outbox {
   #isAnnouncingSoon = false;
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
+  readonly #dueChanges: (() => void)[] = [];
+  #nextChanges: Promise<void> | undefined;
   #lastOrder = 0;
   /** The highest `order` of an entry that `queue` has saved. Saving a later one may still fail. */
   #savedOrder = 0;
@@ -97,6 +103,7 @@ export class Outbox {
   constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
     this.holds = new Holds(host, writer);
     this.deferred = new DeferredDrafts(host, (row) => this.#saveDraft(row, false));
+    this.#batches = new DraftBatches(writer, this.holds);
     this.#host = host;
     this.#writer = writer;
     this.#changed = changed;
@@ -108,7 +115,7 @@ export class Outbox {
 
   /** Returns the key's entries, oldest first, without the refused ones. */
   rowsOf(key: Key): readonly Row[] {
-    return this.#byKey.get(key) ?? [];
+    return this.#byKey.get(key) ?? NO_ROWS;
   }
 
   find(key: Key, operation: OperationId): Row | undefined {
@@ -118,6 +125,9 @@ export class Outbox {
 
   /** Like `find`, but also returns a refused entry. */
   named(key: Key, operation: OperationId): Row | undefined {
+    const rows = this.rowsOf(key);
+    // Most keys have one entry or none, and building a name takes much longer than this comparison.
+    if (rows.length <= 1 && this.refused.size === 0) return rows[0]?.operation === operation ? rows[0] : undefined;
     return this.#rows.get(rowsPrefix(key) + operation) ?? this.#rows.get(fileRowsPrefix(key) + operation);
   }
 
@@ -139,9 +149,23 @@ export class Outbox {
     }
   }
 
+  /** Like `together`, for all changes that are requested in this turn, such as those for the answers of one frame. */
+  togetherSoon(change: () => void): Promise<void> {
+    this.#dueChanges.push(change);
+    return (this.#nextChanges ??= Promise.resolve().then(() => {
+      this.#nextChanges = undefined;
+      this.together(() => this.#dueChanges.splice(0).forEach((each) => each()));
+    }));
+  }
+
   /** Whether there is an entry for this write, even a refused one. */
   has(row: Row): boolean {
     return this.#rows.has(nameOf(row));
+  }
+
+  /** Whether the entry is one of many drafts, and has not changed since the other tabs were told of it. */
+  isInBatch(row: Row): boolean {
+    return this.#batches.of(nameOf(row)) !== undefined;
   }
 
   /** Whether other tabs may be showing this entry. */
@@ -152,6 +176,7 @@ export class Outbox {
   /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
   over(key: Key, set: DvvSet, rows = this.rowsOf(key)): DvvSet {
     if (rows.length === 0) return set;
+    if (rows.length === 1 && rows[0]!.write && !rows[0]!.spared) return sync(set, recordOf(rows[0]!));
     // Successive drafts cover each other, so going backwards skips nearly all of them.
     const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
     const ranked = (row: Row) => (this.holds.isHeld(row) ? datedAsFirstGuess(row, rows, set) : belowRival(row, set));
@@ -348,16 +373,18 @@ export class Outbox {
     for (const ended of this.holds.load(entries))
       for (const { key, holder } of this.#rows.values()) if (holder === ended) keys.add(key);
     const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, SavedRow | undefined][];
-    const rows = saved.map(([name, row]) => [name, row && fromDisk(row)] as const);
-    for (const [name, row] of rows.sort((a, b) => (a[1]?.order ?? 0) - (b[1]?.order ?? 0))) {
+    const rows = saved.map(([name, row]) => [name, row && fromDisk(row), row?.batch] as const);
+    for (const [name, row, batch] of rows.sort((a, b) => (a[1]?.order ?? 0) - (b[1]?.order ?? 0))) {
       const before = this.#rows.get(name);
       // Another tab has sent the entry, or has stamped its only attempt again.
       if (before !== undefined && row?.since !== undefined && row.since !== UNSENT && isSame(before, row))
         before.since = before.since === UNSENT ? row.since : Math.max(before.since ?? 0, row.since);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
-      if (isSame(before, row) || this.#writer.isPending(name)) continue;
+      if (this.#writer.isPending(name)) continue;
+      const isTwin = before !== undefined && row?.holder !== undefined && this.holds.isOwn(before);
+      if (!isTwin) this.#batches.load(name, row, batch);
       // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
-      if (before !== undefined && row?.holder !== undefined && this.holds.isOwn(before)) continue;
+      if (isTwin || isSame(before, row)) continue;
       if (before !== undefined) this.#drop(before);
       if (row !== undefined) this.#add(row);
       const key = (row ?? before)?.key;
@@ -383,10 +410,12 @@ export class Outbox {
     const wasAnnounced = old.some((each) => each.operation !== row?.operation && this.isAnnounced(each));
     for (const each of old) {
       const name = nameOf(each);
+      const isOnlyInBatch = this.#batches.of(name) !== undefined && this.holds.isOwn(this.#rows.get(name)!);
       this.#drop(each);
       if (each.operation === row?.operation) continue;
+      this.#batches.remove(name);
       if (this.#unwritten.delete(name)) this.#writer.cancel(name);
-      else this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued" });
+      else this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued", isUnsaved: isOnlyInBatch });
     }
     if (row !== undefined) this.#add(row);
     // Other tabs must hear of the entries that remain before they hear of the removal, or they would count none.
@@ -405,12 +434,13 @@ export class Outbox {
   }
 
   #excess(rows: number, bytes: number): "entries" | "bytes" | undefined {
-    if (this.#rows.size - this.#stored - this.#overflow.size + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
+    const exempt = this.#stored + this.#overflow.size + this.#batches.size;
+    if (this.#rows.size - exempt + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
     return this.#bytes + bytes > OUTBOX_BYTES_MAX ? "bytes" : undefined;
   }
 
   #makeRoom(row: Row, replacedBy = () => this.#replacedBy(row)): boolean {
-    const places = ({ state }: Row) => (state === "stored" ? 0 : 1);
+    const places = (each: Row) => (each.state === "stored" || (each !== row && this.isInBatch(each)) ? 0 : 1);
     if (this.#excess(places(row), bytesOf(row)) === undefined) return true;
     for (;;) {
       const replaced = replacedBy().filter((old) => !this.#overflow.has(old));
@@ -455,7 +485,17 @@ export class Outbox {
 
   #saveDraft(row: Row, isAnnounced: boolean): void {
     const name = nameOf(row);
-    this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
+    const isNew = !isAnnounced && this.#unwritten.has(name) && !this.#writer.isPending(name);
+    if (this.#batches.isFull) {
+      // The other tabs can show it while this one plans the next. That may take longer than a lease, without a timer.
+      this.holds.announceLease();
+      this.#announce();
+    }
+    if (isNew && this.#batches.add(name, row)) this.#unwritten.delete(name);
+    else {
+      this.#batches.remove(name);
+      this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
+    }
     if (!isAnnounced) this.#unannounced.add(row);
     if (isConditional(row)) this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
     else if (!isAnnounced) this.#announceSoon();
@@ -476,6 +516,7 @@ export class Outbox {
     const name = nameOf(row);
     this.deferred.delete(this.#rows.get(name)!);
     this.#unwritten.delete(name);
+    this.#batches.remove(name);
     // The earlier form of the entry must not be announced after this one.
     this.#unannounced.delete(this.#rows.get(name)!);
     this.#writer.set(name, { value: () => toDisk(row), isAnnounced: true, isOptional });
@@ -484,7 +525,9 @@ export class Outbox {
   #announce(): void {
     this.#cancelAnnouncing?.();
     this.#cancelAnnouncing = undefined;
-    const entries = [...this.#unannounced].map((row): DeviceEntry => [nameOf(row), toDisk(row)]);
+    const entryOf = (row: Row, name = nameOf(row)): DeviceEntry => [name, toDisk(row, this.#batches.of(name))];
+    const entries = Array.from(this.#unannounced, (row) => entryOf(row));
+    this.#batches.seal();
     this.#unannounced.clear();
     for (const [name] of entries) this.#unwritten.delete(name);
     this.#writer.announce(entries);

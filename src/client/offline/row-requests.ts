@@ -22,7 +22,7 @@ import { ContextChecks } from "./context-checks.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { sharesSteps, withCorrectedDeadline } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Row, UNSENT, asStored, dotOf, isStored, released, stampOf, withNewDot } from "./outbox-row.ts";
+import { type Row, UNSENT, asStored, dotOf, isStored, recordOf, released, stampOf, withNewDot } from "./outbox-row.ts";
 import type { Restamped } from "./write-stamps.ts";
 
 /** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
@@ -148,7 +148,10 @@ export class RowRequests {
     // If the dot is unknown, the cached version takes every dot that is new to the writer, which includes the real one.
     const dots = isOwnDot ? [dotOf(sent)] : clock.filter((dot) => !covers(context, dot));
     if (dots.length > 0 && this.#device.isUsable) {
-      const siblings = [{ dots, operation, at, value, checksum: value === null ? 0 : crc32(value) }];
+      const siblings =
+        isOwnDot && write === sent.write
+          ? recordOf(sent).siblings
+          : [{ dots, operation, at, value, checksum: value === null ? 0 : crc32(value) }];
       const isShownElsewhere = outbox.rowsOf(key).some((row) => outbox.isAnnounced(row));
       this.#device.wrote(key, { clock, siblings }, isShownElsewhere || !reached, result.siblings);
     }

@@ -8,20 +8,22 @@ export interface SavedRow extends Omit<Row, "state"> {
   readonly isOnServer?: boolean;
   /** Present in a draft. Its value has no meaning, because the holder's lease says how long the draft is held. */
   readonly heldUntil?: Millis | undefined;
+  /** The name of the batch that has the entry (`draft-batches.ts`). Announced, but never stored. */
+  readonly batch?: string | undefined;
 }
 
-export function toDisk(row: Row): SavedRow {
+export function toDisk(row: Row, batch?: string): SavedRow {
   const { state, ...fields } = row;
-  return {
-    ...fields,
-    isStored: isStored(row),
-    ...(state === "kept" && { isOnServer: true }),
-    ...(state === "draft" && { heldUntil: 0 }),
-  };
+  return Object.assign(
+    fields,
+    { isStored: isStored(row) },
+    state === "kept" ? { isOnServer: true } : state === "draft" ? { heldUntil: 0 } : undefined,
+    batch === undefined ? undefined : { batch },
+  );
 }
 
-export function fromDisk({ heldUntil, isStored, isOnServer, ...fields }: SavedRow): Row {
+export function fromDisk({ heldUntil, isStored, isOnServer, batch: _, ...fields }: SavedRow): Row {
   if (fields.refusal !== undefined) return { ...fields, state: "refused" };
   if (isStored) return { ...fields, state: isOnServer === true ? "kept" : "stored", spared: undefined };
-  return { ...fields, state: heldUntil === undefined ? "queued" : "draft" };
+  return Object.assign(fields, { state: heldUntil === undefined ? "queued" : "draft" } as const);
 }

@@ -4,6 +4,7 @@ import type { Store } from "../api.ts";
 import { databaseNames, isBlocked } from "../../host/browser/database-calls.ts";
 import { DeviceDatabase, deviceName } from "../../host/browser/device-database.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
+import { BATCH, unbatched } from "../offline/draft-batches.ts";
 import { pause } from "../offline/kept-requests.ts";
 import { extensionHost } from "../store/extension-host.ts";
 import { LINK, isLinkRow } from "../offline/link-disk.ts";
@@ -18,7 +19,9 @@ const POLL_MS = 100;
 
 /** The writes that no node has. If a node of this browser has one, its replica counts instead. */
 async function writesOn(disk: DeviceDatabase): Promise<[string, SavedRow][]> {
-  const rows = [...(await disk.read(ROW)), ...(await disk.read(LINK)).filter(([name]) => isLinkRow(name))];
+  // An entry can move from a batch to a name of its own, so the batches are read first.
+  const own = unbatched([...(await disk.read(BATCH)), ...(await disk.read(ROW))]);
+  const rows = [...own, ...(await disk.read(LINK)).filter(([name]) => isLinkRow(name))];
   return (rows as [string, SavedRow][]).filter(([, row]) => row.write !== undefined && !row.isStored);
 }
 

@@ -36,10 +36,12 @@ export function withEarlierEntries(disk: DeviceDisk): DeviceDisk {
     if (typeof value !== "object" || value === null) return entry;
     if (name.startsWith(CACHED) || name.startsWith(FILE)) return [name, { since: 0, ...value }];
     if (!name.startsWith(ROW)) return entry;
-    const { guessedAt, ...row } = value as EarlierRow;
+    const row = value as EarlierRow;
     if (isFileChunk(row.key) && row.write?.value) chunkRows.set(chunkNameOf(row.key), name);
+    if (row.order !== undefined && !("guessedAt" in row)) return entry;
+    const { guessedAt, ...fields } = row;
     const at = row.isStored ? row.at : (guessedAt ?? row.at);
-    return [name, { ...row, at, order: row.order ?? row.madeAt ?? at } satisfies SavedRow];
+    return [name, { ...fields, at, order: row.order ?? row.madeAt ?? at } satisfies SavedRow];
   };
 
   const asRun = (entries: readonly DeviceEntry[]): DeviceEntry[] => {
