@@ -66,6 +66,8 @@ export interface Terms {
   readonly replacesShown?: boolean | undefined;
   /** The first plan does not depend on anything that the device may still learn. */
   readonly isFinal?: boolean;
+  /** The same, but only as long as the device knows no version of the key. */
+  readonly isFinalIfNew?: boolean;
   /** The put replaces the page's earlier writes of the key. */
   readonly replacesEarlier?: boolean;
   /** The call needs an answer of its own, so a later write is not sent in its place. */
@@ -94,7 +96,7 @@ export interface Doubt {
 export interface Wait {
   readonly endsAt?: Deadline | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** A bulk call limits its own requests, so they do not queue again. */
+  /** The write is part of a bulk call, and so never takes the place of a person's edit. */
   readonly isBulk?: boolean | undefined;
   readonly retryMs?: (() => Millis) | undefined;
 }

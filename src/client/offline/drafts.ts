@@ -56,6 +56,8 @@ import { type Trace, baseOf, joinedBase, mayInclude } from "./update-bases.ts";
 export interface DraftsHost extends MergingHost {
   /** The key's record in a list or live value. `isLive` means that the members are pushing its changes. */
   followed(key: Key): { readonly set: DvvSet; readonly isLive: boolean } | undefined;
+  /** The `isLive` of `followed`, without the work of finding the record. */
+  isLive(key: Key): boolean;
 }
 
 /** The drafts of one key, oldest first. */
@@ -194,6 +196,7 @@ export class Drafts {
     const chain = this.#chains.get(key);
     if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
     this.#learn(key, chain, read);
+    if (read === undefined && this.#isStillNew(key, chain)) return;
     outbox.together(() => {
       const open = this.#openDrafts(key, chain);
       for (const draft of open) if (this.#restore(draft, chain.stored)) open.delete(draft);
@@ -280,6 +283,13 @@ export class Drafts {
     const stored = read?.stored ?? followed?.set ?? cache.get(key);
     if (stored !== EMPTY || read?.reached === true || followed?.isLive === true) chain.stored = stored;
     if (read?.reached === true) chain.isAbsent = contact.trustsAbsence;
+  }
+
+  /** Whether the key's only write is a put that was planned on nothing, and there is still nothing. */
+  #isStillNew(key: Key, { drafts, stored }: Chain): boolean {
+    const { terms, base, row } = drafts[0]!;
+    const isOnly = drafts.length === 1 && row !== undefined && this.#device.outbox.rowsOf(key).length === 1;
+    return isOnly && terms.isFinalIfNew === true && stored === EMPTY && base!.set === EMPTY;
   }
 
   /** The drafts that may be planned again. */
@@ -404,13 +414,16 @@ export class Drafts {
     const device = this.#device;
     const { outbox, stamps } = this.#device;
     const { key, order, terms, row: former } = draft;
-    const { expiresMs, conditions: { given, ...conditions } = {}, laterThan = 0, ...rest } = options;
+    const { expiresMs, conditions: { given, ...conditions } = {}, laterThan = 0 } = options;
     if (draft.base === undefined && !device.serves(key, options)) return false;
     // A second result is dated now, because it includes what others have written since the call.
     const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
-    const behindMs = this.#host.expiry.behindMs();
-    const deadline = expiresMs === undefined ? rest.deadline : draft.at + behindMs + expiresMs;
-    const { write, prefer } = this.#host.prepare(key, value, { ...rest, deadline }, { at });
+    const behindMs = expiresMs === undefined ? 0 : this.#host.expiry.behindMs();
+    const deadline = expiresMs === undefined ? options.deadline : draft.at + behindMs + expiresMs;
+    const dated = ({ expiresMs: _, ...rest }: Plan["options"]) => ({ ...rest, deadline });
+    const { write, prefer } = this.#host.prepare(key, value, expiresMs === undefined ? options : dated(options), {
+      at,
+    });
     const { operation, context } = write;
     if (former?.operation === operation) {
       this.#widen(draft, context, conditions);
@@ -433,7 +446,8 @@ export class Drafts {
     }
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
-    const row = { ...this.#rowOf(key, dotted, order, conditions), ...(isRepeat && { since: twin.since }) };
+    const row = this.#rowOf(key, dotted, order, conditions);
+    if (isRepeat) row.since = twin.since;
     const firstDot = dotOfWrite({ actor: dotted.actor, context: isRepeat ? dotted.context : context });
     const formerDots = former?.base?.firstDots ?? [];
     if (former !== undefined) this.#boundLaterTraces(row);
@@ -517,9 +531,7 @@ export class Drafts {
   #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions): Row {
     const origin = this.#host.guest()?.outbox.origin;
     const { reapAfterMs, isLight, isLinked } = this.#device.contact;
-    return {
-      ...rowOf(key, write, order),
-      ...conditions,
+    const held: Partial<Row> = {
       state: "draft",
       // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
       since: isLinked ? this.#device.stamps.generation : UNSENT,
@@ -527,6 +539,7 @@ export class Drafts {
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };
+    return Object.assign(rowOf(key, write, order), conditions, held);
   }
 
   /** Returns a result of the draft with a dot that supersedes the earlier results. */
@@ -537,7 +550,7 @@ export class Drafts {
     const uncovered = row?.base && [...row.base.firstDots, dotOf(row)].filter((dot) => !covers(context, dot));
     const dots = uncovered?.map(({ actor, counter }) => ({ actor, counter })) ?? [];
     const witnessed = withWitnesses(context, dots, this.#host.self().slice(0, PERSON_DIGITS));
-    const next = this.#withDot(key, { ...write, context: witnessed }, order);
+    const next = this.#withDot(key, witnessed === write.context ? write : { ...write, context: witnessed }, order);
     if (context === write.context || !doubts.some(({ dot }) => dot.actor === next.actor)) return next;
     // Another tab that leaves this result in place lowers its context to the dot before. That dot stays unused, because
     // `#restore` would take an earlier result's dot in the record for proof that the result was stored.
@@ -551,7 +564,7 @@ export class Drafts {
     // Under last-write-wins, a write also replaces the outbox entries of earlier sessions and other tabs.
     const replaced = policy === undefined ? [] : this.#device.rowsToRead(key).filter((row) => row.order < order);
     const context = replaced.reduce((clock, row) => joinClocks(clock, row.clock), write.context);
-    return contact.dots().assign(key, { ...write, context }, policy);
+    return contact.dots().assign(key, context === write.context ? write : { ...write, context }, policy);
   }
 
   /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */

@@ -2,8 +2,8 @@
  * Decides when each key gets its next turn at the sender. This is the write path's retry loop: after every turn, and
  * whenever the outbox or the links change, a key is reviewed, and runs again if it has a call or a batch that is due.
  *
- * A few calls start at once, so that a person's edit does not queue behind an import. Further calls, and the entries
- * that nobody waits for, each go through a window. The tabs of a browser take turns with the latter.
+ * A few calls start at once, so that a person's edit does not queue behind an import. Further calls share a window
+ * with all bulk calls. The entries that nobody waits for have another, with which the tabs of a browser take turns.
  */
 
 import type { Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
@@ -56,8 +56,14 @@ interface Parts {
 }
 
 const newLane = (key: Key): Lane => ({
-  ...{ key, state: "idle", request: new AbortController() },
-  ...{ isStalled: false, losses: 0, rejections: 0, resumesAt: 0, hasRival: false },
+  key,
+  state: "idle",
+  request: new AbortController(),
+  isStalled: false,
+  losses: 0,
+  rejections: 0,
+  resumesAt: 0,
+  hasRival: false,
 });
 
 export class Lanes {
@@ -149,7 +155,7 @@ export class Lanes {
 
   /** Pauses until the members report a write that `row` has not seen. */
   #awaitRival(lane: Lane, row: Row, msMax: Millis): void {
-    if (this.#host.followed(lane.key)?.isLive !== true) return;
+    if (!this.#host.isLive(lane.key)) return;
     lane.before = row;
     lane.resumesAt = this.#host.now() + msMax;
     this.onPushed(lane.key);
@@ -244,8 +250,10 @@ export class Lanes {
     else if (waitMs > 0) lane.cancelTimer = host.after(Math.ceil(waitMs), () => this.#wake([key]));
     else if (first === undefined) this.#backlog.add(lane);
     else if (this.#burst.waiting.has(lane)) return;
-    else if (first.caller!.isBulk === true || this.#parts.device.contact.isCutOff) void this.#run(lane);
-    else if (this.#unpaced >= UNPACED_MAX) this.#burst.add(lane);
+    // A guest's bulk call has already waited for the pacer.
+    else if ((first.caller!.isBulk === true && host.guest()) || this.#parts.device.contact.isCutOff)
+      void this.#run(lane);
+    else if (first.caller!.isBulk === true || this.#unpaced >= UNPACED_MAX) this.#burst.add(lane);
     else {
       this.#unpaced++;
       void this.#run(lane).finally(() => this.#unpaced--);

@@ -49,3 +49,13 @@ test("a write of a further key is rejected when the outbox can count no more", a
   expect(phone.store.unspread.current).toBe(STORED_ROWS_MAX);
   expect((await cluster.during(rows(phone).get("further"))).value).toBeUndefined();
 }, 120_000);
+
+test("two imports at once on a line with a long round trip reach their quorum", async () => {
+  const cluster = await OfflineCluster.withServers(1, 1);
+  const phone = cluster.tabs[1]!;
+  phone.store.faults.addLatency(560);
+  await cluster.pass(5_000);
+  const importOf = (name: string) => rows(phone).putMany(Array.from({ length: 600 }, (_, n) => [name + n, n] as const));
+  const results = await cluster.during(Promise.all([importOf("a"), importOf("b")]));
+  expect(results.flat().filter(({ reached }) => !reached)).toHaveLength(0);
+});

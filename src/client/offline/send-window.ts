@@ -1,9 +1,15 @@
 /** Starts the sender's keys in order, and limits how many are in flight, so that a burst times nothing out. */
 
+import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { PACED_MAX, UNPACED_MAX } from "./guest-support.ts";
 import type { RequestHost } from "./request-host.ts";
 
-const KEYS_MAX = 128;
+/**
+ * More keys share more of their frames and transactions. But the node starts only as many as it can answer promptly,
+ * and the others time out in its queue. So the limit grows with each prompt turn, and shrinks with each slow one.
+ */
+const KEYS = { min: 128, max: 512 };
+const PROMPT_MS: Millis = 800;
 /** No further key is started while this many bytes are in flight. On a slow link they would only wait in its queue. */
 const IN_FLIGHT_BYTES_MAX = 1_048_576;
 
@@ -19,6 +25,8 @@ export class SendWindow<Item> {
   readonly waiting = new Set<Item>();
   readonly #host: RequestHost;
   readonly #work: WindowWork<Item>;
+  #keysMax = KEYS.min;
+  #endedAt: Millis = -Infinity;
   #isDraining = false;
   #wake: (() => void) | undefined;
 
@@ -42,18 +50,24 @@ export class SendWindow<Item> {
 
   async #drain(): Promise<void> {
     const change = () => new Promise<void>((resolve) => (this.#wake = resolve));
+    // The link may have changed during a pause.
+    if (this.#host.now() - this.#endedAt > PROMPT_MS) this.#keysMax = KEYS.min;
     let running = 0;
     let bytes = 0;
     let started = 0;
     while (this.waiting.size > 0 || running > 0) {
       for (const item of this.waiting) {
         const pacer = started++ + this.waiting.size > UNPACED_MAX ? this.#host.guest()?.pacer : undefined;
-        while (running >= (pacer ? PACED_MAX : KEYS_MAX) || bytes >= IN_FLIGHT_BYTES_MAX) await change();
+        while (running >= (pacer ? PACED_MAX : this.#keysMax) || bytes >= IN_FLIGHT_BYTES_MAX) await change();
         const size = this.#work.bytesOf(item);
         const leave = pacer && (await pacer.enter(size, () => this.#host.closed.aborted));
+        const begunAt = this.#host.now();
         running++;
         bytes += size;
         void (this.waiting.delete(item) ? this.#work.run(item) : Promise.resolve()).finally(() => {
+          this.#endedAt = this.#host.now();
+          const step = this.#endedAt - begunAt < PROMPT_MS ? 0.5 : -1;
+          this.#keysMax = Math.min(Math.max(this.#keysMax + step, KEYS.min), KEYS.max);
           leave?.();
           running--;
           bytes -= size;

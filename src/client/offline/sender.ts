@@ -122,7 +122,7 @@ export class Sender {
     const device = this.#device;
     const { key } = lane;
     // A live window has all that this device's replicas have.
-    const loading = this.#host.followed(key)?.isLive === true ? undefined : device.loadingKey(key);
+    const loading = this.#host.isLive(key) ? undefined : device.loadingKey(key);
     if (loading !== undefined) await loading;
     if (this.calls.of(key).length > 0) await this.#awaitLinksAndEarlierWrites(key);
     if (device.receipts.isUnchecked(key) && !device.contact.isCutOff)
@@ -152,7 +152,7 @@ export class Sender {
     const drafts = this.#drafts;
     const { key } = lane;
     // While the page follows the key, the cache is as current as a read would be.
-    const isLive = this.#host.followed(key)?.isLive === true && !device.contact.missesServer;
+    const isLive = this.#host.isLive(key) && !device.contact.missesServer;
     this.calls.endTaken(key);
     if (this.calls.of(key).length > 0) {
       this.#host.guest()?.assertAllowed("write", key);
@@ -318,7 +318,7 @@ export class Sender {
     // After a crash, `unspread` must still count a write that only this device's nodes have.
     const { answered } = answer.report;
     if (!device.contact.isReached(key, last.w, answered)) await requests.briefly(device.draftsSaved());
-    outbox.together(() => {
+    await outbox.togetherSoon(() => {
       const result = requests.acknowledged(last, last.write!, answer);
       const hasLeft = device.contact.hasOtherDevice(answered) || device.contact.countsNodes(key, last.w);
       assert(hasLeft || !result.reached, "a write counts as reached although only this device has it");
@@ -328,7 +328,7 @@ export class Sender {
     // The entry remains if it was stored before, and still lacks its quorum.
     if (isStored(last)) this.#batches.backOff(last);
     this.lanes.onAnswer(lane, last, answer.report.elapsedMs);
-    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.followed(key)?.isLive === true) this.#markAsRead(key);
+    if (answer.siblings <= 1 + (last.spared?.length ?? 0) || host.isLive(key)) this.#markAsRead(key);
   }
 
   #retryOptionsOf(key: Key): Timed {

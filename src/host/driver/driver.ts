@@ -86,6 +86,8 @@ const accessCode = onDemand("roles and guests", () => import("./access-start.ts"
 const TABLE_MESSAGES_MAX = 32;
 const LOAD_AGAIN_MS = 5_000;
 
+const GATHERED: ReadonlySet<Happening["kind"]> = new Set(["message-received", "stored", "loaded", "client-put"]);
+
 const CLOSED =
   "The store was closed while the request was in flight. A put may still take effect; acknowledged writes are safe.";
 const CLOSED_IN_CHANGE =
@@ -746,13 +748,13 @@ export class Driver {
   }
 
   /**
-   * The messages of one frame, or the results of one transaction, arrive in the same turn. They are batched into a
-   * single step at the end of that turn.
+   * The messages of one frame, the results of one transaction, and the puts of a bulk call arrive in the same turn.
+   * They are batched into a single step at the end of that turn.
    */
   #take(event: Happening): void {
     const { kind } = event;
     const count = this.#gathered.push(event);
-    if (kind !== "message-received" && kind !== "stored" && kind !== "loaded") this.#stepGathered();
+    if (!GATHERED.has(kind)) this.#stepGathered();
     // A resolved promise is cheaper than `queueMicrotask`, which calls out of the JavaScript engine.
     else if (count === 1) void Promise.resolve().then(() => this.#stepGathered());
   }

@@ -138,6 +138,7 @@ export function bucketHost(
   const writing = {
     ...{ ...requests, undeliverable, inTurnOfTabs },
     followed: (key: Key) => followed.recordOf(key),
+    isLive: (key: Key) => followed.isLive(key),
     mergerOf: (key: Key) => conflicts.readerOf(key),
   };
   const drafts = new Drafts(writing, device, (key, stored) => conflicts.suspect(key, stored));

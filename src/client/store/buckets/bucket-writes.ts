@@ -149,7 +149,7 @@ export class BucketWrite<Value> {
     if (former !== undefined) host.drafts.end(former);
     if (!isServed) return (this.draft = undefined);
     const planner: Planner = ({ set, standing, read }) => {
-      const wall = host.expiry.reading();
+      const wall = set.siblings.length > 0 ? host.expiry.reading() : 0;
       const siblings = set.siblings.map((sibling) => readableAt(wall, sibling));
       const plan = call.plan(address, { ...read, siblings, clock: set.clock, standing });
       return plan && { value: plan.value, options: { ...quorums, ...plan.options } };

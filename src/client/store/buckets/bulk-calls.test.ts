@@ -80,16 +80,16 @@ test("one invalid entry or option rejects the call before anything is written", 
 test("an aborted putMany names the keys that were written, were not, and may have been", async () => {
   const bucket = at(0).bucket<number>("aborted");
   const stop = new AbortController();
-  const elsewhere = at(1).bucket("aborted").live("k150");
+  const elsewhere = at(1).bucket("aborted").live("k700");
   const unsubscribe = elsewhere.subscribe((value) => value !== undefined && stop.abort());
   await cluster.clock.pass(1_000);
-  const error = (await failure(bucket.putMany(numbered(500), { signal: stop.signal }))) as BulkWriteError;
+  const error = (await failure(bucket.putMany(numbered(2_000), { signal: stop.signal }))) as BulkWriteError;
   unsubscribe();
   expect(error).toBeInstanceOf(BulkWriteError);
   expect(error.cause).toBe(stop.signal.reason);
   const { written, unwritten, uncertain } = error;
   expect(Math.min(written.length, unwritten.length, uncertain.length)).toBeGreaterThan(0);
-  expect(written.length + unwritten.length + uncertain.length).toBe(500);
+  expect(written.length + unwritten.length + uncertain.length).toBe(2_000);
   await cluster.clock.pass(2_000);
   expect(valuesOf(await during(bucket.getMany(written)))).not.toContain(undefined);
   expect(new Set(valuesOf(await during(bucket.getMany(unwritten))))).toEqual(new Set([undefined]));

@@ -32,6 +32,8 @@ import type { Timed } from "../../offline/request-host.ts";
 const REQUESTS_MAX = 32;
 /** Small writes share frames and transactions, so more of them run at once. */
 const WRITES_MAX = 128;
+/** Drafts then wait in the sender's own window, which adapts to the link. */
+const DRAFTS_MAX = 512;
 /** Large values run fewer at a time, because the page's other writes queue behind them. */
 const WRITTEN_BYTES_MAX = 1_048_576;
 const PREPARED_PER_TASK = 64;
@@ -128,7 +130,7 @@ export function bulkCalls<Value>(
     const isOver = () =>
       errors.length > 0 || signal?.aborted === true || host.closed.aborted || (asked.endsAt?.leftMs ?? 1) <= 0;
     let entered: Promise<(() => void) | undefined> = Promise.resolve(undefined);
-    const work = async (own: AbortSignal): Promise<void> => {
+    const work = async (own: AbortSignal | undefined): Promise<void> => {
       while (queue.length > 0 && errors.length === 0) {
         const item = queue.pop()!;
         const task = isGated ? host.bulkGate() : undefined;
@@ -141,13 +143,13 @@ export function bulkCalls<Value>(
         }
       }
     };
-    const attempt = async (item: Item, own: AbortSignal): Promise<unknown> => {
+    const attempt = async (item: Item, own: AbortSignal | undefined): Promise<unknown> => {
       const endsAt = endOf(host, asked);
       for (;;) {
         signal?.throwIfAborted();
         if (endsAt.leftMs <= 0) throw new TimedOutError("earlier keys");
         try {
-          return await request(item, { ...asked, ...retry, isGated, signal: own });
+          return await request(item, { ...asked, ...retry, isGated, ...(own && { signal: own }) });
         } catch (error) {
           if (!(error instanceof OverloadedError) || OVERLOADED_PAUSE_MS >= endsAt.leftMs) throw error;
           await pause(host, retryPauseMs({ ...retry }, endsAt), own);
@@ -155,10 +157,10 @@ export function bulkCalls<Value>(
       }
     };
     // Each worker has its own signal, because Node warns of a leak when one signal has more than ten listeners.
-    const workers = Array.from({ length: Math.min(countMax, queue.length) }, () => new AbortController());
-    const abort = (): void => workers.forEach((worker) => worker.abort(signal!.reason));
+    const workers = Array.from({ length: Math.min(countMax, queue.length) }, () => signal && new AbortController());
+    const abort = (): void => workers.forEach((worker) => worker!.abort(signal!.reason));
     signal?.addEventListener("abort", abort);
-    await Promise.all(workers.map((worker) => work(worker.signal).catch((error: unknown) => errors.push(error))));
+    await Promise.all(workers.map((worker) => work(worker?.signal).catch((error: unknown) => errors.push(error))));
     signal?.removeEventListener("abort", abort);
     return errors;
   };
@@ -276,7 +278,8 @@ export function bulkCalls<Value>(
     const fitting = Math.max(WRITES_MIN, Math.floor(WRITTEN_BYTES_MAX / averageBytes) || 0);
     // A server handles all writes of a slow commit in one step, and has no round trips of a client to make up for.
     const isServer = !host.device.isUsable && !host.device.contact.isLight;
-    const countMax = Math.min(host.guest() ? PACED_MAX : isServer ? REQUESTS_MAX : WRITES_MAX, fitting);
+    const writesMax = begun[0]?.write?.draft === undefined ? WRITES_MAX : DRAFTS_MAX;
+    const countMax = Math.min(host.guest() ? PACED_MAX : isServer ? REQUESTS_MAX : writesMax, fitting);
     const errors = await inParallel(begun, asked, send, countMax, ({ bytes }) => bytes?.length ?? 0);
     if (errors.length === 0) return;
     const keys = { written: [] as string[], unwritten: [] as string[], uncertain: [] as string[] };

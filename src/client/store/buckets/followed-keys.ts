@@ -31,6 +31,7 @@ import {
 } from "../../../core/dynamo/replica/dvvset.ts";
 import { deadlineOf, readableAt } from "../../values/expiry.ts";
 import type { CompleteSince, Device } from "../../offline/device.ts";
+import { isIdentical } from "../../offline/known-records.ts";
 import { UNSENT } from "../../offline/outbox-row.ts";
 import { type RequestHost, isAbsence, pause } from "../../offline/kept-requests.ts";
 import type { Version } from "../../values/version-order.ts";
@@ -274,7 +275,11 @@ export class FollowedKeys {
     const { stored } = this.#host.device.merged(...this.#replyFor(key));
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
-    return { set, isLive: this.state === "live" && !this.#isOutdated, wasLive: this.#wasLive };
+    return { set, isLive: this.isLive, wasLive: this.#wasLive };
+  }
+
+  get isLive(): boolean {
+    return this.state === "live" && !this.#isOutdated;
   }
 
   /** Whether the records may lack a delete that the members have forgotten. A new listing is then under way. */
@@ -297,10 +302,21 @@ export class FollowedKeys {
     return [key, record ?? EMPTY, this.#liveSince, source];
   }
 
-  /** The device's cache or outbox has changed for these keys. */
-  showAgain(keys: readonly Key[]): void {
+  #showAgain(keys: readonly Key[]): void {
     const own = keys.filter((key) => this.has(key));
     if (own.length > 0) this.#show(own);
+  }
+
+  /** The device's cache or outbox has changed for these keys. */
+  onDeviceChange(keys: readonly Key[]): void {
+    const { cache, outbox } = this.#host.device;
+    // The removal of a delivered entry usually follows the members' report of it, and then changes nothing.
+    const isSettled = (key: Key): boolean => {
+      const { isLocal, stored } = this.shown.get(key) ?? {};
+      const isReported = isLocal === false && stored === this.#records.get(key) && !this.#own.has(key);
+      return isReported && outbox.rowsOf(key).length === 0 && stored === cache.get(key);
+    };
+    this.#showAgain(keys.filter((key) => !isSettled(key)));
   }
 
   /** Judges all deadlines again, because this device's clock has turned out to be wrong. */
@@ -332,7 +348,7 @@ export class FollowedKeys {
     const { signal } = (this.#run = new AbortController());
     this.#awaitMore();
     const { device } = this.#host;
-    this.showAgain(this.#knownKeys());
+    this.#showAgain(this.#knownKeys());
     const copying = device.replicas.readWindow(this.#wanted, () => signal.aborted);
     if (copying !== undefined) await copying.then(() => this.#onListedLocally());
     if (signal.aborted) return;
@@ -388,7 +404,7 @@ export class FollowedKeys {
       } else this.#merge(held?.flat() ?? records, complete ? "live" : waits ? this.state : "offline", [], waits);
       this.reviewState();
       if (isFirstAnswer && this.shownState === "loading") this.#onListedLocally();
-      if (hasGrown) this.showAgain(this.#knownKeys());
+      if (hasGrown) this.#showAgain(this.#knownKeys());
       held = undefined;
       if (becomesLimited) this.#show([]);
       if (!waits && !attempt.aborted) this.#endWidening();
@@ -470,6 +486,7 @@ export class FollowedKeys {
       const merged = this.#isOutdated ? set : sync(pruned(before, this.#host.device.stamps.floor), set);
       if (!this.has(key) || equal(before, merged)) return [];
       this.#records.set(key, merged);
+      if (state === this.state && this.#showsAcknowledged(key, merged)) return [];
       if (!waits || !equal(merged, this.shown.get(key)?.stored ?? EMPTY)) return [key];
       this.#confirmed.add(key);
       return [];
@@ -490,6 +507,15 @@ export class FollowedKeys {
     this.state = state;
     if (state !== "loading") this.#timers.get("loading")?.();
     this.#show([...new Set(changed)]);
+  }
+
+  /** Whether the acknowledgement of a write has already shown this record, exactly as the members now report it. */
+  #showsAcknowledged(key: Key, set: DvvSet): boolean {
+    const { cache, outbox } = this.#host.device;
+    const { isLocal, stored } = this.shown.get(key) ?? {};
+    if (isLocal !== false || stored !== cache.get(key) || this.#own.has(key) || outbox.rowsOf(key).length > 0)
+      return false;
+    return cache.isConfirmedSince(key, this.#liveSince ?? Infinity) && isIdentical(stored, set);
   }
 
   #show(keys: readonly Key[]): void {

@@ -47,7 +47,7 @@ export class FollowedPrefixes {
 
   constructor(host: FollowHost) {
     this.#host = host;
-    host.device.watch((changed) => this.#all.forEach((keys) => keys.showAgain(changed)));
+    host.device.watch((changed) => this.#all.forEach((keys) => keys.onDeviceChange(changed)));
     host.closed.addEventListener("abort", () => {
       for (const keys of [...this.#all.values()]) keys.stop();
     });
@@ -192,8 +192,11 @@ export class FollowedPrefixes {
 
   /** See `FollowedKeys.recordOf`. Prefers a window that is live. Returns undefined if no window contains the key. */
   recordOf(key: Key): ReturnType<FollowedKeys["recordOf"]> | undefined {
-    const windows = this.#windowsOf(key);
-    return (windows.find(({ state }) => state === "live") ?? windows[0])?.recordOf(key);
+    return this.#bestWindowOf(key)?.recordOf(key);
+  }
+
+  isLive(key: Key): boolean {
+    return this.#bestWindowOf(key)?.isLive === true;
   }
 
   /** Whether a list or live value that has loaded shows no value for the key. */
@@ -208,9 +211,17 @@ export class FollowedPrefixes {
     return shown.flatMap(({ address, stored }) => (stored === undefined ? [] : { key: address, set: stored }));
   }
 
+  #bestWindowOf(key: Key): FollowedKeys | undefined {
+    const windows = this.#windowsOf(key);
+    return windows.find(({ state }) => state === "live") ?? windows[0];
+  }
+
   #windowsOf(key: Key): FollowedKeys[] {
     if (this.#all.size === 0) return [];
     const own = this.#all.size > this.#lists.size && this.#all.get(nameOf({ prefix: key, isOneKey: true }));
-    return [...this.#lists.keys(), ...(own ? [own] : [])].filter((keys) => keys.has(key));
+    const windows: FollowedKeys[] = [];
+    for (const keys of this.#lists.keys()) if (keys.has(key)) windows.push(keys);
+    if (own && own.has(key)) windows.push(own);
+    return windows;
   }
 }

@@ -77,6 +77,7 @@ export class Put<Value> implements WriteCall {
       isCallersId,
       replacesEarlier,
       isFinal: reads === "never" && !known.isBehind,
+      isFinalIfNew: this.#value !== null && !known.isBehind,
       get reads() {
         if (known.needsAges === true) return "always";
         return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
@@ -127,7 +128,9 @@ export class Put<Value> implements WriteCall {
     const conditions = isBlind ? { clearsUntil: this.#called.wall } : undefined;
     const policy = this.#isSealedLastWins(address) && ({ policy: "siblings" } as const);
     const operation = this.#operationOf(known, found, () => clock);
-    const [context, laterThan] = [contextOf(host, address, clock), dateToOutrank(known.hidden ?? [])];
+    // An entry gets its coordinator from the sender, so a write that replaces nothing needs no context.
+    const context = clock.length === 0 && found.standing ? undefined : contextOf(host, address, clock);
+    const laterThan = dateToOutrank(known.hidden ?? []);
     return { value, options: { ...asked, operation, context, conditions, laterThan, ...policy } };
   }
 
