@@ -139,10 +139,14 @@ export class OwnCopies {
   #listOf(shared: readonly unknown[]): unknown[] {
     const last = this.#list;
     const shift = last.shared.length - shared.length;
-    const copies = shared.map((item, at) => {
-      if (item === last.shared[at]) return last.copies[at];
-      return item === last.shared[at + shift] ? last.copies[at + shift] : this.of(item, 1);
-    });
+    // Copying a long array whole is much faster than filling it.
+    const copies = last.copies.slice(0, shared.length);
+    for (let at = 0; at < shared.length; at++) {
+      const item = shared[at];
+      if (at < last.shared.length && item === last.shared[at]) continue;
+      const isShifted = at + shift >= 0 && item === last.shared[at + shift];
+      copies[at] = isShifted ? last.copies[at + shift] : this.of(item, 1);
+    }
     this.#list = { shared, copies };
     return copies.slice();
   }

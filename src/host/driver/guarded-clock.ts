@@ -44,6 +44,7 @@ export class GuardedClock implements Clock {
   /** The system's wall clock, and the uptime, each minus the monotonic clock at the last reading. */
   #wallOffset: Millis;
   #uptimeOffset: Millis = 0;
+  #lastWall: Millis | undefined;
 
   constructor(system: Clock, options: GuardOptions) {
     this.now = () => system.now();
@@ -80,6 +81,9 @@ export class GuardedClock implements Clock {
   /** Reads the system's wall clock, and notices a jump since the last reading. */
   #read(): Millis {
     const wall = this.#system.wall();
+    // A bulk call asks many times in each millisecond, and a browser's monotonic clock is slow to read.
+    if (wall === this.#lastWall) return wall;
+    this.#lastWall = wall;
     const stepMs = wall - this.now() - this.#wallOffset;
     this.#wallOffset += stepMs;
     const jumpMs = Math.abs(stepMs) < DRIFT_MS ? 0 : Math.round(stepMs - this.#sleptMs());

@@ -279,9 +279,14 @@ export class Journal implements Storage {
 
   #reserve(): void {
     this.#hasReserve = true;
-    // Reserve twice the size of a checkpoint, because its last entry may overshoot the limit. The bytes are random,
-    // because browsers compress what they store.
-    const noise = new Uint32Array(this.#limits.foldBytes >> 1).map(() => Math.random() * 2 ** 32);
+    // Reserve twice the size of a checkpoint, because its last entry may overshoot the limit. The bytes are noise
+    // from a xorshift generator, because browsers compress what they store.
+    const noise = new Uint32Array(this.#limits.foldBytes >> 1);
+    for (let at = 0, state = 1; at < noise.length; at++) {
+      state ^= state << 13;
+      state ^= state >>> 17;
+      noise[at] = state ^= state << 5;
+    }
     this.#storage
       .append([], "relaxed", [RESERVE, new Uint8Array(noise.buffer)])
       .catch((error) => this.#onFailed(error));

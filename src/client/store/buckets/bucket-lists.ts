@@ -203,8 +203,8 @@ export class BucketLists<Value> {
         const refusal = this.#logged(keys.watched.refusal);
         const failures = new Set<UnreadableEntry>();
         const entryOf = (shown: Shown) => {
-          const entry = this.#liveEntry(shown, failures);
-          return entry && this.#kept(entryIn(before, entry.key, options.reverse), shown, entry);
+          const former = entryIn(before, keyWithin(this.#name, shown.address), options.reverse);
+          return this.#kept(former, shown, this.#liveEntry(shown, failures, former));
         };
         // Patching does not visit unchanged keys, so it would lose track of the unreadable ones.
         const addresses = keys.windows.length === 1 && unreadable.length === 0 ? changed : undefined;
@@ -320,7 +320,8 @@ export class BucketLists<Value> {
     let at = 0;
     for (const address of this.#wanted(changed, options)) {
       const key = keyWithin(this.#name, address);
-      while (at < before.length && precedes(before[at]!.key, key, reverse)) entries.push(before[at++]!);
+      const place = Math.max(at, placeIn(before, key, reverse));
+      while (at < place) entries.push(before[at++]!);
       // An entry beyond the page must not be read: it would count as seen, and the next put would replace it.
       if (entries.length >= limit) break;
       const shown = keys.shown(address);
@@ -335,10 +336,13 @@ export class BucketLists<Value> {
   }
 
   /** An unreadable value must not end a live list, so it is omitted and its error is reported once. */
-  #liveEntry(shown: Shown, failures?: Set<UnreadableEntry>): Entry<Value> | undefined {
+  #liveEntry(shown: Shown, failures?: Set<UnreadableEntry>, former?: Entry<Value>): Entry<Value> | undefined {
     if (!this.#entries.has(shown))
       try {
-        this.#entries.set(shown, this.#read(shown));
+        this.#entries.set(
+          shown,
+          (former && this.#confirmed(former, this.#sources.get(former), shown)) ?? this.#read(shown),
+        );
       } catch (error) {
         this.#entries.set(shown, undefined);
         this.#failures.set(shown, this.#unreadable(shown, error));
@@ -348,6 +352,17 @@ export class BucketLists<Value> {
     const failure = this.#failures.get(shown);
     if (failure !== undefined) failures?.add(failure);
     return this.#entries.get(shown);
+  }
+
+  /** The entry of a write that has only lost `local`, whose value need not be decoded again. */
+  #confirmed({ local, ...entry }: Entry<Value>, source: Shown | undefined, shown: Shown): Entry<Value> | undefined {
+    if (local !== true || shown.isLocal === true || source === undefined) return undefined;
+    const [was, is] = [source.versions[0]!, shown.versions[0]!];
+    const hasSameFacts = was.operation === is.operation && was.at === is.at && was.author === is.author;
+    if (!hasSameFacts || was.expiresAt !== is.expiresAt || is.value === null || !hasSameBytes(source, shown))
+      return undefined;
+    this.#markSeen(shown, entry.value);
+    return entry;
   }
 
   /**
@@ -443,15 +458,20 @@ function hasSameBytes({ versions: a }: Shown, { versions: b }: Shown): boolean {
   return a.length === 1 && b.length === 1 && bytesEqual(a[0]!.value!, b[0]!.value!);
 }
 
-/** A binary search in a list's entries. */
 function entryIn<Value>(entries: readonly Entry<Value>[], key: string, reverse?: boolean): Entry<Value> | undefined {
+  const entry = entries[placeIn(entries, key, reverse)];
+  return entry?.key === key ? entry : undefined;
+}
+
+/** The number of entries that precede the key, by binary search. */
+function placeIn(entries: readonly Entry<unknown>[], key: string, reverse?: boolean): number {
   let [low, high] = [0, entries.length];
   while (low < high) {
     const middle = (low + high) >> 1;
     if (precedes(entries[middle]!.key, key, reverse)) low = middle + 1;
     else high = middle;
   }
-  return entries[low]?.key === key ? entries[low] : undefined;
+  return low;
 }
 
 /** The properties are not enumerable, so that the listing still equals a plain array of its entries. */

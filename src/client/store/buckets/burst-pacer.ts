@@ -10,7 +10,7 @@ import type { RequestHost } from "../../offline/kept-requests.ts";
 const STEADY_KEYS_PER_MS = 0.1;
 const BURST_KEYS = 256;
 /** A pause grows with the list, like the cost of a notification. */
-const PAUSE_MS = { min: 16, perEntry: 0.05, max: 250 };
+const PAUSE_MS = { min: 16, perEntry: 0.02, max: 250 };
 
 export class BurstPacer {
   readonly #host: Pick<RequestHost, "now" | "after">;

@@ -75,11 +75,10 @@ export class SeenVersions {
     this.#beforeChange(key);
     const before = this.#keys.get(key) ?? UNSEEN;
     if (before !== UNSEEN) this.#keys.delete(key);
-    this.#keys.set(key, {
-      ...before,
-      // A page that stays open would otherwise collect the entries of all writers for ever.
-      clock: pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock,
-    });
+    // A page that stays open would otherwise collect the entries of all writers for ever.
+    const joined = pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock;
+    const { written, given, unplaced, conflict } = before;
+    this.#keys.set(key, { clock: joined, written, given, unplaced, conflict });
   }
 
   /**

@@ -30,7 +30,7 @@ export class OperationDots {
   readonly #self: NodeId;
   readonly #random: Prng;
   /** The last dot of each actor in use, by key. */
-  readonly #last = new Map<Key, readonly Dot[]>();
+  readonly #last = new LatestMap<Key, readonly Dot[]>(KEYS_MAX);
   /** How often a dot was borrowed for each key, and the last such dot if its put was rejected. */
   readonly #loans = new LatestMap<Key, { readonly count: number; readonly unused?: Dot }>(KEYS_MAX);
 
@@ -40,7 +40,7 @@ export class OperationDots {
   }
 
   get memory(): unknown {
-    return [this.#last, [...this.#loans]];
+    return [new Map(this.#last), [...this.#loans]];
   }
 
   /** Returns the write with an actor assigned. `policy` is the write's conflict policy in this node's view. */
@@ -59,10 +59,7 @@ export class OperationDots {
     const used = last.find(({ actor, counter }) => counterOf(context, actor) === counter);
     const actor = used?.actor ?? ((this.#self + this.#random.hex(8)) as Actor);
     const others = last.filter((dot) => dot !== used).slice(0, SIBLINGS_MAX - 1);
-    this.#last.delete(key);
     this.#last.set(key, [{ actor, counter: (used?.counter ?? 0) + 1 }, ...others]);
-    const [oldest] = this.#last.keys();
-    if (this.#last.size > KEYS_MAX && oldest !== undefined) this.#last.delete(oldest);
     return { ...write, context, actor, policy: lastWins ? policy : write.policy };
   }
 

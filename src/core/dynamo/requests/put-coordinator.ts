@@ -333,8 +333,11 @@ export class PutCoordinator {
   /** Renews the timeouts of the puts whose record is on its way over a slow link. */
   onProgress(): void {
     const { now } = this.#env;
+    const moved = new Map<NodeId, boolean>();
+    const isMoving = ({ node }: { node: NodeId }) =>
+      moved.get(node) ?? moved.set(node, hasMoved(this.#env, node, now)).get(node)!;
     for (const put of this.#puts.values()) {
-      if (![...put.sent.values()].some(({ node }) => hasMoved(this.#env, node, now))) continue;
+      if (![...put.sent.values()].some(isMoving)) continue;
       put.deadline = (isAwaited(put) ? this.#clients.onProgress(put.request) : undefined) ?? this.#renewedDeadline(put);
       if (put.timer?.name === "put-timeout") this.#setTimer(put, put.deadline);
     }
