@@ -81,7 +81,10 @@ export interface Entry<Value> {
   readonly values?: readonly Value[];
   /** When the value expires, in milliseconds since 1970. Absent if it never expires. */
   readonly expiresAt?: number;
-  /** True if the entry comes from this device's cache or outbox and the reachable nodes have not confirmed it. */
+  /**
+   * True if the entry comes from this device's cache or outbox and the reachable nodes have not confirmed it. In a live
+   * list, also while this tab is storing a value that it has just received.
+   */
   readonly local?: true;
 }
 

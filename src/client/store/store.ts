@@ -508,6 +508,7 @@ export class TabringStore implements Store {
         channel === CLOCK_CHANNEL
           ? this.#expiry.onReport(author, Number(text))
           : this.#channels.onHeard(channel, author, text),
+      onStoring: (key, set) => (this.#buckets.device.isOpen ? this.#buckets.followed.onArrival(key, set) : undefined),
       onLinks: () => {
         this.#founding?.checkNow();
         this.#queueStatus();

@@ -18,7 +18,8 @@ import type { BucketProperties } from "../../core/dynamo/membership/buckets.ts";
 import type { Answer, AnswerOf } from "../../core/protocol/answer.ts";
 import type { ClusterParameters, Config } from "../../core/dynamo/protocol/config.ts";
 import type { StoredRecord } from "../../core/dynamo/protocol/effect.ts";
-import type { Note } from "../../core/dynamo/protocol/note.ts";
+import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
+import type { NodePhase, Note } from "../../core/dynamo/protocol/note.ts";
 import type { Effect } from "../../core/protocol/effect.ts";
 import {
   OverloadedError,
@@ -130,6 +131,8 @@ export interface DriverOptions {
   readonly onDeparted?: (standing: "left" | "removed", by: NodeId) => void;
   /** Called when a channel message arrives. */
   readonly onHeard?: (channel: string, author: NodeId, text: string) => void;
+  /** The disk begins to store a record, and has little else to do. Returns a function to call when the store ends. */
+  readonly onStoring?: (key: Key, set: DvvSet) => (() => void) | undefined;
   /** A link came up or was lost. */
   readonly onLinks?: () => void;
   /** `knowsNoCluster` may have changed for a peer. */
@@ -205,6 +208,7 @@ export class Driver {
   #accessStart: Promise<void> | undefined;
   #accessRetryAt: Millis = -Infinity;
   #denialError: AskedNode["denialError"];
+  #phase: NodePhase = "starting";
   #closed = false;
   #overload: OverloadedError | undefined;
   #onStarted = (): void => undefined;
@@ -555,6 +559,8 @@ export class Driver {
     this.codec = code.memberCodec;
     const disk = (this.#disk = new code.NodeDisk(storage, clock, config.history, {
       ended: (result) => this.#step(result),
+      // A node that is joining or fenced may store records that its followers must not see.
+      storing: (key, set) => (this.#phase === "member" ? this.#options.onStoring?.(key, set) : undefined),
       stored: (writes) => this.#notifyStored(writes),
       refusalChanged: () => onDisk?.(),
     }));
@@ -836,7 +842,10 @@ export class Driver {
       case "departed":
         return this.#options.onDeparted?.(effect.standing, effect.by);
       case "note":
-        if (effect.note.what === "phase") this.#onStarted();
+        if (effect.note.what === "phase") {
+          this.#phase = effect.note.phase;
+          this.#onStarted();
+        }
         this.#servers.onNote(effect.note);
         if (effect.note.what === "guest") this.#onVerdict(effect.note);
         if (effect.note.what === "parameters-differ") this.#onMismatchedPeer(effect.note.peer, effect.note.difference);

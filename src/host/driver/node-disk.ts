@@ -12,6 +12,7 @@ import type { Effect } from "../../core/protocol/effect.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { DvvSet } from "../../core/dynamo/replica/dvvset.ts";
 import { COVERED_ADDRESS } from "../../core/dynamo/replica/coverage-row.ts";
+import { keyOfRecord } from "../../core/dynamo/ring/address.ts";
 import type { LeafChange } from "../wire/leaf-row.ts";
 import { decodeMeta, encodeMeta } from "../wire/node-meta.ts";
 import { decodeRecord, lendRecord } from "../wire/record.ts";
@@ -33,6 +34,8 @@ export const ACCESS_KEY = "access";
 
 const TABLE_PAGE_BYTES = 8 * 1_048_576;
 const LONG_LISTING = 128;
+/** With more stores in flight, a page would spend more time on showing each record twice than that could save. */
+const QUIET_STORES_MAX = 4;
 
 const inspecting = onDemand("the inspector", () => import("./disk-records.ts"));
 
@@ -42,6 +45,8 @@ type Writes = EffectOf<"store">["writes"];
 export interface NodeDiskHandlers {
   /** A storage effect has completed or failed. */
   ended(result: Happening): void;
+  /** See `DriverOptions.onStoring`. */
+  storing?(key: Key, set: DvvSet): (() => void) | undefined;
   /** These writes are durable. */
   stored(writes: Writes): void;
   refusalChanged(): void;
@@ -59,6 +64,9 @@ export class NodeDisk {
   #storesInFlight = 0;
   /** Those of them that a scan or a listing must see. */
   #scannedInFlight = 0;
+  /** The most stores that were in flight since the disk was last idle, and in the period before. */
+  #peak = 0;
+  #lastPeak = 0;
   /** Why the disk rejected the latest write of records or hints; undefined if that write succeeded. */
   refusal: string | undefined;
   /** The access list that the disk had when it was opened. */
@@ -149,11 +157,18 @@ export class NodeDisk {
       }
     }
     const isScanned = Number(encoded.some(({ store }) => store !== "meta"));
-    this.#storesInFlight++;
+    const [first] = writes;
+    const isQuiet = Math.max(this.#storesInFlight, this.#lastPeak) < QUIET_STORES_MAX && this.refusal === undefined;
+    const onEnded =
+      isQuiet && first?.store === "records" && first.record !== null
+        ? this.#handlers.storing?.(keyOfRecord(first.address), first.record.set)
+        : undefined;
+    this.#peak = Math.max(this.#peak, ++this.#storesInFlight);
     this.#scannedInFlight += isScanned;
     this.#storage.addCommit(encoded, durability, leaves, (error) => {
+      onEnded?.();
       this.#scannedInFlight -= isScanned;
-      if (--this.#storesInFlight === 0) this.#slab?.reuse();
+      if (--this.#storesInFlight === 0) this.#onIdle();
       this.#keys.onCommitted(encoded, error === undefined);
       if (needsRoom) this.#setRefusal(error?.message);
       if (error !== undefined) {
@@ -228,6 +243,11 @@ export class NodeDisk {
     const turn = this.#nextTurn;
     this.#nextTurn = turn.then(this.#nextTask);
     return turn;
+  }
+
+  #onIdle(): void {
+    this.#slab?.reuse();
+    [this.#lastPeak, this.#peak] = [this.#peak, 0];
   }
 
   #row(text: string): Uint8Array {

@@ -22,11 +22,11 @@ import { expiring } from "../../values/expiry.ts";
 import { LiveSource, UNREAD_VALUES, isSignedOut, reportAside, warnAside } from "../../values/live.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { BurstPacer } from "./burst-pacer.ts";
-import type { Shown } from "./followed-keys.ts";
 import { limitReporter } from "./followed-prefixes.ts";
 import { formsOf, keyWithin } from "./key-forms.ts";
 import { ListedKeys, listOrder } from "./listed-keys.ts";
 import { SealError } from "./seal-error.ts";
+import type { Shown } from "./shown.ts";
 import { type VersionReader, hasGuestValue } from "./versions.ts";
 import { WeakValues } from "./weak-values.ts";
 
@@ -230,6 +230,7 @@ export class BucketLists<Value> {
         if (listings !== localListings) pacer.onLastChanges();
         localListings = listings;
       });
+      keys.showsArrivals = this.#options.offline === "keep";
       let localListings = 0;
       let { state } = keys;
       const pacer = new BurstPacer(this.#host, () => source.refresh(show));

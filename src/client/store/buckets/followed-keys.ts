@@ -35,6 +35,8 @@ import { isIdentical } from "../../offline/known-records.ts";
 import { UNSENT } from "../../offline/outbox-row.ts";
 import { type RequestHost, isAbsence, pause } from "../../offline/kept-requests.ts";
 import type { Version } from "../../values/version-order.ts";
+import { Arrivals } from "./arrivals.ts";
+import type { Shown } from "./shown.ts";
 import { ShownState, type State } from "./shown-state.ts";
 
 const LINGER_MS: Millis = 3_000;
@@ -59,18 +61,6 @@ export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" |
   /** A listing lacks a key whose value was shown, so the key may have a tombstone that this store has not seen. */
   onGone(key: Key): void;
   readonly device: Device;
-}
-
-/** The versions of a key, including tombstones. The object keeps its identity until the versions change. */
-export interface Shown {
-  readonly address: Key;
-  readonly versions: readonly Version[];
-  /** Does not cover this store's writes in flight. Empty while an optimistic write hides the members' versions. */
-  readonly clock: Clock;
-  /** The device's cache or outbox has contributed data that the members have not reported. */
-  readonly isLocal?: boolean;
-  /** The record without the outbox's entries. */
-  readonly stored?: DvvSet;
 }
 
 /** The coordinator's reply to a write. */
@@ -122,6 +112,7 @@ export class FollowedKeys {
   /** Cached records that members have confirmed. They lose `local` together, once no more pages are expected. */
   readonly #confirmed = new Set<Key>();
   readonly #own = new Map<Key, { readonly write: Version; stored?: Stored; cancel?: () => void }>();
+  readonly #arrivals = new Arrivals();
   readonly #deadlines = new Map<Key, Millis>();
   readonly #watchers = new Set<(keys: readonly Key[]) => void>();
   readonly #timers = new Map<string, () => void>();
@@ -270,12 +261,39 @@ export class FollowedKeys {
     };
   }
 
+  /** This tab's replica has begun to store the record. Returns a function to call when that has ended. */
+  onArrival(key: Key, set: DvvSet): (() => void) | undefined {
+    if (!this.isLive || this.#hasWrites(key) || !this.#arrivals.add(key, set, this.shown.get(key)?.stored)) return;
+    this.#tell([key]);
+    return () => {
+      const wasListed = this.listed(key) !== this.shown.get(key);
+      if (this.#arrivals.delete(key, set) && wasListed && !this.#isOver) this.#tell([key]);
+    };
+  }
+
+  /** What a live list shows for the key. */
+  listed(key: Key): Shown | undefined {
+    const shown = this.shown.get(key);
+    const arrival = this.#arrivals.over(key, shown?.stored);
+    return arrival && this.has(key) && !this.#hasWrites(key) ? arrival.shown : shown;
+  }
+
+  /** The keys that `listed` may have although `shown` lacks them. */
+  arriving(): Iterable<Key> {
+    return this.#arrivals.keys();
+  }
+
+  #hasWrites(key: Key): boolean {
+    return this.#own.has(key) || this.#host.device.outbox.rowsOf(key).length > 0;
+  }
+
   /** The key's record without the outbox's entries. `isLive` means that the members are pushing its changes. */
   recordOf(key: Key): { readonly set: DvvSet; readonly isLive: boolean; readonly wasLive: boolean } {
     const { stored } = this.#host.device.merged(...this.#replyFor(key));
     // Before the members have reported it, the window may show a record that the cache has evicted since.
     const set = this.#liveSince === undefined ? sync(stored, this.shown.get(key)?.stored ?? EMPTY) : stored;
-    return { set, isLive: this.isLive, wasLive: this.#wasLive };
+    // A write builds on what the page's lists show.
+    return { set: this.#arrivals.over(key, set)?.set ?? set, isLive: this.isLive, wasLive: this.#wasLive };
   }
 
   get isLive(): boolean {
@@ -309,12 +327,13 @@ export class FollowedKeys {
 
   /** The device's cache or outbox has changed for these keys. */
   onDeviceChange(keys: readonly Key[]): void {
-    const { cache, outbox } = this.#host.device;
+    const { cache } = this.#host.device;
     // The removal of a delivered entry usually follows the members' report of it, and then changes nothing.
     const isSettled = (key: Key): boolean => {
       const { isLocal, stored } = this.shown.get(key) ?? {};
-      const isReported = isLocal === false && stored === this.#records.get(key) && !this.#own.has(key);
-      return isReported && outbox.rowsOf(key).length === 0 && stored === cache.get(key);
+      return (
+        isLocal === false && stored === this.#records.get(key) && stored === cache.get(key) && !this.#hasWrites(key)
+      );
     };
     this.#showAgain(keys.filter((key) => !isSettled(key)));
   }
@@ -511,10 +530,9 @@ export class FollowedKeys {
 
   /** Whether the acknowledgement of a write has already shown this record, exactly as the members now report it. */
   #showsAcknowledged(key: Key, set: DvvSet): boolean {
-    const { cache, outbox } = this.#host.device;
+    const { cache } = this.#host.device;
     const { isLocal, stored } = this.shown.get(key) ?? {};
-    if (isLocal !== false || stored !== cache.get(key) || this.#own.has(key) || outbox.rowsOf(key).length > 0)
-      return false;
+    if (isLocal !== false || stored !== cache.get(key) || this.#hasWrites(key)) return false;
     return cache.isConfirmedSince(key, this.#liveSince ?? Infinity) && isIdentical(stored, set);
   }
 
@@ -537,6 +555,10 @@ export class FollowedKeys {
     for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
     if (next < Infinity) this.#arm("expiry", Math.max(0, Math.min(next - wall, DEADLINES_MS)), () => this.expire());
     this.#updateShownState();
+    this.#tell(changed);
+  }
+
+  #tell(changed: readonly Key[]): void {
     for (const watcher of [...this.#watchers]) watcher(changed);
   }
 

@@ -4,9 +4,11 @@ import { type AccessError, FollowLimitError } from "../../../base/errors.ts";
 import { composed } from "../../../base/spellings.ts";
 import { type KeyedRecord, type WantedKeys, nameOf } from "../../../core/extensions/follow/followed.ts";
 import type { Key, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
+import type { DvvSet } from "../../../core/dynamo/replica/dvvset.ts";
 import { reportAside } from "../../values/live.ts";
-import { type FollowHost, FollowedKeys, type Shown, type Stored } from "./followed-keys.ts";
+import { type FollowHost, FollowedKeys, type Stored } from "./followed-keys.ts";
 import type { KeyForms } from "./key-forms.ts";
+import type { Shown } from "./shown.ts";
 import type { State } from "./shown-state.ts";
 import type { Version } from "../../values/version-order.ts";
 
@@ -188,6 +190,13 @@ export class FollowedPrefixes {
   writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
     const ends = this.#windowsOf(key).map((keys) => keys.writes(key, write));
     return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
+  }
+
+  /** See `FollowedKeys.onArrival`. Returns undefined if no list shows the record. */
+  onArrival(key: Key, set: DvvSet): (() => void) | undefined {
+    const ends = this.#windowsOf(key).flatMap((keys) => (keys.isOneKey ? [] : (keys.onArrival(key, set) ?? [])));
+    // The follower reports a stored record a few microtasks later, and the list must not go back in between.
+    return ends.length === 0 ? undefined : () => void this.#host.after(0, () => ends.forEach((end) => end()));
   }
 
   /** See `FollowedKeys.recordOf`. Prefers a window that is live. Returns undefined if no window contains the key. */

@@ -5,9 +5,10 @@
 
 import type { BucketOptions, ListOptions, Live } from "../../api.ts";
 import type { Key, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
-import type { FollowedKeys, Shown } from "./followed-keys.ts";
+import type { FollowedKeys } from "./followed-keys.ts";
 import type { FollowedPrefixes, Watched } from "./followed-prefixes.ts";
 import { formsOf, isKey, keyWithin, spellingIn } from "./key-forms.ts";
+import type { Shown } from "./shown.ts";
 
 /** Compares addresses by their keys, however they spell the bucket's name. Of equal keys, `bucket`'s comes first. */
 export function listOrder(bucket: string, reverse: boolean | undefined): (a: string, b: string) => number {
@@ -24,6 +25,9 @@ export class ListedKeys {
   readonly #followed: FollowedPrefixes;
   /** Negative if the first address comes first in the list. */
   readonly #compare: (a: Key, b: Key) => number;
+
+  /** Whether the list includes `arrivals.ts`. */
+  showsArrivals = false;
 
   /** Calls `changed` with the keys of each change, until `watched.stop` is called. */
   constructor(
@@ -83,14 +87,20 @@ export class ListedKeys {
     const addresses = new Set<Key>();
     for (const window of windows) {
       const end = window === cutShort ? undefined : cutShort?.until;
-      for (const shown of window.shown.values())
-        if (!skips(shown) && (end === undefined || this.#compare(shown.address, end) <= 0))
-          addresses.add(shown.address);
+      const arriving = this.showsArrivals ? [...window.arriving()].flatMap((key) => window.listed(key) ?? []) : [];
+      for (const some of [window.shown.values(), arriving])
+        for (const shown of some)
+          if (!skips(shown) && (end === undefined || this.#compare(shown.address, end) <= 0))
+            addresses.add(shown.address);
     }
     return [...addresses];
   }
 
   shown(address: Key): Shown | undefined {
-    return this.windows.find(({ shown }) => shown.has(address))?.shown.get(address);
+    for (const window of this.windows) {
+      const shown = this.showsArrivals ? window.listed(address) : window.shown.get(address);
+      if (shown !== undefined) return shown;
+    }
+    return undefined;
   }
 }

@@ -138,7 +138,8 @@ test("`for await` loops get each change without polling, and end when the store 
   await during(ada.close());
   const [values, lists, watched] = await loops;
   expect(values).toEqual(["tea", "milk"]);
-  expect(lists).toMatchObject([[{ value: "tea" }], [{ value: "milk" }]]);
+  expect(lists).toMatchObject([[{ value: "tea" }], [{ value: "milk", local: true }], [{ value: "milk" }]]);
+  expect(lists.at(-1)![0]!.local).toBeUndefined();
   expect(watched).toMatchObject([{ value: "tea" }, { value: "milk" }]);
   await expect(notes.list()).rejects.toMatchObject({ code: "not-ready" });
 });
