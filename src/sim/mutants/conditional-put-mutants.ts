@@ -62,7 +62,7 @@ export const conditionalPutMutants = mutantsIn<Mutant>({
       trap: "Two devices update a large value while they disagree about its orderer, and one edit is hidden.",
       bug: "A node that has passed an update on waits for its record, although the answer has arrived first.",
       ...by("update-is-answered-before-its-record"),
-      find: 'if (result.outcome === "put") this.#store(queue.passed!.what, result.clock);',
+      find: 'if (result.outcome === "put") this.#store(put.what, result.clock);',
     },
     "turn-is-ignored": {
       trap: "The device that is nearest to the orderer wins every race, and the others wait for half a minute.",
