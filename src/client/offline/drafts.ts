@@ -1,16 +1,7 @@
 /**
  * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
  * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
- *
- * Invariants, which `sim/exhaustive/update-model.ts` checks in all orders of events. None depends on a timer or a
- * lease, because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
- *
- * 1. A dot names one value. A result never changes, and a second result gets a new dot.
- * 2. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
- *    another version, it leaves a witness of the dot instead (`#withNextDot`).
- * 3. So a record with a trace of any of a call's dots may have its change, and the function never runs on that record.
- *    If it is known which result was stored, the call ends with that one (`#restore`). Otherwise it becomes a conflict.
- * 4. A key's calls run again together and in order, because each result has the changes of the earlier ones.
+ * It keeps invariants 5 to 8 of `sender.ts`.
  */
 
 import { OperationReusedError } from "../../base/errors.ts";
@@ -431,7 +422,7 @@ export class Drafts {
     }
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
-    // Invariant 3. For example, another tab has merged an earlier result while this page was frozen.
+    // Invariant 7. For example, another tab has merged an earlier result while this page was frozen.
     if (former && mayInclude(base.stored, former)) throw new Unrepeatable();
     // A result that has already expired would delete what others have written since the call.
     if (former?.state === "queued" && expiresMs !== undefined && deadline! - behindMs <= at) throw new Unrepeatable();

@@ -9,13 +9,24 @@
  * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
  * same entry, which is harmless.
  *
- * Invariants, which `#turn` and `#send` assert:
+ * The invariants of the write path follow. `#turn` and `#send` assert the first four.
  *
  * 1. A key has one turn at a time, and so at most one request in flight.
  * 2. An entry is sent only if `departure.ts` has given it a route.
  * 3. An update is sent with its condition, so that it either builds on the key's latest value or runs again.
  * 4. A write counts as reached, and leaves the outbox, only once another device has it. The exceptions are a cluster of
  *    one device, and a quorum that the application has chosen.
+ *
+ * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer or a lease,
+ * because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
+ *
+ * 5. A dot names one value. A result never changes, and a second result gets a new dot.
+ * 6. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
+ *    another version, it leaves a witness of the dot instead (`Drafts.#withNextDot`).
+ * 7. So a record with a trace of any of a call's dots may have its change, and the function never runs on that record.
+ *    If it is known which result was stored, the call ends with that one (`Drafts.#restore`). Otherwise it becomes a
+ *    conflict.
+ * 8. A key's calls run again together and in order, because each result has the changes of the earlier ones.
  */
 
 import type { BucketPutResult } from "../api.ts";
