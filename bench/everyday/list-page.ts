@@ -47,8 +47,8 @@ interface ListPage {
   /** The same with a put for each item. */
   fillByPuts(): Promise<number>;
   retitle(title: string): Promise<number>;
-  /** Writes the items one by one, PUTS_IN_FLIGHT at a time, and then marks the end in the first. */
-  sustain(): Promise<number>;
+  /** Writes `count` items one by one, PUTS_IN_FLIGHT at a time, and then marks the end in the first. */
+  sustain(count: number): Promise<number>;
 }
 
 declare global {
@@ -120,11 +120,11 @@ export function startListPage(open: (visit: ListVisit, show: (list: ShownList) =
       await opened.put(keyOfItem(0), { ...itemOf(0), title });
       return at;
     },
-    async sustain() {
+    async sustain(count) {
       const [opened, at] = [await library, now()];
       let next = 0;
       const write = async (): Promise<void> => {
-        for (let i = next++; i < visit.items; i = next++) await opened.put(keyOfItem(i), itemOf(i));
+        for (let i = next++; i < count; i = next++) await opened.put(keyOfItem(i), itemOf(i));
       };
       await Promise.all(Array.from({ length: PUTS_IN_FLIGHT }, write));
       await listPage.retitle(LAST_TITLE);

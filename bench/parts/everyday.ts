@@ -16,6 +16,8 @@ const SYSTEMS: readonly Joiner[] = ["tabring", "y-webrtc"];
 const FIRST_PAGE = 50;
 const PUTS = 15;
 const PUT_PAUSE_MS = 50;
+/** y-indexeddb slows down as its document grows, and takes more than four minutes for 20,000 single puts. */
+const SUSTAINED_MAX = 4_000;
 /** Tabring checkpoints the journal of its last visit a second after it has opened. */
 const CHECKPOINT_MS = 1_500;
 /** Chromium keeps unused databases open for two seconds. */
@@ -79,9 +81,10 @@ async function fillMsOf({ pages }: Room, how: "fill" | "fillAtOnce" | "fillByPut
 
 /** The rate of single puts of new items, until the disks of all tabs have them. */
 async function storedPerSecondOf({ pages }: Room, items: number): Promise<number> {
-  const begunAt = await pages[0]!.evaluate(() => listPage.sustain());
+  const count = Math.min(items, SUSTAINED_MAX);
+  const begunAt = await pages[0]!.evaluate((count) => listPage.sustain(count), count);
   const storedAt = await Promise.all(pages.map((page) => page.evaluate(() => listPage.storedAt)));
-  return (1_000 * items) / (Math.max(...storedAt) - begunAt);
+  return (1_000 * count) / (Math.max(...storedAt) - begunAt);
 }
 
 /** A profiler does not survive a navigation, so the tab starts as an empty page, and then imports the script. */
