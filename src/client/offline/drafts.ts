@@ -573,6 +573,9 @@ export class Drafts {
     if (doubts.some(hasReplacedHidden)) return context;
     const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
     if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
-    return later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);
+    const extended = later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);
+    // Under a new actor, no higher counter would tell this result from the later drafts whose dots it covers.
+    const coversUpdates = later.some((each) => each !== row && each.base !== undefined);
+    return coversUpdates && !this.#device.contact.dots().reuses(key, actor, extended) ? context : extended;
   }
 }

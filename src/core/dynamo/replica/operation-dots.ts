@@ -16,7 +16,7 @@
 
 import { LatestMap } from "../../../base/bounded-map.ts";
 import type { Prng } from "../../../base/prng.ts";
-import { type Dot, counterOf, joinClocks } from "./dvvset.ts";
+import { type Clock, type Dot, counterOf, joinClocks } from "./dvvset.ts";
 import { SIBLINGS_MAX } from "../../../base/limits.ts";
 import type { Actor, Key, NodeId } from "../protocol/identifiers.ts";
 import type { ClientWrite } from "../protocol/message.ts";
@@ -61,6 +61,11 @@ export class OperationDots {
     const others = last.filter((dot) => dot !== used).slice(0, SIBLINGS_MAX - 1);
     this.#last.set(key, [{ actor, counter: (used?.counter ?? 0) + 1 }, ...others]);
     return { ...write, context, actor, policy: lastWins ? policy : write.policy };
+  }
+
+  /** Whether a put with this context may continue the actor. */
+  reuses(key: Key, actor: Actor, context: Clock): boolean {
+    return this.#last.get(key)?.find((dot) => dot.actor === actor)?.counter === counterOf(context, actor);
   }
 
   /** The `lendAbove` of the next put of the key. */

@@ -25,6 +25,7 @@ test("a holder without a copy of the update that it has passed on rejects a riva
 });
 
 test.each([
+  ["a second result under a new actor leaves no trace of the later calls", 117],
   ["a conflict between offline tabs ranks below another device's value", 168],
   ["the witness of an earlier call does not keep a later one from running again", 218],
   ["a fallback passes an update to a holder of its own device", 631],
