@@ -106,7 +106,7 @@ export class LostWrites {
     const device = this.#device;
     const { receipts, cache } = device;
     const saved = await receipts.read(key);
-    const isReplaced = (old: Receipt) => saved.some((other) => other !== old && includes(other, old));
+    const isReplaced = (old: Receipt) => saved.some((other) => includes(other, old) && !includes(old, other));
     const own = this.#earlier(saved).filter((receipt) => !isReplaced(receipt));
     const cached = cache.isOutdated(key) ? EMPTY : cache.get(key);
     const tick = cache.tick;
@@ -181,7 +181,7 @@ export class LostWrites {
     const earlier = this.#lostSteps(receipt, real, steps).map((step) => entryOf(step, real));
     const [queuing] = await Promise.allSettled([row, ...earlier].map((each) => outbox.queue(each, true)));
     if (queuing!.status === "fulfilled") return;
-    // The acknowledgement of a step would overwrite the receipt, which is still the only copy of the last write.
+    // Without the last write, the steps would bring back a value that the user has replaced.
     for (const step of earlier) if (outbox.has(step)) outbox.remove(step);
     throw queuing!.reason;
   }

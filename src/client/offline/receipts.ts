@@ -12,7 +12,7 @@ import { type Generation, floorOf } from "../../core/dynamo/horizon/horizon.ts";
 import { latestStartOf } from "../../core/dynamo/membership/server-starts.ts";
 import type { Actor, Key, Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
-import { type Clock, type Dot, covers, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Dot, counterOf, covers, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
 import { type DeviceDisk, type DeviceEntry, UNLISTED } from "../../host/driver/device-disk.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import type { DeviceWriter } from "./device-writer.ts";
@@ -25,6 +25,7 @@ export const RECEIPT = `${BOTH}/`;
 export const STEP = `${BOTH}-step/`;
 const FILE_BUCKET = `${UNLISTED}file-bucket/`;
 const REVIEWED = "receipts-reviewed";
+const KEYS_MAX = 4_096;
 const SEARCHES_AWAITED_MAX = 3;
 const TRIM_EVERY = { ms: 86_400_000, bytes: 4 * 2 ** 20 };
 /** Tabring's own keys, except those of documents. A file's chunks and upload record return with its manifest. */
@@ -59,10 +60,13 @@ interface Reviewed {
 
 const prefixOf = (key: Key, kind: string): string => `${kind}${key}\0`;
 const fileBucketOf = (key: Key): string => FILE_BUCKET + key.slice(0, key.indexOf("/") + 1);
-/** An actor's later write replaces its earlier ones, so it takes their place without a read. */
-function nameOf({ key, actor, step }: Receipt): string {
-  return step === undefined ? prefixOf(key, RECEIPT) + actor : `${prefixOf(key, STEP)}${actor}/${step}`;
+/** Each write has its own name, so a tab that drops a receipt cannot hit one that another tab has saved since. */
+function nameOf({ key, actor, clock, step }: Receipt): string {
+  return `${prefixOf(key, step === undefined ? RECEIPT : STEP)}${actor}/${step ?? counterOf(clock, actor)}`;
 }
+
+/** The names under which receipts were read. Before 0.7.0, a name ended with the actor. */
+const storedNames = new WeakMap<Receipt, string>();
 
 export const bytesOf = ({ key, value, clock }: Receipt): number =>
   256 + key.length + (value?.length ?? 0) + 64 * clock.length;
@@ -83,7 +87,8 @@ export class Receipts {
   readonly #contact: ClusterContact;
   readonly #writer: DeviceWriter;
   readonly #disk: () => DeviceDisk | undefined;
-  readonly #lastActors = new LatestMap<Key, Actor>(256);
+  /** This page's last receipt of each key, which its next write replaces without a read. */
+  readonly #last = new LatestMap<Key, Dot & { readonly name: string }>(KEYS_MAX);
   #isLoaded = false;
   #start = 0;
   #savedAt: Millis = 0;
@@ -171,10 +176,16 @@ export class Receipts {
     this.onAdded?.(receipt);
     this.#addedBytes += bytesOf(receipt);
     if (this.isTrimDue) this.reviewer?.wake();
-    // What the user has deleted or overwritten must not stay on the device under the actor of an earlier visit.
-    const isFirst = this.#lastActors.get(key) !== actor;
-    this.#lastActors.set(key, actor);
-    if (receipt.clock.length > 1 && (isFirst || value === null)) this.#dropReplaced(receipt).catch(() => undefined);
+    const [last, counter] = [this.#last.get(key), counterOf(receipt.clock, actor)];
+    const isFirst = last?.actor !== actor;
+    const isNext = !isFirst && last.counter < counter;
+    if (isNext) this.#writer.set(last.name, {});
+    // After a restore, earlier writes are acknowledged again, and only a read finds all their receipts.
+    if (isFirst || isNext) this.#last.set(key, { actor, counter, name: nameOf(receipt) });
+    else this.#last.delete(key);
+    // What the user has deleted or overwritten must not stay on the device as the receipt of another page.
+    const replacesAny = receipt.clock.length > 1 || counter > 1;
+    if (replacesAny && (isFirst || value === null)) this.#dropReplaced(receipt).catch(() => undefined);
   }
 
   /** Notes that this key's bucket has files that bypass the outbox. A sealed manifest looks like any sealed value. */
@@ -190,17 +201,17 @@ export class Receipts {
     this.#writer.set(nameOf(receipt), { value: () => receipt, isOptional: true });
   }
 
-  /** Changes or drops a receipt that has just been read, unless a later one is about to take its place. */
+  /** Changes or drops a receipt that has just been read, unless this tab has done so since. */
   replace(receipt: Receipt, next?: Receipt): void {
-    if (this.#writer.isPending(nameOf(receipt))) return;
-    if (next === undefined) this.#writer.set(nameOf(receipt), {});
-    else this.save(next);
+    const name = storedNames.get(receipt)!;
+    if (!this.#writer.isPending(name)) this.#writer.set(name, next ? { value: () => next, isOptional: true } : {});
   }
 
   /** The receipts or the steps of a key, or of all keys, oldest first. */
   async read(key?: Key, kind = RECEIPT): Promise<Receipt[]> {
     await this.#writer.flush().catch(() => undefined);
     const entries = await this.#disk()!.read(key === undefined ? kind : prefixOf(key, kind));
+    for (const [name, receipt] of entries) storedNames.set(receipt as Receipt, name);
     return entries.map(([, receipt]) => receipt as Receipt).sort((a, b) => a.savedAt - b.savedAt);
   }
 
@@ -211,11 +222,7 @@ export class Receipts {
   }
 
   async #dropReplaced(receipt: Receipt): Promise<void> {
-    const replaced = (await this.read(receipt.key)).filter(
-      (old) => old.actor !== receipt.actor && includes(receipt, old),
-    );
-    for (const old of replaced) this.replace(old);
-    // A late delete would hit the next receipt that another open tab saves under the same name.
-    if (replaced.length > 0) this.#writer.flushSoon();
+    for (const old of await this.read(receipt.key))
+      if (includes(receipt, old) && storedNames.get(old) !== nameOf(receipt)) this.replace(old);
   }
 }
