@@ -417,7 +417,11 @@ export class Outbox {
       if (this.#unwritten.delete(name)) this.#writer.cancel(name);
       else this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued", isUnsaved: isOnlyInBatch });
     }
-    if (row !== undefined) this.#add(row);
+    if (row !== undefined) {
+      // Every tab derives the same name for a merge or a conflict, so another tab's may be here already.
+      this.#drop(row);
+      this.#add(row);
+    }
     // Other tabs must hear of the entries that remain before they hear of the removal, or they would count none.
     if (wasAnnounced && this.#unannounced.size > 0) this.#announce();
     this.#recount();
