@@ -8,7 +8,7 @@
  * 1. The result's dot and id are derived from its value and from the version that it replaces. So a dot names one
  *    value, and different results never replace each other: the condition of the second one fails.
  * 2. The result covers the dots of the original entries. Members remove unknown dots from a guest's context, so a guest
- *    also leaves witnesses of them (`core/dynamo/replica/witnesses.ts`).
+ *    also leaves witnesses of them (`core/dynamo/replica/witnesses.ts`). So does a result that must not cover them.
  * 3. A record with a trace of those dots includes the change. If it has a trace of only some, nothing is merged.
  */
 
@@ -16,7 +16,7 @@ import { toHex } from "../../base/bytes.ts";
 import { md5Of } from "../../base/md5.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
 import type { Actor, Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
-import { personIn } from "../../core/dynamo/protocol/person.ts";
+import { PERSON_DIGITS, personIn } from "../../core/dynamo/protocol/person.ts";
 import { type Clock, type DvvSet, joinClocks } from "../../core/dynamo/replica/dvvset.ts";
 import { WITNESSES_MAX, isWitness, withWitnesses } from "../../core/dynamo/replica/witnesses.ts";
 import { deadlineOf, readableAt, withDeadline } from "../values/expiry.ts";
@@ -88,7 +88,11 @@ export function mergedRow(host: RequestHost, merger: Merger, steps: readonly Row
   const spared = unseenBy(seen, versions);
   const facts = [mergedDots, newestOf(versions).operation, toHex(md5Of(value))];
   const actor = (last.write!.actor!.slice(0, -16) + halfId("actor", ...facts)) as Actor;
-  const context = withWitnesses(joinClocks(seen, replaced), mergedDots, person);
+  // Wherever a step is stored, it has replaced the value that it was given. If a concurrent put has hidden that value,
+  // covering the step would erase both.
+  const context = steps.some(({ clock }) => unseenBy(clock, hidden).length < hidden.length)
+    ? withWitnesses(seen, replaced, host.self().slice(0, PERSON_DIGITS))
+    : withWitnesses(joinClocks(seen, replaced), mergedDots, person);
   const dot = { actor, counter: 1 };
   const { isPlain, idStart } = last.base!;
   const given = { value: theirs?.value ?? null, deadline: theirs?.expiresAt, isPlain, idStart };

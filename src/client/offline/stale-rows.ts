@@ -36,6 +36,7 @@ import {
   withNewDot,
 } from "./outbox-row.ts";
 import type { Outbox } from "./outbox.ts";
+import { latestResults } from "./update-bases.ts";
 import {
   LATEST_GUESS,
   clockWithout,
@@ -192,7 +193,9 @@ export class StaleRows {
     // Another tab's result can appear before the entries that it has merged are gone.
     const known = steps.flatMap((step) => (isMergedInto(real, step) ? [step.clock] : [step.base?.mergedDots ?? []]));
     // The initial value of a `create` gives way to the real one, so only the changes to it count.
-    const due = steps.filter((step) => step.guess !== "initial" && !known.some((clock) => covers(clock, dotOf(step))));
+    const due = latestResults(steps).filter(
+      (step) => step.guess !== "initial" && !known.some((clock) => covers(clock, dotOf(step))),
+    );
     return merger && due.length > 0 ? mergedRow(this.#host, merger, due, real, this.#stamps.floor) : undefined;
   }
 

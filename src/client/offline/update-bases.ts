@@ -9,7 +9,7 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
 import { withoutDeadline } from "../../core/dynamo/replica/deadline.ts";
-import { type Clock, type Dot, type DvvSet, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Dot, type DvvSet, covers, descends } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
 import { isCommon } from "../values/version-order.ts";
 
@@ -86,6 +86,16 @@ export function joinedBase(steps: readonly Entry[]): UpdateBase | undefined {
   const given = { value: values[0]![0], deadline: bases[0]!.deadline, idStart: bases.at(-1)!.idStart };
   const firstDots = bases.flatMap((base) => base.firstDots);
   return baseOf({ ...given, isPlain: bases.every(({ isPlain }) => isPlain) }, steps.at(-1)!.write!.value!, firstDots);
+}
+
+/** A tab that has taken over a call's first result may also get its second, and must apply only that one. */
+export function latestResults<Step extends Entry & { readonly clock: Clock }>(steps: readonly Step[]): Step[] {
+  const namesOf = ({ base }: Step) => base?.firstDots.map(({ actor, counter }) => `${actor}/${counter}`) ?? [];
+  const latest = new Map<string, Step>();
+  for (const step of steps)
+    for (const name of namesOf(step)) if (descends(step.clock, latest.get(name)?.clock ?? [])) latest.set(name, step);
+  const replaces = (later: Step, step: Step) => later !== step && descends(later.clock, step.clock);
+  return steps.filter((step) => !namesOf(step).some((name) => replaces(latest.get(name)!, step)));
 }
 
 /** Whether a record has the write with this dot, or one that has replaced it. A guest can only leave a witness. */
