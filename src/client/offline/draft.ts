@@ -142,8 +142,8 @@ export class Draft {
   isRead = false;
   /** True if a node has rejected the write although another may have stored it. */
   isInDoubt = false;
-  /** An attempt with one of its results has got no answer. */
-  wasUnanswered = false;
+  /** One of its results has been sent without an answer, or may have been taken over by another tab. */
+  mayTakeEffect = false;
   /** The results that this applies to, oldest first. Only updates of plain values have them. */
   doubts: readonly Doubt[] = [];
   /** True if an earlier plan was withdrawn, which the disk may still have. */

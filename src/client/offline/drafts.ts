@@ -24,7 +24,7 @@ import { withWitnesses } from "../../core/dynamo/replica/witnesses.ts";
 import { unseenBy } from "../values/version-order.ts";
 import { hasOldActors, inherit } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Base, type Doubt, Draft, type Plan, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
+import { type Base, Draft, type Plan, type Planner, type Read, type Terms, Unrepeatable } from "./draft.ts";
 import { FOLDED_BYTES_MAX, FoldedUpdates } from "./folded-updates.ts";
 import {
   CLEARS_NOTHING,
@@ -163,7 +163,7 @@ export class Drafts {
   onDoubt(included: readonly Draft[], sent: Row): void {
     const members = new Set(included);
     if (this.#device.stamps.isInDoubt(sent.key, sent.operation))
-      for (const draft of included) draft.wasUnanswered = true;
+      for (const draft of included) draft.mayTakeEffect = true;
     for (const draft of this.of(sent.key)) {
       const { row, plan, terms, doubts } = draft;
       draft.isInDoubt ||= members.has(draft);
@@ -363,6 +363,7 @@ export class Drafts {
     const former = draft.row;
     draft.failure?.uncount();
     draft.failure = undefined;
+    const restore = former && draft.terms.checkpoint?.();
     try {
       const plan = (draft.planned = draft.planner!(base));
       // The function may have aborted its own call.
@@ -372,7 +373,15 @@ export class Drafts {
         return true;
       }
     } catch (error) {
-      if (former !== undefined && (former.state === "queued" || error instanceof Unrepeatable)) return false;
+      if (former !== undefined && (former.state === "queued" || error instanceof Unrepeatable)) {
+        // The call must resolve with the result that stands, and not with the one that has just been discarded.
+        restore?.();
+        return false;
+      }
+      // Once the lease has lapsed, another tab may have sent the former result, or built on it.
+      if (former !== undefined)
+        draft.mayTakeEffect ||=
+          outbox.holds.hasLapsedSince(draft.at) || mayInclude(base.stored, former) || this.#builtOn(former).length > 0;
       // The error may come from an unknown or outdated value, so the call fails only after a read.
       draft.failure = { error, uncount: outbox.countCall() };
     } finally {
@@ -423,7 +432,8 @@ export class Drafts {
     // The change of an entry that was sent long ago may have been applied without leaving a trace.
     if (former && stamps.isInDoubt(key, former.operation) && stampOf(former)! < stamps.floor) throw new Unrepeatable();
     // Invariant 7. For example, another tab has merged an earlier result while this page was frozen.
-    if (former && mayInclude(base.stored, former)) throw new Unrepeatable();
+    if (former && (mayInclude(base.stored, former) || this.#builtOn(former).some((row) => includes(base.set, row))))
+      throw new Unrepeatable();
     // A result that has already expired would delete what others have written since the call.
     if (former?.state === "queued" && expiresMs !== undefined && deadline! - behindMs <= at) throw new Unrepeatable();
     const twin = outbox.named(key, operation);
@@ -471,6 +481,13 @@ export class Drafts {
       for (const later of this.of(key))
         if (later.order > order && later.terms.replacesEarlier) this.#widen(later, row.clock);
     return true;
+  }
+
+  /** The entries that other tabs have built on any result of this entry's call. */
+  #builtOn(row: Row): Row[] {
+    const { outbox } = this.#device;
+    const hasChange = (other: Row) => !outbox.holds.isOwn(other) && mayInclude({ ...EMPTY, clock: other.clock }, row);
+    return row.base === undefined ? [] : outbox.rowsOf(row.key).filter(hasChange);
   }
 
   /** A second result covers the dots of the later drafts without having their changes. */
@@ -568,9 +585,11 @@ export class Drafts {
     // A concurrent put has hidden the value that an earlier result was built on. Where that result was stored, it has
     // replaced the value, so superseding it would erase the value too.
     const hidden = unseenBy(context, set.siblings);
-    const hasReplacedHidden = ({ dot, row: sent }: Doubt) =>
-      dot.actor === actor && unseenBy(sent.clock, hidden).length < hidden.length;
-    if (doubts.some(hasReplacedHidden)) return context;
+    const results = [
+      ...doubts.flatMap((doubt) => (doubt.dot.actor === actor ? doubt.row : [])),
+      ...(row.base ? [row] : []),
+    ];
+    if (results.some(({ clock }) => unseenBy(clock, hidden).length < hidden.length)) return context;
     const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
     if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
     const extended = later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);

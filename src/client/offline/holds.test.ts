@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Key, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import { HELD_MS_MAX, Holds, LEASE } from "./holds.ts";
-import { rowOf } from "./outbox-row.ts";
+import { type Row, rowOf } from "./outbox-row.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -39,4 +39,24 @@ test("a reloaded member's lease does not hold the entries of its earlier page", 
   wall += HELD_MS_MAX;
   const after = await heldByNewPage();
   expect([before, after].map((row) => other.holds.isHeld(row))).toEqual([false, true]);
+});
+
+test("a tab knows that its lease has lapsed, also after it has renewed it", () => {
+  const time = { wall: 0, renew: (): void => undefined };
+  const after = (_: number, renew: () => void) => ((time.renew = renew), () => undefined);
+  const host = { self: () => "tab" as NodeId, wall: () => time.wall, after };
+  const holds = new Holds(host, new DeviceWriter(host, () => undefined));
+  const row = {} as Row;
+  holds.add(row);
+  time.wall = HELD_MS_MAX;
+  expect(holds.hasLapsedSince(0)).toBe(false);
+  time.wall++;
+  expect(holds.hasLapsedSince(0)).toBe(true);
+  time.renew();
+  expect([holds.hasLapsedSince(0), holds.hasLapsedSince(time.wall)]).toEqual([true, false]);
+  // A call in a hidden tab, whose timer is late, gets a new lease.
+  holds.delete(row);
+  const calledAt = (time.wall += 60_000) - 1;
+  holds.add(row);
+  expect(holds.hasLapsedSince(calledAt)).toBe(false);
 });

@@ -3,7 +3,8 @@
  * withdraw it, and no other tab sends the entry meanwhile.
  *
  * A held entry names its page, and that page renews one lease for all its entries. Closing the store ends the
- * lease. If the tab crashes or freezes, the lease runs out and the other tabs take the entries over.
+ * lease. If the tab crashes or freezes, the lease runs out and the other tabs take the entries over. That loses nothing
+ * and repeats nothing, but the functions of updates are then out of reach, which causes conflicts.
  *
  * The timers of a hidden tab may fire only once a minute, but it still receives messages. So before a tab takes over a
  * queued update, whose function would be lost, it asks the holders to renew their leases.
@@ -37,6 +38,9 @@ export class Holds {
   readonly #asked = new Map<string, Millis>();
   #name: string | undefined;
   #cancelRenewal: (() => void) | undefined;
+  /** The end of this tab's lease, and the last time at which it was found to have run out. */
+  #until: Millis = Infinity;
+  #lapsedAt: Millis = -Infinity;
 
   constructor(host: HoldsHost, writer: DeviceWriter) {
     this.#host = host;
@@ -83,9 +87,17 @@ export class Holds {
     return leftMs > HELD_MS_MAX ? 0 : Math.max(0, leftMs);
   }
 
+  /** Whether other tabs may have taken this tab's entries over since that time, because it was frozen or busy. */
+  hasLapsedSince(wall: Millis): boolean {
+    return this.#host.wall() > this.#until || this.#lapsedAt > wall;
+  }
+
   add(row: Row): void {
+    // The renewal of a hidden tab can be a minute late.
+    if (this.#cancelRenewal !== undefined && this.#host.wall() < this.#until - RENEW_MS) return void this.#own.add(row);
+    if (this.#own.size === 0) this.#until = Infinity;
     this.#own.add(row);
-    if (this.#cancelRenewal !== undefined) return;
+    this.#cancelRenewal?.();
     this.#renew();
     // Another tab may read the entry from the disk before the commit is announced, and take it for a closed page's.
     this.announceLease();
@@ -137,7 +149,9 @@ export class Holds {
 
   #renew(): void {
     if (this.#own.size === 0) return this.#endLease();
-    const until = this.#host.wall() + HELD_MS_MAX;
+    const wall = this.#host.wall();
+    if (wall > this.#until) this.#lapsedAt = wall;
+    const until = (this.#until = wall + HELD_MS_MAX);
     this.#writer.set(LEASE + this.name, { value: () => until, isAnnounced: true, isOptional: true });
     this.#cancelRenewal = this.#host.after(RENEW_MS, () => this.#renew());
   }
@@ -145,5 +159,6 @@ export class Holds {
   #endLease(): void {
     if (this.#cancelRenewal !== undefined) this.#writer.set(LEASE + this.name, { isAnnounced: true });
     this.#cancelRenewal = undefined;
+    this.#until = Infinity;
   }
 }

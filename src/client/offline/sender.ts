@@ -19,12 +19,13 @@
  *
  * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer or a lease,
  * because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
+ * `sim/stores/application/lapsed-leases.test.ts` runs whole stores without leases.
  *
  * 5. A dot names one value. A result never changes, and a second result gets a new dot.
  * 6. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
  *    another version, it leaves a witness of the dot instead (`Drafts.#withNextDot`).
- * 7. So a record with a trace of any of a call's dots may have its change, and the function never runs on that record.
- *    If it is known which result was stored, the call ends with that one (`Drafts.#restore`). Otherwise it becomes a
+ * 7. So a record or an entry with a trace of any of a call's dots may have its change, and no result is built on it. If
+ *    it is known which result was stored, the call ends with that one (`Drafts.#restore`). Otherwise it becomes a
  *    conflict.
  * 8. A key's calls run again together and in order, because each result has the changes of the earlier ones.
  */

@@ -102,7 +102,7 @@ export class WaitingCalls {
     if (draft.isInDoubt && draft.failure?.error instanceof UnrepeatableUpdateError)
       return this.fail(draft, new UnrepeatableUpdateError(draft.key, true));
     // The function's own error would tell the caller that nothing was written.
-    if (draft.failure !== undefined && draft.wasUnanswered)
+    if (draft.failure !== undefined && draft.mayTakeEffect)
       return this.fail(draft, new UnrepeatableUpdateError(draft.key, true, { cause: draft.failure.error }));
     if (draft.failure !== undefined) return this.fail(draft, draft.failure.error);
     const { set, stored, read } = draft.base!;
