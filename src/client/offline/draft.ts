@@ -83,15 +83,6 @@ export interface Terms {
   readonly checkpoint?: () => () => void;
 }
 
-/** A result of an update that one node has rejected, although another may have stored it. */
-export interface Doubt {
-  /** The dot of the request, which is that of a later entry if the result was sent in a batch. */
-  readonly dot: Dot;
-  readonly row: Row;
-  readonly plan: Draft["plan"];
-  readonly restore: (() => void) | undefined;
-}
-
 /** How long a caller waits. */
 export interface Wait {
   readonly endsAt?: Deadline | undefined;
@@ -140,12 +131,10 @@ export class Draft {
   failure: { readonly error: unknown; readonly uncount: () => void } | undefined;
   /** True once nodes have shown the key's record since the call. */
   isRead = false;
-  /** True if a node has rejected the write although another may have stored it. */
-  isInDoubt = false;
+  /** The dots of its requests that a node has rejected. Another node may have stored them. */
+  rejected: readonly Dot[] = [];
   /** One of its results has been sent without an answer, or may have been taken over by another tab. */
   mayTakeEffect = false;
-  /** The results that this applies to, oldest first. Only updates of plain values have them. */
-  doubts: readonly Doubt[] = [];
   /** True if an earlier plan was withdrawn, which the disk may still have. */
   wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */

@@ -160,17 +160,10 @@ export class Drafts {
   }
 
   /** A node has rejected `sent`, which includes these drafts, but another node may have stored it. */
-  onDoubt(included: readonly Draft[], sent: Row): void {
-    const members = new Set(included);
-    if (this.#device.stamps.isInDoubt(sent.key, sent.operation))
-      for (const draft of included) draft.mayTakeEffect = true;
-    for (const draft of this.of(sent.key)) {
-      const { row, plan, terms, doubts } = draft;
-      draft.isInDoubt ||= members.has(draft);
-      // The request supersedes the earlier results of later drafts without including their changes.
-      if (!members.has(draft)) draft.doubts = doubts.filter(({ dot }) => !covers(sent.clock, dot));
-      else if (row?.spared !== undefined)
-        draft.doubts = [...doubts, { dot: dotOf(sent), row, plan, restore: terms.checkpoint?.() }];
+  onRejected(included: readonly Draft[], sent: Row): void {
+    for (const draft of included) {
+      draft.mayTakeEffect ||= this.#device.stamps.isInDoubt(sent.key, sent.operation);
+      draft.rejected = [...draft.rejected, dotOf(sent)];
     }
   }
 
@@ -190,7 +183,6 @@ export class Drafts {
     if (read === undefined && this.#isStillNew(key, chain)) return;
     outbox.together(() => {
       const open = this.#openDrafts(key, chain);
-      for (const draft of open) if (this.#restore(draft, chain.stored)) open.delete(draft);
       this.#yieldToQueued(key, open);
       const guesses = [...open].flatMap(({ row }) =>
         row?.state === "queued" && row.guess === "change" && !row.spared ? row : [],
@@ -231,14 +223,14 @@ export class Drafts {
   #fold(key: Key, saved: readonly Row[], isFull: boolean): void {
     if (saved.length < 2 || (!isFull && this.#host.guest()) || this.#folded.bytes > FOLDED_BYTES_MAX) return;
     const { outbox } = this.#device;
-    const isFoldable = ({ row, state, terms, planner, doubts, isTaken }: Draft) =>
+    const isFoldable = ({ row, state, terms, planner, rejected, isTaken }: Draft) =>
       row?.state === "queued" &&
       row.since === UNSENT &&
       row.spared !== undefined &&
       state === "ready" &&
       terms.shrink !== undefined &&
       planner !== undefined &&
-      !(isTaken || terms.isAlone || doubts.length > 0);
+      !(isTaken || terms.isAlone || rejected.length > 0);
     const drafts = new Map(this.of(key).flatMap((draft) => (isFoldable(draft) ? [[draft.row, draft] as const] : [])));
     const run: Draft[] = [];
     for (const [at, row] of saved.entries()) {
@@ -300,23 +292,6 @@ export class Drafts {
       return terms.kind !== "update" || !finals.some((later) => covers(later.clock, dotOf(row)) && binds(later));
     };
     return new Set(unsent.filter(isOpen));
-  }
-
-  /** Gives the draft back an earlier result, if the record includes that. Sending it again gets the missing answer. */
-  #restore(draft: Draft, { clock }: DvvSet): boolean {
-    // A higher counter may belong to the second result of an earlier draft, which lacks this draft's change.
-    const doubt = draft.doubts.findLast(({ dot }) => counterOf(clock, dot.actor) === dot.counter);
-    if (doubt === undefined || draft.isTaken) return false;
-    const { outbox } = this.#device;
-    const former = draft.row;
-    const row = { ...doubt.row, order: draft.order };
-    if (former?.state === "queued") outbox.amend(former, { ...row, state: "queued" });
-    else outbox.hold({ ...row, state: "draft" }, former);
-    draft.failure?.uncount();
-    draft.failure = undefined;
-    draft.plan = doubt.plan;
-    doubt.restore?.();
-    return true;
   }
 
   /** Moves waiting updates behind those that another tab has queued meanwhile, so that they build on each other. */
@@ -395,7 +370,7 @@ export class Drafts {
 
   /** Later results may cover the draft's dots without having its change, so only the dots of its requests count now. */
   #withdraw(draft: Draft, row: Row, wasSent: boolean): void {
-    const sent = [...draft.doubts.map(({ dot }) => dot), ...(wasSent ? [dotOf(row)] : [])];
+    const sent = [...draft.rejected, ...(wasSent ? [dotOf(row)] : [])];
     this.#setTraces(
       draft,
       sent.map((dot) => ({ ...dot, until: dot.counter })),
@@ -552,17 +527,13 @@ export class Drafts {
 
   /** Returns a result of the draft with a dot that supersedes the earlier results. */
   #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
-    const { key, row, order, doubts } = draft;
+    const { key, row, order } = draft;
     const context = this.#superseding(draft, write.context, base);
     // An earlier result may be on the disk or in another tab. Whoever finds it must see that it has had its effect.
     const uncovered = row?.base && [...row.base.firstDots, dotOf(row)].filter((dot) => !covers(context, dot));
     const dots = uncovered?.map(({ actor, counter }) => ({ actor, counter })) ?? [];
     const witnessed = withWitnesses(context, dots, this.#host.self().slice(0, PERSON_DIGITS));
-    const next = this.#withDot(key, witnessed === write.context ? write : { ...write, context: witnessed }, order);
-    if (context === write.context || !doubts.some(({ dot }) => dot.actor === next.actor)) return next;
-    // Another tab that leaves this result in place lowers its context to the dot before. That dot stays unused, because
-    // `#restore` would take an earlier result's dot in the record for proof that the result was stored.
-    return this.#withDot(key, { ...write, context: joinClocks(witnessed, [dotOfWrite(next)]) }, order);
+    return this.#withDot(key, witnessed === write.context ? write : { ...write, context: witnessed }, order);
   }
 
   /** Returns the write with a dot from this store's actors. */
@@ -576,7 +547,7 @@ export class Drafts {
   }
 
   /** Extends a context over the draft's dot, and over the dots that its actor has given to later drafts. */
-  #superseding({ key, row, plan, order, doubts }: Draft, context: Clock, { set }: Base): Clock {
+  #superseding({ key, row, plan, order }: Draft, context: Clock, { set }: Base): Clock {
     if (row === undefined || covers(context, dotOf(row))) return context;
     const { actor } = dotOf(row);
     // A dot covers all earlier dots of its actor. If the write no longer includes the one that the draft was built on,
@@ -585,11 +556,7 @@ export class Drafts {
     // A concurrent put has hidden the value that an earlier result was built on. Where that result was stored, it has
     // replaced the value, so superseding it would erase the value too.
     const hidden = unseenBy(context, set.siblings);
-    const results = [
-      ...doubts.flatMap((doubt) => (doubt.dot.actor === actor ? doubt.row : [])),
-      ...(row.base ? [row] : []),
-    ];
-    if (results.some(({ clock }) => unseenBy(clock, hidden).length < hidden.length)) return context;
+    if (row.spared !== undefined && unseenBy(row.clock, hidden).length < hidden.length) return context;
     const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
     if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
     const extended = later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);

@@ -24,9 +24,8 @@
  * 5. A dot names one value. A result never changes, and a second result gets a new dot.
  * 6. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
  *    another version, it leaves a witness of the dot instead (`Drafts.#withNextDot`).
- * 7. So a record or an entry with a trace of any of a call's dots may have its change, and no result is built on it. If
- *    it is known which result was stored, the call ends with that one (`Drafts.#restore`). Otherwise it becomes a
- *    conflict.
+ * 7. So a record or an entry with a trace of any of a call's dots may have its change, and no result is built on it.
+ *    Unless the record has the call's last result, that result becomes a conflict.
  * 8. A key's calls run again together and in order, because each result has the changes of the earlier ones.
  */
 
@@ -375,7 +374,7 @@ export class Sender {
     // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
     const { stamps, contact } = this.#device;
     if (sent !== undefined && (stamps.isInDoubt(key, sent.last.operation) || contact.state !== "server"))
-      this.#drafts.onDoubt(sent.drafts, sent.last);
+      this.#drafts.onRejected(sent.drafts, sent.last);
     // A node has said no, so the drafts may change again.
     for (const draft of this.#drafts.of(key)) if (draft.state === "sent") draft.become("ready");
     if (sent === undefined) {

@@ -99,7 +99,7 @@ export class WaitingCalls {
 
   /** Ends a call that has planned no write. */
   endUnwritten(draft: Draft): void {
-    if (draft.isInDoubt && draft.failure?.error instanceof UnrepeatableUpdateError)
+    if (draft.rejected.length > 0 && draft.failure?.error instanceof UnrepeatableUpdateError)
       return this.fail(draft, new UnrepeatableUpdateError(draft.key, true));
     // The function's own error would tell the caller that nothing was written.
     if (draft.failure !== undefined && draft.mayTakeEffect)
