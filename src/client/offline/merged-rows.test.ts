@@ -73,6 +73,20 @@ describe.each<[Role, number]>([
     expect([conflicts, third.unspread.current]).toEqual([[], 0]);
   });
 
+  test("an append to the page's own put is merged if another device hides that put, which stays", async () => {
+    const { cluster, ada, bob, enterTunnel, reload, heal } = await setup();
+    await enterTunnel();
+    await lists(ada).put("a", ["ada"]);
+    await append(ada, "jam");
+    await reload();
+    await cluster.pass(1_000);
+    await append(bob, "bob");
+    await heal();
+    const { value, values } = await lists(bob).get("a");
+    expect([value, values.length]).toEqual([["bread", "bob", "jam"], 2]);
+    expect(values).toContainEqual(["ada"]);
+  });
+
   test("an append counts once if several tabs find it while the key keeps changing", async () => {
     const { cluster, ada, bob, enterTunnel, reload, openSister } = await setup();
     const tabs = [await openSister(), await openSister()];

@@ -71,8 +71,6 @@ export function mergedRow(host: RequestHost, merger: Merger, steps: readonly Row
   const [[theirs], hidden] = [merger.shown(versions), merger.hidden(versions)];
   const mergedDots = steps.map(originalDotsOf).reduce(joinClocks);
   const replaced = steps.reduce((clock, step) => joinClocks(clock, [dotOf(step)]), mergedDots);
-  // A dot covers the earlier dots of its actor. If one of those is a hidden put, the result would erase that.
-  if (unseenBy(replaced, hidden).length < hidden.length) return;
   const person = personIn(host.self());
   if (person !== undefined && real.clock.filter(isWitness).length + mergedDots.length > WITNESSES_MAX) return;
   // The value keeps the deadline that it has now, unless one of the updates has set another.
@@ -88,9 +86,11 @@ export function mergedRow(host: RequestHost, merger: Merger, steps: readonly Row
   const spared = unseenBy(seen, versions);
   const facts = [mergedDots, newestOf(versions).operation, toHex(md5Of(value))];
   const actor = (last.write!.actor!.slice(0, -16) + halfId("actor", ...facts)) as Actor;
-  // Wherever a step is stored, it has replaced the value that it was given. If a concurrent put has hidden that value,
-  // covering the step would erase both.
-  const context = steps.some(({ clock }) => unseenBy(clock, hidden).length < hidden.length)
+  // A step replaces the value that it was given, and its dot covers the earlier puts of its page. If a concurrent write
+  // has hidden one of those, covering the step would erase that too.
+  const context = [replaced, ...steps.map(({ clock }) => clock)].some(
+    (it) => unseenBy(it, hidden).length < hidden.length,
+  )
     ? withWitnesses(seen, replaced, host.self().slice(0, PERSON_DIGITS))
     : withWitnesses(joinClocks(seen, replaced), mergedDots, person);
   const dot = { actor, counter: 1 };
