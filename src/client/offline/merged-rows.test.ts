@@ -110,6 +110,22 @@ describe.each<[Role, number]>([
     ]);
   });
 
+  test("the last append of a killed page waits for the earlier ones, which its lease holds for longer", async () => {
+    const { cluster, ada, bob, enterTunnel, reload, heal, disk } = await setup();
+    await enterTunnel();
+    await append(bob, "bob");
+    await append(ada, "one");
+    const [name, first] = [...disk].find(([each]) => each.startsWith("outbox/"))! as [string, { at: number }];
+    await append(ada, "two");
+    await ada.close();
+    await cluster.pass(100);
+    disk.set(name, { ...first, holder: "killed" }).set("lease/killed", first.at + 5_000);
+    cluster.heal();
+    await lists(await reload()).get("a");
+    await heal();
+    expect((await lists(bob).get("a")).values).toEqual([["bread", "bob", "one", "two"]]);
+  });
+
   test("an append counts once if several tabs find it while the key keeps changing", async () => {
     const { cluster, ada, bob, enterTunnel, reload, openSister } = await setup();
     const tabs = [await openSister(), await openSister()];

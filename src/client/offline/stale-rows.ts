@@ -179,6 +179,8 @@ export class StaleRows {
         this.#host.undeliverable(row.key, new KeyExistsError(row.key));
       return;
     }
+    // A merge would cover the dots of the steps that another tab still holds, without having their changes.
+    if (others.some((old) => isConditional(old) && includes(row, old) && outbox.holds.heldElsewhereMs(old) > 0)) return;
     const steps = others.filter((old) => isConditional(old) && !outbox.holds.isHeld(old) && includes(row, old));
     // The update has built on a put of this device. Only once that has arrived is it known which value is shown.
     const isUnsentPut = (old: Row) => !isConditional(old) && !isStored(old) && !covers(real.clock, dotOf(old));
