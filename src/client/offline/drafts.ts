@@ -325,10 +325,15 @@ export class Drafts {
     const staysOnOldBase =
       row !== undefined && isConditional(row) && (terms.kind !== "put" || draft.base === undefined);
     const isChained = row !== undefined && (isCurrent || staysOnOldBase) && !covers(stored.clock, dotOf(row));
-    if (isChained && !previous!.isTaken && !this.#device.outbox.rowsOf(key).some(isBetween))
-      return { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" };
+    const chained: Base | undefined =
+      isChained && !previous!.isTaken
+        ? { stored, set: sync(previous!.base!.set, recordOf(row)), standing: row.guess ? "guessed" : "known" }
+        : undefined;
+    if (chained && !this.#device.outbox.rowsOf(key).some(isBetween)) return chained;
     const earlier = (own: Row) => skipped.every((each) => each.row !== own);
     const base = this.#device.baseOf(key, stored, { before: order, earlier, replacesShown: terms.replacesShown });
+    // On another tab's result that lacks this page's last update, this one could take effect before it.
+    if (chained && row!.spared && terms.kind === "update" && !includes(base.set, row!)) return chained;
     return isAbsent === true && base.standing === "unknown" ? { ...base, standing: "known" } : base;
   }
 

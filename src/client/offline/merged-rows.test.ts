@@ -87,6 +87,29 @@ describe.each<[Role, number]>([
     expect(values).toContainEqual(["ada"]);
   });
 
+  test("two tabs that have each appended to a common earlier append are merged one after the other", async () => {
+    const { cluster, ada, bob, enterTunnel, reload, heal, conflicts, disk } = await setup();
+    await enterTunnel();
+    await append(ada, "common");
+    const names = new Set(disk.keys());
+    await append(ada, "one");
+    await ada.close();
+    // The next page misses this entry, as another tab can.
+    const missed = [...disk].filter(([name]) => name.startsWith("outbox/") && !names.has(name));
+    for (const [name] of missed) disk.delete(name);
+    await cluster.pass(1_000);
+    await append(await reload(), "two");
+    for (const entry of missed) disk.set(...entry);
+    await reload();
+    await append(bob, "bob");
+    await heal();
+    const { values } = await lists(bob).get("a");
+    expect([values.map((items) => items.toSorted()), conflicts]).toEqual([
+      [["bob", "bread", "common", "one", "two"]],
+      [],
+    ]);
+  });
+
   test("the last append of a killed page waits for the earlier ones, which its lease holds for longer", async () => {
     const { cluster, ada, bob, enterTunnel, reload, heal, disk } = await setup();
     await enterTunnel();

@@ -92,7 +92,7 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   /** Covers the write and every version that it replaces. */
   readonly clock: Clock;
   readonly write?: Pick<ClientWrite, "value" | "context" | "actor"> | undefined;
-  /** Set for an update of a JSON value. It is changed in place, like `since`. */
+  /** Set for an update that has a condition. It is changed in place, like `since`. */
   base?: UpdateBase | undefined;
   /** When the write was made, if `at` has been lowered to rank it below another version. */
   readonly madeAt?: Millis;

@@ -15,7 +15,7 @@
 import { AccessError, KeyExistsError, UnseenValueError } from "../../base/errors.ts";
 import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { RequestReport } from "../../core/dynamo/protocol/message.ts";
-import { type DvvSet, type Sibling, covers } from "../../core/dynamo/replica/dvvset.ts";
+import { type DvvSet, type Sibling, covers, sync } from "../../core/dynamo/replica/dvvset.ts";
 import { isWitnessed } from "../../core/dynamo/replica/witnesses.ts";
 import type { RequestHost } from "./request-host.ts";
 import { ageOf } from "../values/call-order.ts";
@@ -31,6 +31,7 @@ import {
   isStale,
   isStored,
   needsRead,
+  recordOf,
   released,
   widened,
   withNewDot,
@@ -157,8 +158,13 @@ export class StaleRows {
     }
     const others = outbox.rowsOf(row.key).filter((other) => other !== row);
     const later = others.filter((other) => includes(other, row));
+    // Two tabs may have built on the same steps. If one branch has been merged already, the other follows that result,
+    // because as rivals they would cover each other's dots without having the changes.
+    const pending = others.findLast((each) => each.base?.mergedDots && !includes(row, each) && !isStale(each, real));
+    const target = pending ? sync(real, recordOf(pending)) : real;
     // Another tab has merged the entry. Or a guest's later step has arrived, whose context has lost this entry's dot.
-    if ([row, ...later].some((each) => each.base !== undefined && isMergedInto(real, each))) return outbox.remove(row);
+    if ([row, ...later].some((each) => each.base !== undefined && isMergedInto(target, each)))
+      return outbox.remove(row);
     // Unlike an update, a `create` does not write a key that was deleted.
     const counts = (one: Sibling) =>
       row.guess === "change" ? isLiveAt(reading, one) : !isExpiry(readableAt(reading, one));
@@ -179,7 +185,7 @@ export class StaleRows {
     // The update has built on a put of this device. Only once that has arrived is it known which value is shown.
     const isUnsentPut = (old: Row) => !isConditional(old) && !isStored(old) && !covers(real.clock, dotOf(old));
     if (row.base && !needsRead(row) && others.some((old) => includes(row, old) && isUnsentPut(old))) return;
-    const merged = this.#merged([...steps, row], real);
+    const merged = this.#merged([...steps, { ...row, order: Math.max(row.order, pending?.order ?? 0) }], target);
     if (merged?.isWhole === true) outbox.amend(row, merged.row);
     else {
       const conflict = released(row);

@@ -30,7 +30,9 @@ export class Guesses {
     const shown = reader.shown(versions);
     if (shown.length > 0) return guessedAt(newestOf(shown));
     const inherited = versions.length > 0 ? guessedAt(newestOf(versions)) : 0;
-    return inherited || (isInDoubt ? Math.max(1, Math.floor(this.#wall() / 1_000)) : 0);
+    // A guess would fall below the value that a delete hides, and so bring that back.
+    const hidesValue = versions.some(({ value }) => value !== null);
+    return inherited || (isInDoubt && !hidesValue ? Math.max(1, Math.floor(this.#wall() / 1_000)) : 0);
   }
 
   /** The same for a put that replaces these versions. Unlike an update, it is a guess only if it follows a read. */

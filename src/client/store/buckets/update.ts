@@ -144,10 +144,9 @@ export class Update<Value> implements WriteCall {
       // none.
       ...((versions.seal !== undefined || isGuess || guessedAt({ operation }) > 0) && { policy: "siblings" }),
       conditions: {
-        ...(versions.showsNewest && { spared: spared.map((one) => one.operation) }),
+        ...(versions.showsNewest && { spared: spared.map((one) => one.operation), given }),
         ...(isGuess && { guess: "change", clearsUntil: this.#change[CHANGE_REMOVES] ? CLEARS_NOTHING : undefined }),
         ...(steps?.length && { steps }),
-        ...(versions.mergesUpdates && { given }),
       },
     };
     return { value: bytes, options };
