@@ -343,7 +343,7 @@ export class FileWrites {
     const [{ name }, key] = [upload, bucket.keyOf(upload.name)];
     const manifest = this.#manifestOf(put, upload, true);
     const bytesOf = (offline: boolean) => cipher.seal(key, MANIFEST.encode({ ...manifest, offline }));
-    const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.holds.isInCall(row));
+    const earlier = device.outbox.rowsOf(key).filter((row) => !device.outbox.pages.isInCall(row));
     const resumedBytes = kind === "resumed" ? Math.min(upload.size, sending.sent * upload.chunkBytes) : 0;
     signal?.throwIfAborted();
     const recordOf = (dot: Dot) => (kind === "queued" ? records.queued(upload, dot, cipher) : undefined);

@@ -59,7 +59,7 @@ export class Batches {
     const drafts = new Map(held.map((draft) => [draft.row, draft]));
     // Nothing overtakes a call that has no write yet, because it may get one.
     const end = this.#drafts.of(key).find(({ state, plan }) => state === "ready" && !plan)?.order ?? Infinity;
-    const isHandedOver = (row: Row) => !outbox.holds.isInCall(row) || (drafts.get(row)?.state ?? "paused") !== "paused";
+    const isHandedOver = (row: Row) => !outbox.pages.isInCall(row) || (drafts.get(row)?.state ?? "paused") !== "paused";
     const all = outbox.rowsOf(key).filter((row) => row.order < end);
     const unsent = all.filter((row) => !isStored(row) && isHandedOver(row));
     const batchOf = (rows: readonly Row[]): Batch => {
@@ -75,9 +75,7 @@ export class Batches {
       candidates.push(batch);
       if (!this.#setAside.has(batch.last) && !this.#host.guest()?.outbox.deferralOf(batch.last)) break;
     }
-    // Another tab's draft is due when that tab's lease runs out.
-    for (const row of all)
-      if (isStored(row) || (!isHandedOver(row) && !drafts.has(row))) candidates.push(batchOf([row]));
+    for (const row of all) if (isStored(row)) candidates.push(batchOf([row]));
     return candidates.sort((a, b) => a.waitMs - b.waitMs || 0)[0];
   }
 
@@ -86,7 +84,7 @@ export class Batches {
     const { contact, outbox, isUsable } = this.#device;
     const departure = departureOf(contact.state, this.#kindOf(row, first));
     // An entry that can never be delivered is sent anyway, so that the request fails with the reason.
-    const isHopeless = () => this.#host.guest()?.outbox.hasEnded === true || (!isUsable && outbox.holds.isInCall(row));
+    const isHopeless = () => this.#host.guest()?.outbox.hasEnded === true || (!isUsable && outbox.pages.isInCall(row));
     return departure === "wait" && isHopeless() ? "any-node" : departure;
   }
 
@@ -110,9 +108,9 @@ export class Batches {
   /** How many of these entries form the first batch. */
   #lengthOf(rows: readonly Row[], drafts: ReadonlyMap<Row | undefined, Draft>, answers: Answers): number {
     const isSendable = (row: Row) =>
-      !isUnsentFile(row) && this.#device.outbox.holds.heldElsewhereMs(row) === 0 && !this.order.mustWait(row);
+      !isUnsentFile(row) && !this.#device.outbox.pages.isElsewhere(row) && !this.order.mustWait(row);
     const isInDoubt = (row: Row) =>
-      drafts.get(row)?.state === "sent" || (!this.#device.outbox.holds.isInCall(row) && row.since !== UNSENT);
+      drafts.get(row)?.state === "sent" || (!this.#device.outbox.pages.isInCall(row) && row.since !== UNSENT);
     const isEnd = (row: Row, next: Row): boolean => {
       if (row.order <= (answers.stepsUntil ?? -Infinity) || drafts.get(row)?.terms.isAlone === true) return true;
       // If the first is too old by now, it must not take the second with it.
@@ -134,15 +132,12 @@ export class Batches {
   #waitOf(row: Row, departure: Departure): Millis {
     const { outbox, stamps } = this.#device;
     const guest = this.#host.guest()?.outbox;
-    const heldMs = outbox.holds.heldElsewhereMs(row);
-    if (heldMs > 0) return heldMs;
-    if (departure === "wait" || isUnsentFile(row)) return Infinity;
+    if (outbox.pages.isElsewhere(row) || departure === "wait" || isUnsentFile(row)) return Infinity;
     if (isStored(row) ? guest?.hasEnded !== true && this.#lacksQuorum(row) : this.order.mustWait(row)) return Infinity;
-    if (outbox.holds.isInCall(row)) return 0;
+    if (outbox.pages.isInCall(row)) return 0;
     // A draft that includes this entry's changes under their old actors could later give them other new ones.
-    const isAwaited = (draft: Row) => outbox.holds.isInCall(draft) && hasOldActors(draft, stamps.era);
-    const draft = outbox.rowsOf(row.key).find((each) => isAwaited(each) && isUnsentPartOf(row, each));
-    if (draft !== undefined) return outbox.holds.heldElsewhereMs(draft) || Infinity;
+    const isAwaited = (draft: Row) => outbox.pages.isInCall(draft) && hasOldActors(draft, stamps.era);
+    if (outbox.rowsOf(row.key).some((each) => isAwaited(each) && isUnsentPartOf(row, each))) return Infinity;
     const retryAt = Math.max(this.#failures.get(row)?.retryAt ?? 0, guest?.resumesAt ?? 0);
     return Math.max(retryAt - this.#host.now(), guest?.deferralOf(row) ?? 0);
   }
@@ -165,7 +160,7 @@ export class Batches {
     if (row.state === "kept" && row.awaitsServer && contact.servers.length > 0) return "spread";
     if (isStored(row)) return contact.countsNodes(row.key, row.w) ? "write" : "stored";
     if (device.keepsFromReplica(row.write) || contact.sharesUnsentWrites) return "perishable";
-    if (row.spared !== undefined) return device.outbox.holds.isInCall(first) ? "update" : "late-update";
+    if (row.spared !== undefined) return device.outbox.pages.isInCall(first) ? "update" : "late-update";
     return needsRead(row) ? "guess" : "write";
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import type { Millis } from "../../core/dynamo/protocol/identifiers.ts";
-import type { HoldsHost } from "./holds.ts";
+import type { PageHost } from "./open-pages.ts";
 import type { Row } from "./outbox-row.ts";
 
 const TICK_MS: Millis = 50;
@@ -15,7 +15,7 @@ const QUICK_MS: Millis = 2 * TICK_MS;
 const STREAM_LENGTH = 32;
 
 export class DeferredDrafts {
-  readonly #host: HoldsHost;
+  readonly #host: PageHost;
   readonly #save: (row: Row) => void;
   /** The deferred entries, each with the tick in which its call began. */
   readonly #rows = new Map<Row, number>();
@@ -24,7 +24,7 @@ export class DeferredDrafts {
   #quickAt: Millis = -Infinity;
   #streak = 0;
 
-  constructor(host: HoldsHost, save: (row: Row) => void) {
+  constructor(host: PageHost, save: (row: Row) => void) {
     this.#host = host;
     this.#save = save;
   }

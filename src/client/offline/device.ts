@@ -22,7 +22,7 @@ import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import { unbatched } from "./draft-batches.ts";
 import type { Base } from "./draft.ts";
-import type { HoldsHost } from "./holds.ts";
+import type { PageHost } from "./open-pages.ts";
 import { KnownRecords, isIdentical } from "./known-records.ts";
 import { withEarlierEntries } from "./migrations/earlier-entries.ts";
 import {
@@ -125,7 +125,7 @@ export class Device {
   #openedAt: Millis = 0;
   #isOpening = false;
 
-  constructor(contact: ClusterContact, clock: Pick<Clock, "now"> & HoldsHost) {
+  constructor(contact: ClusterContact, clock: PageHost) {
     this.contact = contact;
     this.stamps = new WriteStamps(contact);
     this.#clock = clock;
@@ -271,7 +271,7 @@ export class Device {
     });
   }
 
-  /** Until it has read the other tabs' leases, this tab would take over the entries that they announce. */
+  /** What the disk says about the other tabs is older than what they announce, so it has to be read first. */
   get #defersIncoming(): boolean {
     return this.#isOpening || this.contact.playsDevice;
   }
@@ -395,17 +395,17 @@ export class Device {
   shownOver(key: Key, stored: DvvSet, rows = this.outbox.rowsOf(key)): DvvSet {
     if (rows.length === 0 && this.outbox.rowsOf(key).length === 0) return stored;
     const { outbox } = this;
-    const update = outbox.rowsOf(key).findLast((row) => outbox.holds.isOwn(row));
+    const update = outbox.rowsOf(key).findLast((row) => outbox.pages.isOwn(row));
     const mayRunAgain = update?.spared !== undefined && update.guess === undefined;
     const hides = mayRunAgain && isStale(update, stored);
     // Another tab's update that lacks this tab's latest ones, or the stored value, is going to run again or be built
     // on. Showing it meanwhile would make the value jump back and forth.
     const isBeside = (row: Row) =>
-      outbox.holds.isInCall(row) ||
-      (mayRunAgain ? !includes(row, update) : outbox.holds.isHeld(row) && isStale(row, stored));
+      outbox.pages.isInCall(row) ||
+      (mayRunAgain ? !includes(row, update) : outbox.pages.hasPage(row) && isStale(row, stored));
     // An entry that a node has stored is one of the rivals, although it is no longer conditional.
     const isRival = (row: Row) => hides && isStored(row) && !includes(row, update);
-    const shown = rows.filter((row) => (row.spared ? outbox.holds.isOwn(row) || !isBeside(row) : !isRival(row)));
+    const shown = rows.filter((row) => (row.spared ? outbox.pages.isOwn(row) || !isBeside(row) : !isRival(row)));
     return outbox.over(key, hides ? withoutRivals(stored, update) : stored, shown);
   }
 
@@ -413,8 +413,8 @@ export class Device {
    * The key's entries, without those of this tab's calls in flight. A read does not see a write that is called later.
    */
   rowsToRead(key: Key): Row[] {
-    const { holds } = this.outbox;
-    return this.outbox.rowsOf(key).filter((row) => !holds.isOwn(row) || !holds.isInCall(row));
+    const { pages } = this.outbox;
+    return this.outbox.rowsOf(key).filter((row) => !pages.isOwn(row) || !pages.isInCall(row));
   }
 
   /**
@@ -428,8 +428,8 @@ export class Device {
     const { outbox, stamps } = this;
     const rows = outbox.rowsOf(key).filter((row) => {
       if (row.write === undefined || row.order >= before) return false;
-      if (outbox.holds.isInCall(row)) {
-        if (outbox.holds.isOwn(row) ? earlier?.(row) !== true : replacesShown !== true) return false;
+      if (outbox.pages.isInCall(row)) {
+        if (outbox.pages.isOwn(row) ? earlier?.(row) !== true : replacesShown !== true) return false;
       }
       // A merge may ignore the entry's changes. A write that was built on it would then replace it without them.
       else if (!needsRead(row) && hasOldActors(row, stamps.era)) return false;
@@ -451,8 +451,8 @@ export class Device {
 
   /** The key's entries whose calls are in flight in other tabs, or were when those tabs crashed a moment ago. */
   callsElsewhere(key: Key): Row[] {
-    const { holds } = this.outbox;
-    return this.outbox.rowsOf(key).filter((row) => holds.isInCall(row) && !holds.isOwn(row));
+    const { pages } = this.outbox;
+    return this.outbox.rowsOf(key).filter((row) => pages.isInCall(row) && !pages.isOwn(row));
   }
 
   /** Gives new actors to the key's entries that need them; see `dated-rows.ts`. `isNew` means never sent. */
@@ -469,7 +469,7 @@ export class Device {
 
   #redateRows(key: Key, isNew: (row: Row) => boolean): void {
     const { outbox, stamps } = this;
-    const rows = outbox.rowsOf(key).filter((row) => row.steps !== undefined && !outbox.holds.isInCall(row));
+    const rows = outbox.rowsOf(key).filter((row) => row.steps !== undefined && !outbox.pages.isInCall(row));
     if (!rows.some((row) => hasOldActors(row, stamps.era))) return;
     // A page that has crashed leaves drafts that include each other.
     for (const row of rows)
@@ -485,7 +485,7 @@ export class Device {
       const included = outbox.rowsOf(key).filter((old) => old !== row && !renewed.has(old) && isUnsentPartOf(old, row));
       renewed.add(next);
       outbox.amend(row, next);
-      for (const old of included) if (!outbox.holds.isInCall(old)) outbox.remove(old);
+      for (const old of included) if (!outbox.pages.isInCall(old)) outbox.remove(old);
     }
   }
 
@@ -626,7 +626,7 @@ export class Device {
     this.contact.doubt.clockErrorMs ??= entries.find(([name]) => name === CLOCK_ERROR)?.[1] as Millis | undefined;
     const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
     this.named.load(entries);
-    this.outbox.load(entries, keys);
+    this.outbox.load(entries, isAnnounced, keys);
   }
 
   #notify(keys: readonly Key[]): void {

@@ -3,8 +3,8 @@
  * leaves its batch when it changes or is removed, and the batch is then saved without it. An entry that has a name of
  * its own on the disk takes precedence over its copy in a batch.
  *
- * Only the holder rewrites a batch while its lease lasts. Another tab may not have heard of all removals yet, and would
- * bring a withdrawn draft back. If the holder has just crashed, the disk keeps a delivered draft a little longer, which
+ * Only its own page rewrites a batch while that is running. Another tab may not have heard of all removals yet, and would
+ * bring a withdrawn draft back. If the page has just crashed, the disk keeps a delivered draft a little longer, which
  * is harmless: a batch has only stamped puts without conditions, and those may be sent any number of times.
  *
  * Limits: BATCHED_MAX entries, ROWS_MAX of them in one batch, with values of at most VALUE_BYTES_MAX each.
@@ -12,7 +12,7 @@
 
 import type { DeviceEntry } from "../../host/driver/device-disk.ts";
 import type { DeviceWriter } from "./device-writer.ts";
-import type { Holds } from "./holds.ts";
+import type { OpenPages } from "./open-pages.ts";
 import { type Row, UNSENT, isConditional, nameOf, needsRead } from "./outbox-row.ts";
 import { type SavedRow, toDisk } from "./saved-row.ts";
 
@@ -43,16 +43,16 @@ export function unbatched(entries: readonly DeviceEntry[]): DeviceEntry[] {
 
 export class DraftBatches {
   readonly #writer: DeviceWriter;
-  readonly #holds: Holds;
+  readonly #pages: OpenPages;
   readonly #byName = new Map<string, Batch>();
   readonly #byRow = new Map<string, Batch>();
   /** The batch that takes new drafts. Other tabs have not been told of it. */
   #open: Batch | undefined;
   #count = 0;
 
-  constructor(writer: DeviceWriter, holds: Holds) {
+  constructor(writer: DeviceWriter, pages: OpenPages) {
     this.#writer = writer;
-    this.#holds = holds;
+    this.#pages = pages;
   }
 
   /** The number of entries in all batches. */
@@ -75,8 +75,8 @@ export class DraftBatches {
     // A guest's entries are sorted by their names when its person signs out.
     const isFit = isPut && row.origin === undefined && row.since !== UNSENT;
     const isSmall = (row.write!.value?.length ?? 0) <= VALUE_BYTES_MAX;
-    if (!isFit || !isSmall || this.#holds.size < HELD_MIN || this.size >= BATCHED_MAX) return false;
-    const batch = (this.#open ??= this.#named(`${BATCH}${this.#holds.name}/${this.#count++}`));
+    if (!isFit || !isSmall || this.#pages.size < HELD_MIN || this.size >= BATCHED_MAX) return false;
+    const batch = (this.#open ??= this.#named(`${BATCH}${this.#pages.name}/${this.#count++}`));
     this.#byRow.set(name, batch);
     batch.rows.set(name, row);
     batch.isChanged = true;
@@ -122,9 +122,9 @@ export class DraftBatches {
       if (batch === this.#open) this.seal();
       if (batch.isChanged) this.#writer.set(batch.name, {});
     } else if (batch.isChanged) {
-      const isOwn = this.#holds.isOwnName(row.holder);
+      const isOwn = row.holder === this.#pages.name;
       // On a full disk, a withdrawal matters more than the other drafts, unless their calls have ended.
-      if (isOwn || this.#holds.heldElsewhereMs(row) === 0) this.#save(batch, isOwn);
+      if (isOwn || !this.#pages.isElsewhere(row)) this.#save(batch, isOwn);
     }
   }
 

@@ -288,7 +288,7 @@ export class Drafts {
       if (covers(stored.clock, dotOf(row))) return false;
       if (this.#host.guest()?.outbox.refusalOf(row) !== undefined) return false;
       // A second result would escape the put that has replaced the first.
-      const binds = (later: Row) => row.spared !== undefined || outbox.holds.heldElsewhereMs(later) === 0;
+      const binds = (later: Row) => row.spared !== undefined || !outbox.pages.isElsewhere(later);
       return terms.kind !== "update" || !finals.some((later) => covers(later.clock, dotOf(row)) && binds(later));
     };
     return new Set(unsent.filter(isOpen));
@@ -301,7 +301,7 @@ export class Drafts {
     const waiting = this.of(key).filter(({ row }) => (row?.state ?? "draft") === "draft");
     if (last === undefined || waiting.length === 0 || last.order < waiting[0]!.order) return;
     if (!waiting.every((draft) => open.has(draft) && !draft.isTaken && draft.terms.kind !== "put")) return;
-    // Another tab may have missed this tab's lease, and built on a draft, whose change would then be applied twice.
+    // Another tab may have taken this page for gone, and built on a draft, whose change would then be applied twice.
     const isBuiltOn = ({ row }: Draft) =>
       row && outbox.rowsOf(key).some((other) => other.state !== "draft" && covers(other.clock, dotOf(row)));
     if (waiting.some(isBuiltOn)) return;
@@ -320,7 +320,7 @@ export class Drafts {
       draft.state === "paused" ? [] : drafts.filter((each) => each.state === "paused" && each.order < order);
     const row = previous?.terms.kind === "put" || skipped.length > 0 || terms.replacesShown ? undefined : previous?.row;
     const isBetween = (other: Row) =>
-      other.order > row!.order && other.order < order && !this.#device.outbox.holds.isInCall(other);
+      other.order > row!.order && other.order < order && !this.#device.outbox.pages.isInCall(other);
     // An update that a put has replaced never runs again, so its base lacks what a read has found for that put.
     const staysOnOldBase =
       row !== undefined && isConditional(row) && (terms.kind !== "put" || draft.base === undefined);
@@ -358,10 +358,10 @@ export class Drafts {
         restore?.();
         return false;
       }
-      // Once the lease has lapsed, another tab may have sent the former result, or built on it.
+      // While this page was frozen, another tab may have sent the former result, or built on it.
       if (former !== undefined)
         draft.mayTakeEffect ||=
-          outbox.holds.hasLapsedSince(draft.at) || mayInclude(base.stored, former) || this.#builtOn(former).length > 0;
+          outbox.pages.hasStalledSince(draft.at) || mayInclude(base.stored, former) || this.#builtOn(former).length > 0;
       // The error may come from an unknown or outdated value, so the call fails only after a read.
       draft.failure = { error, uncount: outbox.countCall() };
     } finally {
@@ -466,7 +466,7 @@ export class Drafts {
   /** The entries that other tabs have built on any result of this entry's call. */
   #builtOn(row: Row): Row[] {
     const { outbox } = this.#device;
-    const hasChange = (other: Row) => !outbox.holds.isOwn(other) && mayInclude({ ...EMPTY, clock: other.clock }, row);
+    const hasChange = (other: Row) => !outbox.pages.isOwn(other) && mayInclude({ ...EMPTY, clock: other.clock }, row);
     return row.base === undefined ? [] : outbox.rowsOf(row.key).filter(hasChange);
   }
 
@@ -523,7 +523,7 @@ export class Drafts {
       state: "draft",
       // A draft that is about to be sent gets its stamp now, so that its request need not wait for the disk.
       since: isLinked ? this.#device.stamps.generation : UNSENT,
-      holder: this.#device.outbox.holds.name,
+      holder: this.#device.outbox.pages.name,
       ...(origin && { origin }),
       ...(reapAfterMs < Infinity && !isLight && { reapAfterMs }),
     };
@@ -563,7 +563,7 @@ export class Drafts {
     const hidden = unseenBy(context, set.siblings);
     if (row.spared !== undefined && unseenBy(row.clock, hidden).length < hidden.length) return context;
     const later = this.#device.outbox.rowsOf(key).filter((each) => each.order >= order && each.write?.actor === actor);
-    if (!later.every((each) => this.#device.outbox.holds.isOwn(each))) return context;
+    if (!later.every((each) => this.#device.outbox.pages.isOwn(each))) return context;
     const extended = later.reduce((clock, each) => joinClocks(clock, [dotOf(each)]), context);
     // Under a new actor, no higher counter would tell this result from the later drafts whose dots it covers.
     const coversUpdates = later.some((each) => each !== row && each.base !== undefined);

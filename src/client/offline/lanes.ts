@@ -72,8 +72,6 @@ export class Lanes {
   readonly #lanes = new Map<Key, Lane>();
   readonly #running = new Set<Lane>();
   readonly #woken = new Set<Key>();
-  /** Cancels the timer for the end of each other tab's lease. */
-  readonly #leaseTimers = new Map<string, () => void>();
   readonly #burst: SendWindow<Lane>;
   readonly #backlog: SendWindow<Lane>;
   #unpaced = 0;
@@ -101,10 +99,7 @@ export class Lanes {
     });
     device.watch((keys) => this.#wake(keys));
     parts.batches.order.onFree = (keys) => this.#wake(keys);
-    host.closed.addEventListener("abort", () => {
-      for (const cancel of this.#leaseTimers.values()) cancel();
-      this.#wake(this.#lanes.keys());
-    });
+    host.closed.addEventListener("abort", () => this.#wake(this.#lanes.keys()));
   }
 
   onCall(key: Key): Lane {
@@ -179,7 +174,7 @@ export class Lanes {
     this.#contact = contact.state;
     // Hints and repair now spread the writes that only this device's nodes have.
     // Saving another tab's draft with a stamp would bring it back if that tab has just withdrawn it.
-    const isOwnDraft = (row: Row) => row.state === "draft" && outbox.holds.isOwn(row);
+    const isOwnDraft = (row: Row) => row.state === "draft" && outbox.pages.isOwn(row);
     const mayLeave = (row: Row) => row.since === UNSENT && (isStored(row) || isOwnDraft(row));
     const hasReplicas = !contact.isLight || contact.links.membersHere > 0;
     const rows = !hasReplicas ? [] : [...outbox.keys()].flatMap((key) => outbox.rowsOf(key).filter(mayLeave));
@@ -216,23 +211,15 @@ export class Lanes {
       if (contact.isCutOff) for (const lane of this.#running) this.onAbort(lane);
       const woken = [...this.#woken];
       this.#woken.clear();
-      for (const key of woken) if (this.#lanes.has(key) || !this.#leavesToHolder(key)) this.#review(this.#laneOf(key));
+      for (const key of woken)
+        if (this.#lanes.has(key) || !this.#isLeftToOtherPage(key)) this.#review(this.#laneOf(key));
     });
   }
 
-  /** A key that has only another tab's draft needs no lane. One timer serves all of them, in case that tab crashes. */
-  #leavesToHolder(key: Key): boolean {
+  /** A key that has only another tab's draft needs no lane. */
+  #isLeftToOtherPage(key: Key): boolean {
     const { outbox } = this.#parts.device;
-    const [row, further] = outbox.rowsOf(key);
-    const heldMs = row?.state === "draft" && further === undefined ? outbox.holds.heldElsewhereMs(row) : 0;
-    if (heldMs === 0 || this.#host.closed.aborted) return false;
-    const holder = row!.holder!;
-    const review = (): void => {
-      this.#leaseTimers.delete(holder);
-      this.#wake([...outbox.keys()].filter((each) => outbox.rowsOf(each)[0]!.holder === holder));
-    };
-    if (!this.#leaseTimers.has(holder)) this.#leaseTimers.set(holder, this.#host.after(Math.ceil(heldMs), review));
-    return true;
+    return outbox.rowsOf(key).every((row) => row.state === "draft" && outbox.pages.isElsewhere(row));
   }
 
   #review(lane: Lane): void {

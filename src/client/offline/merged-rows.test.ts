@@ -115,11 +115,11 @@ describe.each<[Role, number]>([
     await enterTunnel();
     await append(bob, "bob");
     await append(ada, "one");
-    const [name, first] = [...disk].find(([each]) => each.startsWith("outbox/"))! as [string, { at: number }];
+    const [name, first] = [...disk].find(([each]) => each.startsWith("outbox/"))! as [string, object];
     await append(ada, "two");
     await ada.close();
     await cluster.pass(100);
-    disk.set(name, { ...first, holder: "killed" }).set("lease/killed", first.at + 5_000);
+    disk.set(name, { ...first, holder: "killed" });
     cluster.heal();
     await lists(await reload()).get("a");
     await heal();

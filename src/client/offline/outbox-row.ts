@@ -98,7 +98,7 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly madeAt?: Millis;
   /** What was added to the value's deadline because this device's clock is slow; see `withCorrectedDeadline`. */
   behindMs?: Millis | undefined;
-  /** The page that may still replace or withdraw the entry; see `holds.ts`. */
+  /** The page that may still replace or withdraw the entry; see `open-pages.ts`. */
   readonly holder?: string | undefined;
   /**
    * Set if a member that reaps tombstones wrote the entry. This long after `sentAt`, the write may have been deleted

@@ -25,7 +25,7 @@ import { inherit, isApart } from "./dated-rows.ts";
 import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
 import { DraftBatches } from "./draft-batches.ts";
-import { Holds, type HoldsHost } from "./holds.ts";
+import { OpenPages, type PageHost } from "./open-pages.ts";
 import {
   NEXT_STATES,
   ROW,
@@ -64,11 +64,11 @@ export class Outbox {
   readonly refused = new Set<Row>();
   /** The entries that include a change which a check has refused. */
   readonly builtOnRefused = new WeakSet<Row>();
-  readonly holds: Holds;
+  readonly pages: OpenPages;
   readonly deferred: DeferredDrafts;
   /** Lets the page remove steps among these saved entries of a key, if it keeps their functions. */
   foldSteps: (key: Key, saved: readonly Row[], isFull: boolean) => void = () => undefined;
-  readonly #host: HoldsHost;
+  readonly #host: PageHost;
   readonly #writer: DeviceWriter;
   readonly #batches: DraftBatches;
   readonly #changed: (keys: readonly Key[]) => void;
@@ -100,10 +100,12 @@ export class Outbox {
   /** The number of entries in the state "stored". */
   #stored = 0;
 
-  constructor(host: HoldsHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
-    this.holds = new Holds(host, writer);
+  constructor(host: PageHost, writer: DeviceWriter, changed: (keys: readonly Key[]) => void) {
+    this.pages = new OpenPages(host, writer, (page) =>
+      this.together(() => this.#rows.forEach(({ key, holder }) => holder === page && this.#changing!.add(key))),
+    );
     this.deferred = new DeferredDrafts(host, (row) => this.#saveDraft(row, false));
-    this.#batches = new DraftBatches(writer, this.holds);
+    this.#batches = new DraftBatches(writer, this.pages);
     this.#host = host;
     this.#writer = writer;
     this.#changed = changed;
@@ -179,7 +181,7 @@ export class Outbox {
     if (rows.length === 1 && rows[0]!.write && !rows[0]!.spared) return sync(set, recordOf(rows[0]!));
     // Successive drafts cover each other, so going backwards skips nearly all of them.
     const isIn = (merged: DvvSet, row: Row) => row.write === undefined || descends(merged.clock, row.clock);
-    const ranked = (row: Row) => (this.holds.isHeld(row) ? datedAsFirstGuess(row, rows, set) : belowRival(row, set));
+    const ranked = (row: Row) => (this.pages.hasPage(row) ? datedAsFirstGuess(row, rows, set) : belowRival(row, set));
     const shownAs = (row: Row) => recordOf(row.spared ? ranked(row) : row);
     return sync(
       set,
@@ -203,7 +205,7 @@ export class Outbox {
     if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
     if (!this.#makeRoom(row, () => replaced)) this.#overflow.add(row);
     else if (!this.#unwritten.has(name) || !this.deferred.defer(row, former)) this.#saveDraft(row, isAnnounced);
-    this.holds.add(row);
+    this.pages.claim(row);
     this.#replace(row.key, replaced, row);
   }
 
@@ -218,7 +220,7 @@ export class Outbox {
     // A check may need a guest's writes one by one, and a role can gain a check while the guest is offline.
     const keepsSteps = row.origin !== undefined && row.file === undefined;
     const isStep = (old: Row) => isConditional(row) || (keepsSteps && !isStored(old) && old.file === undefined);
-    const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.holds.isOwn(old));
+    const isNeeded = (old: Row) => isStep(old) || isApart(old, row) || (old.state === "draft" && this.pages.isOwn(old));
     const replacedBy = () => this.#replacedBy(row).filter((old) => old.operation !== row.operation && !isNeeded(old));
     inherit(row, replacedBy());
     const draft = this.find(key, row.operation);
@@ -271,7 +273,7 @@ export class Outbox {
 
   /** Puts `row` in the place of an entry, as a different form of the same write. */
   amend(former: Row, row: Row): void {
-    if (row.holder !== undefined && this.holds.isOwn(former)) this.holds.add(row);
+    if (row.holder !== undefined && this.pages.isOwn(former)) this.pages.claim(row);
     this.#save(row);
     this.#move(row, [former]);
     this.#writer.flushSoon();
@@ -310,7 +312,7 @@ export class Outbox {
       old.key === row.key &&
       !isStored(old) &&
       old.file === undefined &&
-      !this.holds.isInCall(old) &&
+      !this.pages.isInCall(old) &&
       includes(row, old);
     return among.filter(isStep);
   }
@@ -346,7 +348,7 @@ export class Outbox {
   close(): void {
     this.deferred.saveAll();
     this.#announce();
-    this.holds.end();
+    this.pages.close();
   }
 
   /** Counts a write that has no entry, such as a file that is still being read, until the result is called. */
@@ -367,11 +369,15 @@ export class Outbox {
   }
 
   /** Loads entries from the disk or from another tab. The watchers learn of them together with the `changed` keys. */
-  load(entries: readonly DeviceEntry[], changed: readonly Key[] = []): void {
-    const keys = new Set(changed);
-    // The entries of a tab whose lease has ended can be sent now.
-    for (const ended of this.holds.load(entries))
-      for (const { key, holder } of this.#rows.values()) if (holder === ended) keys.add(key);
+  load(entries: readonly DeviceEntry[], isAnnounced = false, changed: readonly Key[] = []): void {
+    this.together(() => {
+      for (const key of changed) this.#changing!.add(key);
+      this.#loadRows(entries);
+      this.pages.load(entries, isAnnounced);
+    });
+  }
+
+  #loadRows(entries: readonly DeviceEntry[]): void {
     const saved = entries.filter(([name]) => name.startsWith(ROW)) as [string, SavedRow | undefined][];
     const rows = saved.map(([name, row]) => [name, row && fromDisk(row), row?.batch] as const);
     for (const [name, row, batch] of rows.sort((a, b) => (a[1]?.order ?? 0) - (b[1]?.order ?? 0))) {
@@ -381,17 +387,15 @@ export class Outbox {
         before.since = before.since === UNSENT ? row.since : Math.max(before.since ?? 0, row.since);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
       if (this.#writer.isPending(name)) continue;
-      const isTwin = before !== undefined && row?.holder !== undefined && this.holds.isOwn(before);
+      const isTwin = before !== undefined && row?.holder !== undefined && this.pages.isOwn(before);
       if (!isTwin) this.#batches.load(name, row, batch);
       // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
       if (isTwin || isSame(before, row)) continue;
       if (before !== undefined) this.#drop(before);
       if (row !== undefined) this.#add(row);
       const key = (row ?? before)?.key;
-      if (key !== undefined) keys.add(key);
+      if (key !== undefined) this.#changing!.add(key);
     }
-    this.#recount();
-    if (keys.size > 0) this.#changed([...keys]);
   }
 
   #recount(): void {
@@ -410,7 +414,7 @@ export class Outbox {
     const wasAnnounced = old.some((each) => each.operation !== row?.operation && this.isAnnounced(each));
     for (const each of old) {
       const name = nameOf(each);
-      const isOnlyInBatch = this.#batches.of(name) !== undefined && this.holds.isOwn(this.#rows.get(name)!);
+      const isOnlyInBatch = this.#batches.of(name) !== undefined && this.pages.isOwn(this.#rows.get(name)!);
       this.#drop(each);
       if (each.operation === row?.operation) continue;
       this.#batches.remove(name);
@@ -490,11 +494,8 @@ export class Outbox {
   #saveDraft(row: Row, isAnnounced: boolean): void {
     const name = nameOf(row);
     const isNew = !isAnnounced && this.#unwritten.has(name) && !this.#writer.isPending(name);
-    if (this.#batches.isFull) {
-      // The other tabs can show it while this one plans the next. That may take longer than a lease, without a timer.
-      this.holds.announceLease();
-      this.#announce();
-    }
+    // The other tabs can show a full batch while this one plans the next.
+    if (this.#batches.isFull) this.#announce();
     if (isNew && this.#batches.add(name, row)) this.#unwritten.delete(name);
     else {
       this.#batches.remove(name);
@@ -539,6 +540,7 @@ export class Outbox {
 
   #add(row: Row): void {
     this.#rows.set(nameOf(row), row);
+    this.pages.count(row, 1);
     this.#lastOrder = Math.max(this.#lastOrder, row.order);
     if (!this.#overflow.has(row)) this.#bytes += bytesOf(row);
     if (row.state === "refused") return void this.refused.add(row);
@@ -553,7 +555,7 @@ export class Outbox {
   #drop(named: Row): void {
     const row = this.#rows.get(nameOf(named));
     if (row === undefined) return;
-    this.holds.delete(row);
+    this.pages.count(row, -1);
     this.deferred.delete(row);
     this.#unannounced.delete(row);
     this.#rows.delete(nameOf(row));

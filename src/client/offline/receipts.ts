@@ -16,7 +16,7 @@ import { type Clock, type Dot, counterOf, covers, joinClocks } from "../../core/
 import { type DeviceDisk, type DeviceEntry, UNLISTED } from "../../host/driver/device-disk.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import type { DeviceWriter } from "./device-writer.ts";
-import type { HoldsHost } from "./holds.ts";
+import type { PageHost } from "./open-pages.ts";
 import { type Row, includes } from "./outbox-row.ts";
 
 const BOTH = `${UNLISTED}receipt`;
@@ -83,7 +83,7 @@ export class Receipts {
   onAdded: ((receipt: Receipt) => void) | undefined;
   /** Set by `review-schedule.ts`. `check` resolves once the key's lost writes are in the outbox, and never rejects. */
   reviewer: { wake(): void; check(key: Key): Promise<void> } | undefined;
-  readonly #host: HoldsHost;
+  readonly #host: Omit<PageHost, "now">;
   readonly #contact: ClusterContact;
   readonly #writer: DeviceWriter;
   readonly #disk: () => DeviceDisk | undefined;
@@ -94,7 +94,12 @@ export class Receipts {
   #savedAt: Millis = 0;
   #addedBytes = 0;
 
-  constructor(host: HoldsHost, contact: ClusterContact, writer: DeviceWriter, disk: () => DeviceDisk | undefined) {
+  constructor(
+    host: Omit<PageHost, "now">,
+    contact: ClusterContact,
+    writer: DeviceWriter,
+    disk: () => DeviceDisk | undefined,
+  ) {
     this.#host = host;
     this.#contact = contact;
     this.#writer = writer;

@@ -58,14 +58,14 @@ export class RowRequests {
     const { outbox, stamps } = this.#device;
     const { key, reapAfterMs, sentAt } = last;
     const corrected = last.behindMs !== undefined && withCorrectedDeadline(last, this.#host.expiry.behindMs());
-    if (corrected) return outbox.holds.isInCall(last) ? outbox.hold(corrected, last) : outbox.amend(last, corrected);
+    if (corrected) return outbox.pages.isInCall(last) ? outbox.hold(corrected, last) : outbox.amend(last, corrected);
     if (reapAfterMs !== undefined) {
       if (sentAt === undefined) return outbox.amend(last, { ...last, sentAt: this.#host.wall() });
       if (this.#host.wall() - sentAt >= reapAfterMs) return outbox.track(asStored(last));
     }
     const isUnsent = (row: Row) => row.since === UNSENT || this.#isNew(row);
     const isPresent = () => outbox.find(key, last.operation) === last;
-    if (!outbox.holds.isInCall(last)) {
+    if (!outbox.pages.isInCall(last)) {
       this.#device.redate(key, isUnsent);
       while (isPresent() && isUnsent(last) && this.#contexts.isDue(last))
         await this.#contexts.check(last, rows.slice(0, -1));
@@ -211,7 +211,7 @@ export class RowRequests {
   #isNew(row: Row): boolean {
     const { stamps, outbox } = this.#device;
     if (stamps.isInDoubt(row.key, row.operation)) return false;
-    if (row.state === "draft" && outbox.holds.isOwn(row)) return true;
+    if (row.state === "draft" && outbox.pages.isOwn(row)) return true;
     return Math.abs(this.#host.wall() - (this.#stampedAt.get(row) ?? -Infinity)) < NEW_MS;
   }
 }

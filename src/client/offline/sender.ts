@@ -6,7 +6,7 @@
  * An entry is a `Row` in the code (`outbox-row.ts`). While its call waits, the page also has a `Draft` of it, which can
  * run the caller's function again. A `Lane` is what the sender remembers about one key.
  *
- * Every open tab sends the entries that no tab holds, so those of a closed tab are delivered too. Two tabs may send the
+ * Every open tab sends the entries whose page is gone (`open-pages.ts`), so those of a closed tab are delivered too. Two tabs may send the
  * same entry, which is harmless.
  *
  * The invariants of the write path follow. `#turn` and `#send` assert the first four.
@@ -17,9 +17,9 @@
  * 4. A write counts as reached, and leaves the outbox, only once another device has it. The exceptions are a cluster of
  *    one device, and a quorum that the application has chosen.
  *
- * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer or a lease,
+ * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer,
  * because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
- * `sim/stores/application/lapsed-leases.test.ts` runs whole stores without leases.
+ * `sim/stores/application/deaf-tabs.test.ts` runs whole stores whose tabs all take each other for gone.
  *
  * 5. A dot names one value. A result never changes, and a second result gets a new dot.
  * 6. A second result covers the dot of the first, and so replaces it wherever it has got to. If that would erase
@@ -43,14 +43,14 @@ import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { EMPTY, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { loanIn } from "../../host/driver/request-errors.ts";
-import { isAbsence, isComplete, keptGet, pause, pauseWhile } from "./kept-requests.ts";
+import { isAbsence, isComplete, keptGet, pauseWhile } from "./kept-requests.ts";
 import { type Batch, Batches } from "./batches.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
 import type { Draft, Read, Wait } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
-import { HELD_MS_MAX } from "./holds.ts";
+import { SILENT_MS_MAX } from "./open-pages.ts";
 import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
 import {
   CLEARS_NOTHING,
@@ -110,9 +110,9 @@ export class Sender {
     // An interrupted delete must read its key first. It spares later versions by their time, but members lower that of
     // a guest whose clock is ahead.
     const isInterrupted = (each: Row) =>
-      (each.clearsUntil ?? CLEARS_NOTHING) > CLEARS_NOTHING && !outbox.holds.isOwn(each);
+      (each.clearsUntil ?? CLEARS_NOTHING) > CLEARS_NOTHING && !outbox.pages.isOwn(each);
     for (const removal of outbox.rowsOf(row.key).filter(isInterrupted)) {
-      await pause(this.#host, outbox.holds.heldElsewhereMs(removal), this.#host.closed);
+      await pauseWhile(this.#host, () => outbox.pages.isElsewhere(removal), SILENT_MS_MAX, this.#host.closed);
       await this.#read(row.key, true);
     }
     const batch = { rows: [row], last: row, drafts: [], draft: undefined, departure: "any-node", waitMs: 0 } as const;
@@ -246,7 +246,7 @@ export class Sender {
   #dropReplaced({ rows, last }: Batch, put: Row): Promise<undefined> | undefined {
     const { outbox } = this.#device;
     const replaced = rows.filter((row) => includes(put, row));
-    if (!outbox.holds.isInCall(put)) return void outbox.together(() => replaced.forEach((row) => outbox.remove(row)));
+    if (!outbox.pages.isInCall(put)) return void outbox.together(() => replaced.forEach((row) => outbox.remove(row)));
     // The put may itself be waiting for their calls to end.
     this.#batches.backOff(last);
     return this.#resolveLocally(last.key);
@@ -262,7 +262,7 @@ export class Sender {
     // An unanswered request is repeated as it is.
     if (drafts.some(({ state }) => state === "sent")) return false;
     if (rejected !== undefined && (!isLive || outbox.has(rejected))) return true;
-    const isUnsure = (row: Row) => (outbox.holds.isOwn(row) ? !isLive : !outbox.holds.isHeld(row));
+    const isUnsure = (row: Row) => (outbox.pages.isOwn(row) ? !isLive : !outbox.pages.hasPage(row));
     if (outbox.rowsOf(key).some((row) => (needsRead(row) && isUnsure(row)) || this.#mayOverfill(row))) return true;
     return drafts.some(
       ({ isRead, terms: { reads } }) => !isRead && (reads === "always" || (reads === "if-unsure" && !isLive)),
@@ -428,9 +428,9 @@ export class Sender {
    */
   #sendUnread({ key, rejected }: Lane): boolean {
     const { outbox } = this.#device;
-    const rows = outbox.rowsOf(key).filter((row) => row.state === "queued" && outbox.holds.isOwn(row));
+    const rows = outbox.rowsOf(key).filter((row) => row.state === "queued" && outbox.pages.isOwn(row));
     for (const row of rows) outbox.amend(row, { ...row, holder: undefined });
-    const isDue = rows.length > 0 || outbox.rowsOf(key).some((row) => needsRead(row) && !outbox.holds.isHeld(row));
+    const isDue = rows.length > 0 || outbox.rowsOf(key).some((row) => needsRead(row) && !outbox.pages.hasPage(row));
     if (isDue) this.#drafts.stale.settle(key, EMPTY);
     return isDue && rejected === undefined;
   }
@@ -472,7 +472,7 @@ export class Sender {
       !covers(device.cache.get(key).clock, dotOf(put)) &&
       this.calls.of(key).some(({ row, order }) => row?.spared && order >= put.order);
     const awaitsPut = () => device.isOpen && device.callsElsewhere(key).some(followsPut);
-    if (awaitsPut()) await pauseWhile(host, awaitsPut, HELD_MS_MAX);
+    if (awaitsPut()) await pauseWhile(host, awaitsPut, SILENT_MS_MAX);
     // Members lower a guest's context to the dots that they know, so a write must not overtake one that it replaces.
     const isReplaced = (old: Row) =>
       !old.spared && this.calls.of(key).some(({ row }) => row && covers(row.clock, dotOf(old)));
@@ -480,7 +480,7 @@ export class Sender {
     const isBehind = (row = device.outbox.rowsOf(key).find((each) => !isStored(each))) =>
       row !== undefined && this.#batches.order.mustWait(row);
     const mustWait = () => device.isOpen && (isBehind() || device.callsElsewhere(key).some(isReplaced));
-    if (host.guest()) await pauseWhile(host, mustWait, HELD_MS_MAX);
+    if (host.guest()) await pauseWhile(host, mustWait, SILENT_MS_MAX);
   }
 
   /** The tabs of a browser take turns with their updates of a key, so that each builds on the one before. */

@@ -29,7 +29,7 @@ import {
   writeOf,
 } from "../../host/driver/shared-runs.ts";
 import type { DeviceWriter } from "./device-writer.ts";
-import type { HoldsHost } from "./holds.ts";
+import type { PageHost } from "./open-pages.ts";
 
 export const SAVED_LIMITS = { records: 50_000, bytes: 16 * 2 ** 20 };
 /** An eviction reads every record's date, so it makes room for more than one. */
@@ -44,7 +44,7 @@ const SYNC_ATTEMPTS = 3;
 
 type Disk = Pick<DeviceDisk, "read" | "write">;
 
-export interface SharedHost extends HoldsHost {
+export interface SharedHost extends Omit<PageHost, "now"> {
   /** Whether this tab must not see what the other tabs save. */
   playsDevice(): boolean;
   /** When this tab last used the record, if that is later than it was saved. */

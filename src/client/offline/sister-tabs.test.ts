@@ -14,7 +14,7 @@ async function laptopAndOthers() {
   const { clock, hub } = cluster;
   const hiddenClock = {
     ...{ now: () => clock.now(), wall: () => clock.wall() },
-    after: (ms: number, work: () => void) => clock.after(timers.isThrottled && ms >= 2_000 ? 60_000 : ms, work),
+    after: (ms: number, work: () => void) => clock.after(timers.isThrottled && ms >= 1_000 ? 60_000 : ms, work),
   };
   cluster.partsOf = (n) =>
     n > 2 ? {} : { zone: "laptop", device: device.disk(), clock: n === 2 ? hiddenClock : clock };
@@ -35,7 +35,7 @@ async function laptopAndOthers() {
   };
 }
 
-test("a hidden tab whose timers are too late to renew its lease still runs its update again", async () => {
+test("a hidden tab whose timers fire once a minute still runs its update again", async () => {
   const { timers, clock, add, cut, stored } = await laptopAndOthers();
   await cut([1, 2]);
   await add(3, "bob");

@@ -90,7 +90,7 @@ export class StaleRows {
     for (const row of [...outbox.rowsOf(key)].reverse())
       if (
         (needsRead(row) || (isConditional(row) && isStale(row, real))) &&
-        !outbox.holds.isHeld(row) &&
+        !outbox.pages.hasPage(row) &&
         outbox.has(row)
       )
         this.#settleRow(row, real, report);
@@ -179,9 +179,9 @@ export class StaleRows {
         this.#host.undeliverable(row.key, new KeyExistsError(row.key));
       return;
     }
-    // A merge would cover the dots of the steps that another tab still holds, without having their changes.
-    if (others.some((old) => isConditional(old) && includes(row, old) && outbox.holds.heldElsewhereMs(old) > 0)) return;
-    const steps = others.filter((old) => isConditional(old) && !outbox.holds.isHeld(old) && includes(row, old));
+    // A merge would cover the dots of the steps that another page still has, without having their changes.
+    if (others.some((old) => isConditional(old) && includes(row, old) && outbox.pages.isElsewhere(old))) return;
+    const steps = others.filter((old) => isConditional(old) && !outbox.pages.hasPage(old) && includes(row, old));
     // The update has built on a put of this device. Only once that has arrived is it known which value is shown.
     const isUnsentPut = (old: Row) => !isConditional(old) && !isStored(old) && !covers(real.clock, dotOf(old));
     if (row.base && !needsRead(row) && others.some((old) => includes(row, old) && isUnsentPut(old))) return;

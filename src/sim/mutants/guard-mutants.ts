@@ -39,12 +39,13 @@ export const guardMutants = mutantsIn<Mutant>({
       find: " && values.length === 0",
     },
   },
-  "client/offline/holds.ts": {
-    "hold-ignores-a-clock-set-back": {
-      trap: "A closed tab's writes stay unsent until the clock has caught up.",
-      bug: "A lease holds an entry however far in the future it ends.",
-      ...by("client/offline/holds.test.ts", "once the clock has been set back"),
-      find: "leftMs > HELD_MS_MAX ? 0 : ",
+  "client/offline/open-pages.ts": {
+    "frozen-tab-gives-others-up": {
+      trap: "A tab that wakes up takes the updates of a running tab, which then become conflicts.",
+      bug: "The time to answer also runs while the asking page is frozen.",
+      ...by("client/offline/open-pages.test.ts", "asks again"),
+      find: " || this.#isLate ?",
+      replace: " ?",
     },
   },
   "core/dynamodb/streams/recording.ts": {

@@ -7,6 +7,7 @@
  *   of `device-files.ts`.
  * - Releases up to 0.6.0 save each cached record under a name of its own. Together they are read as the oldest journal
  *   entry, so the next checkpoint moves them into pages, in one transaction.
+ * - Releases up to 0.6.0 save a lease for each page that has outbox entries. The next write deletes those.
  * - Releases up to 0.6.0 save a guess with an `at` of 0, and its time in `guessedAt`.
  */
 
@@ -30,9 +31,11 @@ export function withEarlierEntries(disk: DeviceDisk): DeviceDisk {
   const chunkRows = new Map<string, string>();
   /** The names that `cachedRun` stands for. */
   let cached: string[] = [];
+  const leases: DeviceEntry[] = [];
 
   const converted = (entry: DeviceEntry): DeviceEntry => {
     const [name, value] = entry;
+    if (name.startsWith("lease/")) leases.push([name, undefined]);
     if (typeof value !== "object" || value === null) return entry;
     if (name.startsWith(CACHED) || name.startsWith(FILE)) return [name, { since: 0, ...value }];
     if (!name.startsWith(ROW)) return entry;
@@ -71,7 +74,7 @@ export function withEarlierEntries(disk: DeviceDisk): DeviceDisk {
     write(entries, isStrict) {
       const expanded = (entry: DeviceEntry): DeviceEntry[] =>
         isCachedRun(entry[0]) ? cached.map((name) => [name, undefined]) : [entry];
-      return disk.write(cached.length > 0 ? entries.flatMap(expanded) : entries, isStrict);
+      return disk.write([...(cached.length > 0 ? entries.flatMap(expanded) : entries), ...leases.splice(0)], isStrict);
     },
     announce: (entries) => disk.announce(entries),
     close: () => disk.close(),

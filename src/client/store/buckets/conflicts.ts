@@ -224,7 +224,7 @@ export class Conflicts {
   /** Whether the entry may still be computed again, or come to replace more versions. */
   #mayChange(row: Row): boolean {
     if (isConditional(row) || needsRead(row)) return true;
-    if (!this.#device.outbox.holds.isInCall(row)) return false;
+    if (!this.#device.outbox.pages.isInCall(row)) return false;
     return this.#drafts.of(row.key).findLast((draft) => draft.row === row)?.terms.isFinal !== true;
   }
 

@@ -1,10 +1,10 @@
 /**
- * Seeds of "edits,members,busy" in which no tab honours another's lease, as if every tab had just been frozen. That may
+ * Seeds of "edits,members,busy" in which all tabs take each other for gone, as if every tab had just been frozen. That may
  * cause conflicts and change the order of updates, but no edit may be lost or count twice.
  */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Holds } from "../../../client/offline/holds.ts";
+import { OpenPages } from "../../../client/offline/open-pages.ts";
 import { runOrder } from "./application-seed.ts";
 
 const HARM = ["missing", "erased", "twice", "wrong-result", "never-written", "unannounced"];
@@ -17,8 +17,8 @@ test.each([
   ["a merge does not erase the hidden value that the update was given", 183],
 ])("%s", { timeout: 60_000 }, async (_, seed) => {
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(Holds.prototype, "heldElsewhereMs").mockReturnValue(0);
-  vi.spyOn(Holds.prototype, "hasLapsedSince").mockReturnValue(true);
+  vi.spyOn(OpenPages.prototype, "isElsewhere").mockReturnValue(false);
+  vi.spyOn(OpenPages.prototype, "hasStalledSince").mockReturnValue(true);
   const { outcome } = await runOrder({ seed, options: { workloads: ["edits", "members", "busy"] }, twice: false });
   expect(outcome.failure?.invariant ?? "edits", outcome.failure?.message).toBe("edits");
   expect(HARM.filter((rule) => `finding ${rule}` in outcome.sometimes)).toEqual([]);
