@@ -58,7 +58,9 @@ export class Batches {
     const held = this.#drafts.of(key).filter(({ state, isTaken }) => state !== "paused" || !isTaken);
     const drafts = new Map(held.map((draft) => [draft.row, draft]));
     // Nothing overtakes a call that has no write yet, because it may get one.
-    const end = this.#drafts.of(key).find(({ state, plan }) => state === "ready" && !plan)?.order ?? Infinity;
+    const end =
+      this.#drafts.of(key).find(({ state, plan, terms }) => state === "ready" && (!plan || terms.volatile))?.order ??
+      Infinity;
     const isHandedOver = (row: Row) => !outbox.pages.isInCall(row) || (drafts.get(row)?.state ?? "paused") !== "paused";
     const all = outbox.rowsOf(key).filter((row) => row.order < end);
     const unsent = all.filter((row) => !isStored(row) && isHandedOver(row));

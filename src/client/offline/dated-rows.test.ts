@@ -239,7 +239,7 @@ test.each(["provisional", "old"])("a crashed draft counts once the change below 
   likes.update("a", add(10)).catch(() => undefined);
   await cluster.pass(300);
   await cluster.crash(tab);
-  // The link is up while the crashed page's lease still holds the draft.
+  // The link is up before the crashed page is taken for gone.
   await cluster.setOffline(tab, false, 0);
   while ((await shown())[0] === aged(0)[0]) await cluster.pass(100);
   // The draft must merge with the first change in one case, and replace it in the other.
@@ -282,7 +282,7 @@ test.each(["crashes", "is closed"])(
       .catch(() => undefined);
     await cluster.pass(300);
     await (how === "crashes" ? cluster.crash(tab) : cluster.reload(tab));
-    // This visit is shorter than the lease of the crashed page.
+    // This visit ends before the crashed page is taken for gone.
     await cluster.setOffline(tab, false, 2_000);
     await cluster.setOffline(tab, true, 0);
     await during(bucketsOf(server).likes.update("a", add(100)));
@@ -334,7 +334,7 @@ test("an edit on top of a crashed page's guess gets new actors while a live list
       .live()
       .subscribe(() => undefined),
   );
-  // A read settles the edit while the crashed page's lease still holds the guess.
+  // A read settles the edit before the crashed page is taken for gone.
   await cluster.setOffline(tab, false, 1_000);
   await during(cards(tab).get("a"));
   await cluster.pass(40_000);

@@ -328,8 +328,9 @@ export class Device {
   }
 
   /** Whether the device may serve this request in place of the nodes. It never does if a quorum was specified. */
-  serves(key: Key, options: GetOptions & PutOptions): boolean {
-    if (!this.isUsable || options.r !== undefined || options.w !== undefined || asksForOwners(options)) return false;
+  serves(key: Key, options: GetOptions & PutOptions, isJoining = false): boolean {
+    if (!(isJoining ? this.isOpen : this.isUsable)) return false;
+    if (options.r !== undefined || options.w !== undefined || asksForOwners(options)) return false;
     return this.#strictBuckets?.some((name) => key.startsWith(`${name}/`)) !== true;
   }
 

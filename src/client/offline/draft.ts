@@ -1,6 +1,6 @@
 /** A write of this page, from its call until a node has it or the page can no longer change it. */
 
-import type { BucketPutResult, PutOptions } from "../api.ts";
+import type { BucketPutResult, GetOptions, PutOptions } from "../api.ts";
 import { fail } from "../../base/assert.ts";
 import type { Key, Millis, NodeId, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite, RequestReport } from "../../core/dynamo/protocol/message.ts";
@@ -31,6 +31,8 @@ export interface Base {
   readonly standing: "known" | "unknown" | "guessed";
   /** Set if the key has just been read. */
   readonly read?: Read | undefined;
+  /** The dot that the write has to take; see `Terms.borrow`. */
+  readonly loan?: Dot | undefined;
 }
 
 export interface PlanOptions extends PutOptions {
@@ -53,8 +55,24 @@ export type Planner = (base: Base) => Plan | undefined;
 /** Thrown by a planner whose first result has to stand, as a conflict. Any other error fails a call that waits. */
 export class Unrepeatable extends Error {}
 
+/** The quorum of a volatile call. Only calls with the same `options` share a request. */
+export interface Volatile extends Pick<GetOptions & PutOptions, "r" | "pr" | "w"> {
+  /** The bucket has `offline: "fail"`, so fewer nodes than the quorum do not count either. */
+  readonly isStrict: boolean;
+  readonly options: string;
+  /** Whether the key has hidden values that a put leaves in place. */
+  sparesHidden(): boolean;
+}
+
 /** What the sender has to know about a call. */
 export interface Terms {
+  /**
+   * Set if the write may not wait on the device: its call asks for a quorum, or the store has no disk. Its entry stays
+   * in memory, an update runs only on what a read has found, and the call fails if no node takes the write.
+   */
+  readonly volatile?: Volatile | undefined;
+  /** For a volatile update that has just been planned on `stored`: a lent dot, if it should have one. */
+  readonly borrow?: ((stored: DvvSet, wait: Wait) => Promise<Dot | undefined>) | undefined;
   /** A delete counts as a put. */
   readonly kind: "put" | "update" | "create";
   /**
@@ -77,8 +95,8 @@ export interface Terms {
   readonly isCallersId?: boolean | undefined;
   /** Frees the call's copies of its values, and moves those that it needs to `history`. Returns false if it cannot. */
   readonly shrink?: (history: TextHistory) => boolean;
-  /** Called with the versions that the page knows through this write. */
-  readonly saw?: ((clock: Clock) => void) | undefined;
+  /** Called with the versions that the page knows through this write. `unplaced` has its id if its dot is unknown. */
+  readonly saw?: ((clock: Clock, unplaced?: readonly OperationId[]) => void) | undefined;
   /** Returns a function that makes the call's present result its result again, after further plans. */
   readonly checkpoint?: () => () => void;
 }
@@ -135,6 +153,8 @@ export class Draft {
   rejected: readonly Dot[] = [];
   /** One of its results has been sent without an answer, or may have been taken over by another tab. */
   mayTakeEffect = false;
+  /** A request has the deadline of this call, and its error will say more than a timeout. */
+  isTimedByRequest = false;
   /** True if an earlier plan was withdrawn, which the disk may still have. */
   wasWithdrawn = false;
   /** The entry of an earlier call with the same operation id. It is put back if this call fails. */
@@ -161,13 +181,13 @@ export class Draft {
     const outbox = this.#outbox;
     const operation = this.plan?.operation;
     // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
-    if (this.#row?.operation === operation && outbox.pages.isOwn(this.#row!)) return this.#row;
+    if (this.#row?.operation === operation && !this.terms.volatile && outbox.pages.isOwn(this.#row!)) return this.#row;
     return (this.#row = operation && outbox.find(this.key, operation));
   }
 
   /** Whether another tab has sent, replaced or taken over the entry, or the store has closed. */
   get isTaken(): boolean {
-    return this.plan !== undefined && !this.#outbox.pages.isOwn(this.row!);
+    return this.plan !== undefined && !this.terms.volatile && !this.#outbox.pages.isOwn(this.row!);
   }
 
   become(next: DraftState): void {

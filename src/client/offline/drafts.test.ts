@@ -6,6 +6,7 @@ import { add, conflictsOf, counter, edited, excluding, including, record, setOf 
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { newSealKey } from "../store/access/secret.ts";
 import { INTERNALS } from "../store/internals.ts";
+import { OpenPages } from "./open-pages.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const seal = newSealKey();
@@ -106,7 +107,7 @@ describe.each(["light client", "member"])("a %s on a silent link", (role) => {
     await cluster.pass(1_000);
     expect([
       phone.store.unspread.current,
-      [...phone.device!.values.keys()].filter((name) => /^(outbox|lease)/.test(name)),
+      [...phone.device!.values.keys()].filter((name) => /^(outbox|page-)/.test(name)),
     ]).toEqual([0, []]);
   });
 
@@ -423,7 +424,7 @@ describe.each(["after", "before"])(
         if (when === "before") await cluster.reload(phone);
         void Promise.allSettled([tags(phone.store).update("a", including("sea"))]);
         await cluster.pass(1);
-        // Closing the first page would take so long that its lease runs out, so it just stays offline.
+        // Closing the first page would take so long that it is taken for gone, so it just stays offline.
         const left = new MemoryDevice();
         for (const [name, value] of phone.device!.values) left.values.set(name, value);
         const next = await cluster.light(left);
@@ -484,12 +485,12 @@ test("an update that runs again does not drop the put of a crashed page that it 
   expect((await during(notes(server.store).get("a"))).values).toEqual([11]);
 });
 
-test("a draft counts once if another tab has missed its lease and built on it", async () => {
+test("a draft counts once if another tab has taken its page for gone and built on it", async () => {
   const { cluster, during, phone } = await setUp("light client");
   await during(notes(phone.store).put("a", 0));
   const second = await cluster.light(phone.device);
   await cluster.setOffline(second, true);
-  vi.spyOn(phone.store[INTERNALS][0].parts().device!, "announce").mockReturnValue();
+  vi.spyOn(OpenPages.prototype, "isElsewhere").mockReturnValue(false);
   await cluster.setOffline(phone, true, 0);
   const first = notes(phone.store).update("a", plus(1));
   await cluster.pass(10);

@@ -5,12 +5,13 @@
  */
 
 import { OperationReusedError } from "../../base/errors.ts";
-import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Actor, Key } from "../../core/dynamo/protocol/identifiers.ts";
 import type { ClientWrite } from "../../core/dynamo/protocol/message.ts";
 import { PERSON_DIGITS } from "../../core/dynamo/protocol/person.ts";
 import { deadlineOf, isSameValue } from "../../core/dynamo/replica/deadline.ts";
 import {
   type Clock,
+  type Dot,
   type DvvSet,
   EMPTY,
   counterOf,
@@ -29,17 +30,20 @@ import { FOLDED_BYTES_MAX, FoldedUpdates } from "./folded-updates.ts";
 import {
   CLEARS_NOTHING,
   type Conditions,
+  PROVISIONAL,
   type Row,
   UNSENT,
   dotOf,
   includes,
   isConditional,
+  isProvisional,
   needsRead,
   recordOf,
   released,
   rowOf,
   stampOf,
   widened,
+  withoutProvisional,
 } from "./outbox-row.ts";
 import { type MergingHost, StaleRows } from "./stale-rows.ts";
 import { type Trace, baseOf, joinedBase, mayInclude } from "./update-bases.ts";
@@ -73,6 +77,8 @@ const FOLDED_FROM = { steps: 16, bytes: 2 ** 20 };
 
 const TRACES_MAX = 64;
 
+const NOTHING: Base = { stored: EMPTY, set: EMPTY, standing: "known" };
+
 export class Drafts {
   readonly stale: StaleRows;
   readonly #host: DraftsHost;
@@ -80,6 +86,7 @@ export class Drafts {
   readonly #chains = new Map<Key, Chain>();
   /** The memory of each draft that stands for several updates, and the sum. */
   readonly #folded = { bytes: 0, drafts: new Map<Draft, number>() };
+  #provisionalActors = 0;
 
   /** `onConflict` is called when an entry becomes a conflict beside the `stored` record. */
   constructor(host: DraftsHost, device: Device, onConflict: (key: Key, stored: DvvSet) => void) {
@@ -101,9 +108,47 @@ export class Drafts {
     const previous = chain.drafts.at(-1);
     this.#chains.set(key, chain);
     chain.drafts = [...chain.drafts, draft];
-    this.#learn(key, chain);
-    outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
+    if (!terms.volatile) this.#learn(key, chain);
+    if (!terms.volatile) outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
+    else if (terms.kind === "put") this.#plan(draft, NOTHING);
     return draft;
+  }
+
+  /** Plans the volatile `calls` that share a request, each on the one before. Returns those that have a write. */
+  planVolatile(calls: readonly Draft[], read: Read | undefined, loan?: Dot): Draft[] {
+    const due = new Set(calls);
+    const first: Base = { stored: read?.stored ?? EMPTY, set: read?.stored ?? EMPTY, standing: "known", read, loan };
+    const planned: Draft[] = [];
+    let [base, previous] = [first, undefined as Row | undefined];
+    this.#device.outbox.together(() => {
+      for (const draft of this.of(calls[0]!.key)) {
+        const { kind, volatile, replacesEarlier } = draft.terms;
+        // A later put needs this read too, because the next one will find only the result of these calls.
+        if (due.has(draft) || (kind === "put" && volatile && read)) this.#plan(draft, kind === "put" ? first : base);
+        // A result with a value that the page did not have at the put's call has to stay.
+        if (
+          replacesEarlier &&
+          previous &&
+          descends(draft.row?.clock ?? [], withoutProvisional(previous.write!.context))
+        )
+          this.#widen(draft, previous.clock);
+        const { row } = draft;
+        if (due.has(draft) && row === undefined) due.clear();
+        if (!due.has(draft)) continue;
+        planned.push(draft);
+        const set = kind === "put" ? recordOf(row!) : sync(base.set, recordOf(row!));
+        [base, previous] = [{ ...first, set, loan: undefined }, row];
+      }
+    });
+    return planned;
+  }
+
+  /** A node has given the volatile write its dot, so the later writes that replace it must cover `clock` instead. */
+  onMinted(sent: Row, clock: Clock): void {
+    const { outbox } = this.#device;
+    for (const row of outbox.rowsOf(sent.key))
+      if (row.order > sent.order && row.write !== undefined && includes(row, sent))
+        this.#replace(row, widened(row, clock));
   }
 
   /** Forgets a draft. If its entry is still a draft, the write is withdrawn. */
@@ -178,7 +223,8 @@ export class Drafts {
   rebase(key: Key, read?: Read, isOffline = false): void {
     const { outbox } = this.#device;
     const chain = this.#chains.get(key);
-    if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.isFinal && plan)) return;
+    if (chain === undefined || chain.drafts.every(({ terms, plan }) => terms.volatile ?? (terms.isFinal && plan)))
+      return;
     this.#learn(key, chain, read);
     if (read === undefined && this.#isStillNew(key, chain)) return;
     outbox.together(() => {
@@ -283,6 +329,7 @@ export class Drafts {
     const updates = new Set(drafts.flatMap((draft) => (draft.terms.kind === "put" || draft.isTaken ? [] : draft.row)));
     const finals = outbox.rowsOf(key).filter((row) => (updates.has(row) ? isSettled(row) : !isConditional(row)));
     const isOpen = ({ row, planner, terms }: Draft): boolean => {
+      if (terms.volatile) return false;
       if (row === undefined) return true;
       if (planner === undefined || terms.isFinal === true || isSettled(row)) return false;
       if (covers(stored.clock, dotOf(row))) return false;
@@ -359,7 +406,7 @@ export class Drafts {
         return false;
       }
       // While this page was frozen, another tab may have sent the former result, or built on it.
-      if (former !== undefined)
+      if (former !== undefined && !former.isVolatile)
         draft.mayTakeEffect ||=
           outbox.pages.hasStalledSince(draft.at) || mayInclude(base.stored, former) || this.#builtOn(former).length > 0;
       // The error may come from an unknown or outdated value, so the call fails only after a read.
@@ -383,8 +430,8 @@ export class Drafts {
     this.#device.outbox.withdraw(row);
   }
 
-  #setTraces({ key, terms: { named }, at }: Draft, own: readonly Trace[]): void {
-    if (named === undefined) return;
+  #setTraces({ key, terms: { named, volatile }, at }: Draft, own: readonly Trace[]): void {
+    if (named === undefined || volatile) return;
     const traces = [...named.traces, ...own].slice(-TRACES_MAX);
     this.#device.named.set(key, named.start, traces.length > 0 ? { at, traces } : undefined);
   }
@@ -395,7 +442,6 @@ export class Drafts {
     const { outbox, stamps } = this.#device;
     const { key, order, terms, row: former } = draft;
     const { expiresMs, conditions: { given, ...conditions } = {}, laterThan = 0 } = options;
-    if (draft.base === undefined && !device.serves(key, options)) return false;
     // A second result is dated now, because it includes what others have written since the call.
     const at = Math.max(former === undefined ? draft.at : this.#host.wall(), laterThan + 1);
     const behindMs = expiresMs === undefined ? 0 : this.#host.expiry.behindMs();
@@ -427,10 +473,13 @@ export class Drafts {
     }
     const isRepeat = twin?.write !== undefined && twin.state !== "refused";
     const dotted = isRepeat ? { ...write, ...twin.write, at: twin.at } : this.#withNextDot(draft, write, base);
-    const row = this.#rowOf(key, dotted, order, conditions);
+    const row = this.#rowOf(key, dotted, order, conditions, terms.volatile !== undefined);
     if (isRepeat) row.since = twin.since;
     const firstDot = dotOfWrite({ actor: dotted.actor, context: isRepeat ? dotted.context : context });
     const formerDots = former?.base?.firstDots ?? [];
+    draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
+    if (twin !== undefined) outbox.remove(twin);
+    if (row.isVolatile) return (outbox.hold(row, former), true);
     if (former !== undefined) this.#boundLaterTraces(row);
     if (given !== undefined) row.base = baseOf(given, dotted.value!, [firstDot, ...formerDots]);
     // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
@@ -450,13 +499,11 @@ export class Drafts {
     );
     if (former !== undefined) this.#chains.get(key)!.isUnsaved = true;
     this.#setTraces(draft, row.base?.firstDots ?? [dotOf(row)]);
-    if (twin !== undefined) outbox.remove(twin);
     if (former?.state !== "queued") outbox.hold(row, former);
     else {
       outbox.amend(former, { ...row, state: "queued", since: UNSENT, madeAt: draft.at });
       if (isSameValue(former.write!.value, write.value)) terms.saw?.(row.clock);
     }
-    draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
     if (former === undefined && draft.base !== undefined)
       for (const later of this.of(key))
         if (later.order > order && later.terms.replacesEarlier) this.#widen(later, row.clock);
@@ -482,17 +529,20 @@ export class Drafts {
 
   /** Makes a write replace more versions, and with it the later puts that replace it. */
   #widen(draft: Draft, clock: Clock, conditions?: Conditions): void {
-    const { outbox } = this.#device;
     const { row } = draft;
     if (row === undefined || draft.isTaken) return;
     const { guess, clearsUntil } = row.state === "draft" ? (conditions ?? row) : row;
     const others = clock.filter(({ actor }) => actor !== row.write!.actor);
     if (guess === row.guess && clearsUntil === row.clearsUntil && descends(row.clock, others)) return;
-    const next = { ...widened(row, others), guess, clearsUntil };
-    if (row.state === "draft") outbox.hold(next, row);
-    else outbox.amend(row, next);
+    this.#replace(row, { ...widened(row, others), guess, clearsUntil });
     for (const later of conditions === undefined ? [] : this.of(draft.key))
       if (later.order > draft.order && later.row !== undefined && includes(later.row, row)) this.#widen(later, others);
+  }
+
+  #replace(row: Row, next: Row): void {
+    const { outbox } = this.#device;
+    if (row.state === "draft" && outbox.pages.isOwn(row)) outbox.hold(next, row);
+    else outbox.amend(row, next);
   }
 
   /** Turns a result that cannot be computed again into a conflict. `conflicts` has the earlier ones, by result. */
@@ -516,7 +566,8 @@ export class Drafts {
   }
 
   /** Returns the held entry for a write that has its dot. */
-  #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions): Row {
+  #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions, isVolatile = false): Row {
+    if (isVolatile) return Object.assign(rowOf(key, write, order), conditions, { state: "draft", isVolatile } as const);
     const origin = this.#host.guest()?.outbox.origin;
     const { reapAfterMs, isLight, isLinked } = this.#device.contact;
     const held: Partial<Row> = {
@@ -533,12 +584,25 @@ export class Drafts {
   /** Returns a result of the draft with a dot that supersedes the earlier results. */
   #withNextDot(draft: Draft, write: ClientWrite, base: Base): ClientWrite {
     const { key, row, order } = draft;
+    if (draft.terms.volatile) return write.actor === undefined ? this.#withProvisionalDot(draft, write) : write;
     const context = this.#superseding(draft, write.context, base);
     // An earlier result may be on the disk or in another tab. Whoever finds it must see that it has had its effect.
     const uncovered = row?.base && [...row.base.firstDots, dotOf(row)].filter((dot) => !covers(context, dot));
     const dots = uncovered?.map(({ actor, counter }) => ({ actor, counter })) ?? [];
     const witnessed = withWitnesses(context, dots, this.#host.self().slice(0, PERSON_DIGITS));
     return this.#withDot(key, witnessed === write.context ? write : { ...write, context: witnessed }, order);
+  }
+
+  /** A volatile write that replaces the one before continues its actor, so that clocks do not grow with the queue. */
+  #withProvisionalDot({ key, order }: Draft, write: ClientWrite): ClientWrite {
+    const { outbox, contact } = this.#device;
+    const before = outbox.rowsOf(key).findLast((row) => row.isVolatile && row.order < order);
+    const context =
+      before && contact.lastWinsPolicy(key, write) ? joinClocks(write.context, before.clock) : write.context;
+    const { actor } = before?.write ?? {};
+    if (actor && isProvisional(actor) && covers(context, dotOf(before!))) return { ...write, context, actor };
+    const number = (this.#provisionalActors++ % 2 ** 16).toString(16).padStart(4, "0");
+    return { ...write, context, actor: (this.#host.self() + PROVISIONAL + number) as Actor };
   }
 
   /** Returns the write with a dot from this store's actors. */

@@ -13,8 +13,9 @@ import { pause } from "./kept-requests.ts";
 import type { Answers, Batches } from "./batches.ts";
 import type { Contact } from "./departure.ts";
 import type { Device } from "./device.ts";
-import type { DraftsHost } from "./drafts.ts";
+import type { Drafts, DraftsHost } from "./drafts.ts";
 import { type Row, UNSENT, includes, isConditional, isStored } from "./outbox-row.ts";
+import type { Acknowledged } from "./request-host.ts";
 import type { RowRequests } from "./row-requests.ts";
 import { SendWindow } from "./send-window.ts";
 import type { WaitingCalls } from "./waiting-calls.ts";
@@ -22,9 +23,15 @@ import type { WaitingCalls } from "./waiting-calls.ts";
 const SOON_MS: Millis = 50;
 const PAUSE_MS: Millis = 25;
 const RIVAL_MS_MAX: Millis = 1_000;
+/** A write that is rejected this often, although reads show no other version, does not fit into the key. */
+const REJECTIONS_MAX = 12;
 
 export interface LanesHost extends DraftsHost {
-  inTurnOfTabs(name: string, work: () => Promise<void>): Promise<void>;
+  /** Throws if the members have turned this guest away. */
+  assertAdmitted(): void;
+  inTurnOfTabs(name: string, work: () => Promise<void>, waitMs?: Millis): Promise<void>;
+  /** Has live values show a write that no cache keeps, until the members report it. */
+  showStored(row: Row, answer: Acknowledged): void;
 }
 
 /** What the sender remembers about a key that has entries or calls. */
@@ -47,12 +54,12 @@ export interface Lane extends Answers {
   cancelTimer?: (() => void) | undefined;
 }
 
-interface Parts {
+export interface SenderParts {
+  readonly drafts: Drafts;
   readonly device: Device;
   readonly calls: WaitingCalls;
   readonly requests: RowRequests;
   readonly batches: Batches;
-  readonly turn: (lane: Lane) => Promise<void>;
 }
 
 const newLane = (key: Key): Lane => ({
@@ -68,7 +75,8 @@ const newLane = (key: Key): Lane => ({
 
 export class Lanes {
   readonly #host: LanesHost;
-  readonly #parts: Parts;
+  readonly #parts: SenderParts;
+  readonly #turn: (lane: Lane) => Promise<void>;
   readonly #lanes = new Map<Key, Lane>();
   readonly #running = new Set<Lane>();
   readonly #woken = new Set<Key>();
@@ -80,7 +88,8 @@ export class Lanes {
   #changedAt: Millis = 0;
   #contact: Contact | undefined;
 
-  constructor(host: LanesHost, parts: Parts) {
+  constructor(host: LanesHost, parts: SenderParts, turn: (lane: Lane) => Promise<void>) {
+    this.#turn = turn;
     this.#host = host;
     this.#parts = parts;
     const { device } = parts;
@@ -114,6 +123,8 @@ export class Lanes {
   onAbort({ sending, request }: Lane): void {
     if (sending === undefined) return;
     const { outbox } = this.#parts.device;
+    // The request is also that of the earlier calls, which could not tell whether it has had its effect.
+    if (sending.isVolatile && this.#parts.calls.of(sending.key).some(({ state }) => state === "sent")) return;
     const replaces = (row: Row) =>
       row.order > sending.order && row.state === "queued" && !isConditional(row) && includes(row, sending);
     if (!outbox.has(sending) || outbox.rowsOf(sending.key).some(replaces)) request.abort();
@@ -129,13 +140,14 @@ export class Lanes {
     if (hasRival) this.#awaitRival(lane, row, Math.min(quorumMs, RIVAL_MS_MAX));
   }
 
-  /** Another write came first. Only the same write, rejected again, has to pause. */
-  onRejection(lane: Lane, row: Row): void {
+  /** Another write came first. Returns false if the same write has been rejected too often for a race. */
+  onRejection(lane: Lane, row: Row): boolean {
     lane.rejections = lane.rejected?.operation === row.operation ? lane.rejections + 1 : 1;
     Object.assign(lane, { isStalled: false, losses: lane.losses + 1, rejected: row, hasRival: true });
     // A member gets the winner along with the rejection, but shows it only when it has stored it. That saves a read.
     if (lane.rejections === 1) this.#awaitRival(lane, row, PAUSE_MS);
     else lane.resumesAt = this.#host.now() + PAUSE_MS * lane.rejections;
+    return lane.rejections < REJECTIONS_MAX;
   }
 
   /** The members have reported the key's record. */
@@ -157,9 +169,11 @@ export class Lanes {
   }
 
   /** After silence, the calls that have not even started would wait for many times as long. */
-  onStall(lane: Lane, isSilence: boolean): void {
-    lane.isStalled = true;
-    if (isSilence) for (const waiting of this.#burst.waiting) void this.#parts.calls.release(waiting.key);
+  onSilence(): void {
+    const { calls } = this.#parts;
+    for (const lane of this.#burst.waiting)
+      if (calls.of(lane.key)[0]?.terms.volatile && this.#burst.waiting.delete(lane)) void this.#run(lane);
+      else void calls.release(lane.key);
   }
 
   onStatus(): void {
@@ -240,6 +254,9 @@ export class Lanes {
     // A guest's bulk call has already waited for the pacer.
     else if ((first.caller!.isBulk === true && host.guest()) || this.#parts.device.contact.isCutOff)
       void this.#run(lane);
+    // Any bulk call has a window of its own, a time limit is running, and `offline: "fail"` reports an overload.
+    else if (first.terms.volatile && (first.caller!.isBulk ?? first.caller!.endsAt ?? first.terms.volatile.isStrict))
+      void this.#run(lane);
     else if (first.caller!.isBulk === true || this.#unpaced >= UNPACED_MAX) this.#burst.add(lane);
     else {
       this.#unpaced++;
@@ -261,7 +278,7 @@ export class Lanes {
     if (lane.request.signal.aborted) lane.request = new AbortController();
     this.#running.add(lane);
     // Another tab may have sent the entries while this key waited in a window.
-    if (this.#waitOf(lane) <= 0) await this.#parts.turn(lane);
+    if (this.#waitOf(lane) <= 0) await this.#turn(lane);
     this.#running.delete(lane);
     lane.state = "idle";
     lane.sending = undefined;

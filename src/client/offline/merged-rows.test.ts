@@ -110,7 +110,7 @@ describe.each<[Role, number]>([
     ]);
   });
 
-  test("the last append of a killed page waits for the earlier ones, which its lease holds for longer", async () => {
+  test("an append waits for the earlier one of a killed page, until that page is taken for gone", async () => {
     const { cluster, ada, bob, enterTunnel, reload, heal, disk } = await setup();
     await enterTunnel();
     await append(bob, "bob");

@@ -58,8 +58,8 @@ export class OpenPages {
     return this.#own.size;
   }
 
-  isOwn(row: Row): boolean {
-    return this.#own.has(row);
+  isOwn(row: Row | undefined): boolean {
+    return row !== undefined && (row.isVolatile ?? this.#own.has(row));
   }
 
   /** Whether the entry belongs to another page that is running. */

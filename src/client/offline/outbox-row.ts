@@ -98,6 +98,8 @@ export interface Row extends Pick<ClientWrite, "operation" | "at" | "w" | "pw" |
   readonly madeAt?: Millis;
   /** What was added to the value's deadline because this device's clock is slow; see `withCorrectedDeadline`. */
   behindMs?: Millis | undefined;
+  /** Set for the draft of a call with `Terms.volatile`. Only its page has the entry, and it is not counted. */
+  readonly isVolatile?: true;
   /** The page that may still replace or withdraw the entry; see `open-pages.ts`. */
   readonly holder?: string | undefined;
   /**
@@ -170,6 +172,15 @@ export function stampOf({ since, at, madeAt = at, steps = [] }: Row): Generation
 /** The dot of an entry that has a `write`. */
 export function dotOf({ clock, write }: Row): Dot {
   return { actor: write!.actor!, counter: counterOf(clock, write!.actor!) };
+}
+
+/** Follows the node id in the actor of a volatile entry. Its dots only order the page's writes, and are never sent. */
+export const PROVISIONAL = "000000000000";
+
+export const isProvisional = (actor: Actor): boolean => actor.startsWith(PROVISIONAL, actor.length - 16);
+
+export function withoutProvisional(clock: Clock): Clock {
+  return clock.some(({ actor }) => isProvisional(actor)) ? clock.filter(({ actor }) => !isProvisional(actor)) : clock;
 }
 
 /** The same write under the same dot, replacing more versions. `clock` must not cover the entry's own dot. */

@@ -79,7 +79,7 @@ export class Outbox {
   readonly #unannounced = new Set<Row>();
   /** The names of held entries that neither the disk nor another tab has been given, so that no delete is needed. */
   readonly #unwritten = new Set<string>();
-  /** The drafts for which there is no room. They do not count toward the limits. */
+  /** The drafts that are volatile, or for which there is no room. They do not count toward the limits. */
   readonly #overflow = new Set<Row>();
   /** The entries that can make room, oldest first: those that need no value, and those that are not counted. */
   readonly #expendable = { bytes: new Set<Row>(), entries: new Set<Row>() };
@@ -203,9 +203,9 @@ export class Outbox {
     const name = nameOf(row);
     const isAnnounced = former !== undefined && this.isAnnounced(former);
     if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
-    if (!this.#makeRoom(row, () => replaced)) this.#overflow.add(row);
+    if (row.isVolatile || !this.#makeRoom(row, () => replaced)) this.#overflow.add(row);
     else if (!this.#unwritten.has(name) || !this.deferred.defer(row, former)) this.#saveDraft(row, isAnnounced);
-    this.pages.claim(row);
+    if (!row.isVolatile) this.pages.claim(row);
     this.#replace(row.key, replaced, row);
   }
 
@@ -339,6 +339,7 @@ export class Outbox {
   /** Removes the entry of a call that has failed. The disk follows at once, or the next visit would send the write. */
   withdraw(row: Row): void {
     this.remove(row);
+    if (row.isVolatile) return;
     // A deferred draft may be the successor of this one.
     this.deferred.saveAll();
     this.#writer.flushSoon();
@@ -386,7 +387,7 @@ export class Outbox {
       if (before !== undefined && row?.since !== undefined && row.since !== UNSENT && isSame(before, row))
         before.since = before.since === UNSENT ? row.since : Math.max(before.since ?? 0, row.since);
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
-      if (this.#writer.isPending(name)) continue;
+      if (this.#writer.isPending(name) || before?.isVolatile) continue;
       const isTwin = before !== undefined && row?.holder !== undefined && this.pages.isOwn(before);
       if (!isTwin) this.#batches.load(name, row, batch);
       // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
@@ -583,7 +584,8 @@ export class Outbox {
 }
 
 function countOf(row: Row | undefined, next: Row | undefined): number {
-  return row === undefined || row.state === "kept" || (next?.state === "queued" && includes(next, row)) ? 0 : 1;
+  if (row === undefined || row.state === "kept" || row.isVolatile) return 0;
+  return next?.state === "queued" && includes(next, row) ? 0 : 1;
 }
 
 /** All tabs must agree on the order, or two of them could wait for each other. */

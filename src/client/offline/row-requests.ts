@@ -22,7 +22,18 @@ import { ContextChecks } from "./context-checks.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { sharesSteps, withCorrectedDeadline } from "./dated-rows.ts";
 import type { Device } from "./device.ts";
-import { type Row, UNSENT, asStored, dotOf, isStored, recordOf, released, stampOf, withNewDot } from "./outbox-row.ts";
+import {
+  type Row,
+  UNSENT,
+  asStored,
+  dotOf,
+  isStored,
+  recordOf,
+  released,
+  stampOf,
+  withNewDot,
+  withoutProvisional,
+} from "./outbox-row.ts";
 import type { Restamped } from "./write-stamps.ts";
 
 /** Stop waiting for a stored write after a quorum has had no trace of it for this long: its node has not returned. */
@@ -105,7 +116,7 @@ export class RowRequests {
     const lost = rows.flatMap((row) => row.lost ?? []);
     const write: ClientWrite = {
       ...last.write!,
-      context: withWitnesses(last.write!.context, lost, personIn(host.self())),
+      context: withWitnesses(withoutProvisional(last.write!.context), lost, personIn(host.self())),
       ...{ operation, at, w, pw, dw, since: stampOf(last) },
       ...(contact.mayOutrunOthers(key, last.w) && { spansDevices: true }),
       // Under last-write-wins, a late write would replace newer ones. As a sibling, readers order it by its timestamp.

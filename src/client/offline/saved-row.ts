@@ -6,7 +6,7 @@ import { type Row, isStored } from "./outbox-row.ts";
 export interface SavedRow extends Omit<Row, "state"> {
   readonly isStored: boolean;
   readonly isOnServer?: boolean;
-  /** Present in a draft. Its value has no meaning, because the holder's lease says how long the draft is held. */
+  /** Present in a draft. Its value has no meaning. */
   readonly heldUntil?: Millis | undefined;
   /** The name of the batch that has the entry (`draft-batches.ts`). Announced, but never stored. */
   readonly batch?: string | undefined;

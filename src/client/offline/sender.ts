@@ -43,6 +43,7 @@ import { SIBLING_BYTES_MAX } from "../../base/limits.ts";
 import type { Key } from "../../core/dynamo/protocol/identifiers.ts";
 import { EMPTY, covers } from "../../core/dynamo/replica/dvvset.ts";
 import { loanIn } from "../../host/driver/request-errors.ts";
+import { wholeMs } from "../../host/driver/time-limit.ts";
 import { isAbsence, isComplete, keptGet, pauseWhile } from "./kept-requests.ts";
 import { type Batch, Batches } from "./batches.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
@@ -51,7 +52,7 @@ import type { Device } from "./device.ts";
 import type { Draft, Read, Wait } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
 import { SILENT_MS_MAX } from "./open-pages.ts";
-import { type Lane, Lanes, type LanesHost } from "./lanes.ts";
+import { type Lane, Lanes, type LanesHost, type SenderParts } from "./lanes.ts";
 import {
   CLEARS_NOTHING,
   type Row,
@@ -66,10 +67,8 @@ import {
 import type { ReadOptions, Timed } from "./request-host.ts";
 import { RowRequests } from "./row-requests.ts";
 import { isCrowded } from "./stale-rows.ts";
+import { VolatileTurn } from "./volatile-turn.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
-
-/** A write that is rejected this often, although reads show no other version, does not fit into the key. */
-const REJECTIONS_MAX = 12;
 
 export class Sender {
   readonly calls: WaitingCalls;
@@ -79,6 +78,7 @@ export class Sender {
   readonly #device: Device;
   readonly #drafts: Drafts;
   readonly #batches: Batches;
+  readonly #parts: SenderParts;
   readonly #keysInTurn = new Set<Key>();
 
   constructor(host: LanesHost, device: Device, drafts: Drafts) {
@@ -88,8 +88,8 @@ export class Sender {
     this.#batches = new Batches(host, device, drafts);
     this.calls = new WaitingCalls(host, device, drafts);
     this.requests = new RowRequests(host, device);
-    const { calls, requests } = this;
-    this.lanes = new Lanes(host, { device, calls, requests, batches: this.#batches, turn: (lane) => this.#turn(lane) });
+    this.#parts = { device, drafts, calls: this.calls, requests: this.requests, batches: this.#batches };
+    this.lanes = new Lanes(host, this.#parts, (lane) => this.#turn(lane));
   }
 
   /** Hands a call's draft to the sender, and waits for its outcome. */
@@ -132,6 +132,11 @@ export class Sender {
   async #turn(lane: Lane): Promise<void> {
     const device = this.#device;
     const { key } = lane;
+    const isVolatile = () => this.calls.of(key)[0]?.terms.volatile !== undefined;
+    if (isVolatile())
+      return this.#inTurnOfTabs(key, async () => {
+        if (isVolatile()) await new VolatileTurn(this.#host, this.#parts, this.lanes, lane).run();
+      });
     // A live window has all that this device's replicas have.
     const loading = this.#host.isLive(key) ? undefined : device.loadingKey(key);
     if (loading !== undefined) await loading;
@@ -368,7 +373,8 @@ export class Sender {
     if ((isSilence || error instanceof OverloadedError) && this.#device.isUsable) {
       if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
       if (sent !== undefined && isStored(sent.last)) return;
-      this.lanes.onStall(lane, isSilence);
+      lane.isStalled = true;
+      if (isSilence) this.lanes.onSilence();
       return this.#resolveLocally(key);
     }
     // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.
@@ -418,9 +424,8 @@ export class Sender {
 
   /** Another write came first, so the update runs again. Returns false if it has been rejected too often for a race. */
   #onLostRace(lane: Lane, row: Row): boolean {
-    this.lanes.onRejection(lane, row);
     this.#markAsRead(lane.key);
-    return lane.rejections < REJECTIONS_MAX;
+    return this.lanes.onRejection(lane, row);
   }
 
   /**
@@ -450,7 +455,7 @@ export class Sender {
 
   /** Resolves the key's waiting calls from the device's disk. They first build on what other tabs have saved. */
   async #resolveLocally(key: Key): Promise<undefined> {
-    const waiting = this.calls.of(key);
+    const waiting = this.calls.of(key).filter(({ terms }) => !terms.volatile);
     if (waiting.length === 0) return;
     if (waiting.some(({ terms }) => terms.reads !== "never")) await this.requests.briefly(this.#device.refresh(key));
     this.#drafts.rebase(key, undefined, true);
@@ -487,8 +492,10 @@ export class Sender {
   #inTurnOfTabs(key: Key, work: () => Promise<void>): Promise<void> {
     // While the tab has a link, the condition of an update does the same without a wait.
     const needsTurn = ({ terms, caller, row }: Draft) =>
-      terms.kind === "update" && !caller!.isBulk && !(row?.spared && this.#device.contact.isLinked);
-    const hasUpdate = this.calls.of(key).some(needsTurn);
-    return hasUpdate ? this.#host.inTurnOfTabs(`update/${key}`, work) : work();
+      terms.kind === "update" && !caller!.isBulk && !(row?.spared && !terms.volatile && this.#device.contact.isLinked);
+    const { endsAt } = this.calls.of(key).find(needsTurn)?.caller ?? { endsAt: null };
+    return endsAt === null
+      ? work()
+      : this.#host.inTurnOfTabs(`update/${key}`, work, endsAt && wholeMs(endsAt.leftMs / 2));
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The calls that wait for the outcome of their writes. A call ends when a node has its write or has refused it. If no
- * node can be reached, or the caller's time runs out, the call resolves with `local` and the sender goes on.
+ * node can be reached, or the caller's time runs out, the call resolves with `local` and the sender goes on. A volatile
+ * call fails instead.
  */
 
 import type { BucketPutResult } from "../api.ts";
@@ -15,7 +16,7 @@ import { encodeContext } from "../../host/wire/context.ts";
 import type { Device } from "./device.ts";
 import type { Caller, Draft, Wait } from "./draft.ts";
 import type { Drafts } from "./drafts.ts";
-import { dotOf } from "./outbox-row.ts";
+import { dotOf, withoutProvisional } from "./outbox-row.ts";
 
 /** A quarter of a call's time limit, up to this maximum, is reserved for saving its write to the device's disk. */
 const SAVING_MS: Millis = 1_000;
@@ -55,7 +56,9 @@ export class WaitingCalls {
       onAbort();
     };
     signal?.addEventListener("abort", abort);
-    const cancel = endsAt?.part((ms) => ms - Math.min(SAVING_MS, ms / 4)).watch(() => void this.release(key, draft));
+    const cancel = draft.terms.volatile
+      ? endsAt?.watch(() => draft.isTimedByRequest || this.timeOut(draft))
+      : endsAt?.part((ms) => ms - Math.min(SAVING_MS, ms / 4)).watch(() => void this.release(key, draft));
     const outcomes = this.#outcomes.get(key) ?? new Set();
     const outcome = new Promise<BucketPutResult>((resolve, reject) => {
       draft.caller = { endsAt, isBulk, retryMs, resolve, reject };
@@ -76,6 +79,13 @@ export class WaitingCalls {
     caller?.resolve(putResult(draft.key, result));
   }
 
+  /** The time of a volatile call is over. */
+  timeOut(draft: Draft): void {
+    const isSent = draft.state === "sent";
+    const what = isSent ? "a write that it shares with other calls" : "earlier writes of the key";
+    if (draft.caller !== undefined) this.fail(draft, new TimedOutError(what, isSent));
+  }
+
   fail(draft: Draft, error: unknown, caller = take(draft)): void {
     // The write may still take effect, and the page's next put must then replace it.
     if (draft.state === "sent" && draft.row !== undefined) draft.terms.saw?.(draft.row.clock);
@@ -90,9 +100,9 @@ export class WaitingCalls {
     const host = this.#host;
     const device = this.#device;
     // The write stays counted until the call ends, so that `unspread` does not report it as saved before its error.
-    const uncount = drafts.some(({ row, wasWithdrawn }) => row?.state === "draft" || wasWithdrawn)
-      ? device.outbox.countCall()
-      : undefined;
+    const isSaved = ({ row, wasWithdrawn, terms }: Draft) =>
+      !terms.volatile && (row?.state === "draft" || wasWithdrawn);
+    const uncount = drafts.some(isSaved) ? device.outbox.countCall() : undefined;
     for (const draft of drafts) this.#drafts.end(draft);
     return uncount && within(host, host.now() + WITHDRAWAL_MS, device.flush(), "the disk").then(uncount, uncount);
   }
@@ -128,7 +138,9 @@ export class WaitingCalls {
     const saving: Promise<void>[] = [];
     this.endTaken(key);
     this.#device.outbox.together(() => {
-      for (const draft of this.of(key).filter(({ order }) => order <= (last?.order ?? Infinity)))
+      for (const draft of this.of(key).filter(
+        ({ order, terms }) => !terms.volatile && order <= (last?.order ?? Infinity),
+      ))
         if (draft.row !== undefined) saving.push(this.#release(draft, take(draft)!));
         else if (last === undefined || last === draft) this.endUnwritten(draft);
     });
@@ -185,7 +197,7 @@ function take(draft: Draft): Caller | undefined {
 }
 
 export function putResult(key: Key, { clock, siblings, report, reached, local }: Kept<Acknowledged>): BucketPutResult {
-  const context = encodeContext({ key, clock, first: report.coordinator });
+  const context = encodeContext({ key, clock: withoutProvisional(clock), first: report.coordinator });
   return { context, siblings, report, reached, ...(local && { local }) };
 }
 

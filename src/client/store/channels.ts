@@ -79,13 +79,8 @@ export class StoreChannels {
       files: () => buckets().files,
       preview(key, value) {
         const author = host.guest()?.person;
-        const end = buckets().followed.writes(key, {
-          value,
-          operation: buckets().newOperation(),
-          at: host.wall(),
-          ...(author && { author }),
-        });
-        return () => end?.(undefined);
+        const version = { value, operation: buckets().newOperation(), at: host.wall(), ...(author && { author }) };
+        return buckets().followed.preview(key, version);
       },
       over,
       on: (event, listener, signal) => void this.#links.add(event, listener, signal),

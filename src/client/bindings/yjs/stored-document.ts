@@ -248,7 +248,8 @@ export class StoredDocument {
       // A view would take its whole buffer to the disk.
       const plan = { value: bytes.slice(), options: { operation: this.#newOperation() } };
       // If the device cannot keep the draft, the save still follows, and reports any problem.
-      return drafts.begin(`$yjs/${key}` as Key, () => plan);
+      const address = `$yjs/${key}` as Key;
+      return drafts.begin(address, () => (this.#host.files().device.serves(address, {}) ? plan : undefined));
     });
     signal.addEventListener("abort", () => {
       // A save also ends when the store closes, and the draft is then all that is left of it.

@@ -3,7 +3,7 @@
  * its writers, just like a clock (`reconcile/own-actors.ts`). Only the holder of an actor's next dot can write under
  * that actor (`core/dynamo/replica/lent-actors.ts`), so the holder can continue the actor's entry in the value too.
  *
- * A write with an outbox entry borrows nothing. Its draft has an actor of its own from the moment of the call, and
+ * Only a volatile write borrows. Any other draft has an actor of its own from the moment of the call, and
  * another tab may send that draft. A second result under a lent actor would then count beside it.
  *
  * Limits: the number of loans of KEYS_MAX keys.
@@ -16,7 +16,7 @@ import { LOANS_MAX, SPARE_ENTRIES_MAX } from "../../../core/dynamo/replica/opera
 import { loanIn } from "../../../host/driver/request-errors.ts";
 import type { BucketHost } from "./bucket-host.ts";
 import { endOf } from "../../offline/kept-requests.ts";
-import type { WriteOptions } from "../../offline/request-host.ts";
+import type { Wait } from "../../offline/draft.ts";
 
 const KEYS_MAX = 4_096;
 /** A value with fewer writers gets a new entry, which costs no round trip. */
@@ -33,10 +33,9 @@ export async function borrowDot(
   key: Key,
   context: Clock,
   writers: number,
-  options: WriteOptions,
+  options: Wait,
 ): Promise<Dot | undefined> {
-  if (writers < WRITERS_MIN || host.device.serves(key, options)) return undefined;
-  if (host.device.contact.view === undefined) return undefined;
+  if (writers < WRITERS_MIN || host.device.contact.view === undefined) return undefined;
   const loans = loansOf.get(host) ?? new LatestMap(KEYS_MAX);
   const count = loans.get(key) ?? 0;
   if (count >= LOANS_MAX && writers < SPARE_ENTRIES_MAX) return undefined;

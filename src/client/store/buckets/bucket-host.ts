@@ -4,7 +4,7 @@ import type { Live, RefusedWrite, Store } from "../../api.ts";
 import { toHex } from "../../../base/bytes.ts";
 import { bucketSpelled } from "../../../core/dynamo/membership/buckets.ts";
 import type { Key, Millis } from "../../../core/dynamo/protocol/identifiers.ts";
-import { type Deadline, wholeMs, within } from "../../../host/driver/time-limit.ts";
+import { type Deadline, within } from "../../../host/driver/time-limit.ts";
 import { ClusterContact } from "../../offline/cluster-contact.ts";
 import { DeviceReads } from "../../offline/device-reads.ts";
 import { Device } from "../../offline/device.ts";
@@ -21,7 +21,6 @@ import type { StoreHost } from "../parts.ts";
 import { bucketOptions } from "../call-options.ts";
 import { Conflicts } from "./conflicts.ts";
 import { DeferredSteps } from "./deferred-steps.ts";
-import { DirectWindow } from "./direct-window.ts";
 import { ExpiredKeys } from "./expired-keys.ts";
 import { FollowedPrefixes } from "./followed-prefixes.ts";
 import { Guesses } from "./guesses.ts";
@@ -31,7 +30,8 @@ import { EARLIER_CALL, type KeyQueues, keyQueues } from "./key-queues.ts";
 import { MEMBER_IDS } from "../../values/operation-ids.ts";
 import type { Version } from "../../values/version-order.ts";
 import { OperationUses } from "./operation-uses.ts";
-import type { RequestHost } from "../../offline/request-host.ts";
+import type { Row } from "../../offline/outbox-row.ts";
+import type { Acknowledged, RequestHost } from "../../offline/request-host.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { taskGate } from "./task-gate.ts";
 import { type MergeRules, VersionReader } from "./versions.ts";
@@ -45,7 +45,6 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   /** The reads of buckets with `offline: "keep"`. */
   readonly kept: DeviceReads;
   readonly sender: Sender;
-  readonly directWindow: DirectWindow;
   readonly drafts: Drafts;
   readonly files: FileDelivery;
   readonly followed: FollowedPrefixes;
@@ -60,8 +59,6 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   /** Called when the store's status may have changed. */
   onStatus(): void;
   readonly newOperation: () => string;
-  /** A random whole number from 0 to `bound` - 1. */
-  below(bound: number): number;
   /** Resolves when the calls that the sender has for the key have ended. Undefined if there are none. */
   callsEnded(forms: KeyForms, endsAt: Deadline | undefined): Promise<unknown> | undefined;
   /** Resolves when a read may start: after the key's earlier writes, and usually before its later ones. */
@@ -71,16 +68,12 @@ export interface BucketHost extends RequestHost, KeyQueues, MergeRules {
   readonly deferred: DeferredSteps;
   /** See `task-gate.ts`. */
   bulkGate(): Promise<void> | undefined;
-  /** Runs `work` under a per-key lock shared by this browser's tabs, or without the lock after half the time left. */
-  inTurnOfTabs<Result>(key: Key, endsAt: Deadline | undefined, work: () => Promise<Result>): Promise<Result>;
   /** Whether the store has a device disk, which it cannot use until it has met its cluster. */
   readonly isJoining: () => boolean;
   /** False on a server and in a script. */
   isInPage(): boolean;
   /** Throws unless the store is open. */
   assertOpen(): void;
-  /** Throws if the members have turned this guest away. */
-  assertAdmitted(): void;
 }
 
 export function bucketHost(
@@ -95,7 +88,7 @@ export function bucketHost(
     Pick<BucketHost, "onConflictsDropped">,
   closed: AbortSignal,
 ): BucketHost {
-  const { parts, driver, wall, random, assertOpen } = storeHost;
+  const { parts, driver, wall, assertOpen } = storeHost;
   const refusedWrites = new LiveSource<readonly RefusedWrite[]>([], "live");
   let guestBuckets: GuestBuckets | undefined;
   /** Created on first use, because the store has no parts yet when it creates this host. */
@@ -134,11 +127,12 @@ export function bucketHost(
     parts().inTurnOfTabs?.(`tabring/${parts().cluster}/${name}`, work, waitMs) ?? work();
   const device = new Device(new ClusterContact(store, storeHost), requests);
   const storedOf = (key: Key) => followed.recordOf(key)?.set ?? device.cache.get(key);
-  const below = (bound: number) => random().below(bound);
   const writing = {
     ...{ ...requests, undeliverable, inTurnOfTabs },
     followed: (key: Key) => followed.recordOf(key),
     isLive: (key: Key) => followed.isLive(key),
+    assertAdmitted: () => assertAdmitted(storeHost),
+    showStored: (row: Row, answer: Acknowledged) => followed.showStored(row, answer),
     mergerOf: (key: Key) => conflicts.readerOf(key),
   };
   const drafts = new Drafts(writing, device, (key, stored) => conflicts.suspect(key, stored));
@@ -192,7 +186,6 @@ export function bucketHost(
     onConflictsDropped,
     nextTask,
     deferred,
-    directWindow: new DirectWindow(),
     bulkGate: taskGate(nextTask),
     cluster: () => parts().cluster,
     assertOpen,
@@ -203,7 +196,6 @@ export function bucketHost(
       driver().view === undefined &&
       !storeHost.isRefused() &&
       !closed.aborted,
-    assertAdmitted: () => assertAdmitted(storeHost),
     operations: new OperationUses({
       ...requests,
       firstOwner: (key) => device.contact.ordererOf(key).node,
@@ -229,7 +221,6 @@ export function bucketHost(
     followed,
     files,
     newOperation,
-    below,
     ...queues,
     callsEnded,
     async afterWrites(forms, endsAt) {
@@ -246,8 +237,6 @@ export function bucketHost(
         waitingReads.delete(key);
       }
     },
-    inTurnOfTabs: (key, endsAt, work) =>
-      inTurnOfTabs(`update/${key}`, work, endsAt === undefined ? undefined : wholeMs(endsAt.leftMs) / 2),
     policyOf: (bucket) => bucketSpelled(driver().view?.buckets ?? [], bucket)?.properties.policy,
     mergeNamed(merge) {
       const { merges = {} } = parts();

@@ -257,13 +257,13 @@ export function makeBucket<Value>(
         const forms = writable(all);
         const call =
           typeof what === "function" ? new Update(steps, what, asked) : new Put(steps, forms, what, asked, called);
-        return new BucketWrite(steps, forms, call, asked);
+        return new BucketWrite(steps, forms, call, asked, true);
       },
       beginClearing(all, asked, onValue) {
         const forms = writable(all);
         const call = new Put({ ...steps, deletesAll: true, erasesHidden: true }, forms, null, asked);
         call.onValue = onValue;
-        return new BucketWrite(steps, forms, call, asked);
+        return new BucketWrite(steps, forms, call, asked, true);
       },
       clears,
       lookAhead: (address, asked) => look(address, halved(asked)),

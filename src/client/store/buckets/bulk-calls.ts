@@ -229,7 +229,6 @@ export function bulkCalls<Value>(
         for (const each of distinct.values()) {
           // A put replaces what the store has seen by now, while a change looks at nothing before its turn.
           if (!isSliced || each.put === undefined) begin(each);
-          else if (host.isInPage()) host.markUndrafted(each.forms.fresh);
           // Every key takes its place in its queue now, so that a later call cannot overtake this one.
           each.turn = host.reserveTurn(each.forms.fresh);
           yield void begun.push(each);

@@ -66,7 +66,7 @@ export interface FollowHost extends Pick<RequestHost, "after" | "now" | "wall" |
 /** The coordinator's reply to a write. */
 export interface Stored {
   readonly clock: Clock;
-  readonly isAlone: boolean;
+  readonly siblings: number;
 }
 
 /** See `Followed.listing`. Its records are collected until it is complete. */
@@ -244,21 +244,14 @@ export class FollowedKeys {
     };
   }
 
-  /** Shows a local write optimistically. Returns a callback to call when the write succeeds or fails. */
-  writes(key: Key, write: Version): (stored: Stored | undefined) => void {
+  /** Shows a version that has no outbox entry, until the result is called or the members report it as `stored`. */
+  preview(key: Key, write: Version, stored?: Stored): () => void {
+    const end = (): void => void (this.#own.get(key)?.write === write && this.#own.delete(key) && this.#show([key]));
+    if (this.#stop.signal.aborted) return end;
     this.#own.get(key)?.cancel?.();
-    this.#own.set(key, { write });
+    this.#own.set(key, { write, ...(stored && { stored, cancel: this.#host.after(OWN_MS, end) }) });
     this.#show([key]);
-    const end = (): void => {
-      this.#own.delete(key);
-      this.#show([key]);
-    };
-    return (stored) => {
-      if (this.#own.get(key)?.write !== write) return;
-      if (stored === undefined || this.#stop.signal.aborted) return end();
-      this.#own.set(key, { write, stored, cancel: this.#host.after(OWN_MS, end) });
-      this.#show([key]);
-    };
+    return end;
   }
 
   /** This tab's replica has begun to store the record. Returns a function to call when that has ended. */
@@ -573,14 +566,16 @@ export class FollowedKeys {
       const { write, stored, cancel } = own;
       const isReported =
         set.siblings.some(({ operation }) => operation === write.operation) ||
-        (stored?.isAlone === true && descends(set.clock, stored.clock));
-      if (!isReported) {
+        (stored?.siblings === 1 && descends(set.clock, stored.clock));
+      // The entry of a later write hides this one, but may still be withdrawn.
+      const isHidden = stored !== undefined && device.outbox.rowsOf(address).some(({ isVolatile }) => isVolatile);
+      if (!isReported && !isHidden) {
         if (this.shown.get(address)?.versions[0] !== write)
           this.shown.set(address, { address, versions: [write], clock: [] });
         return;
       }
-      cancel?.();
-      this.#own.delete(address);
+      if (!isHidden) cancel?.();
+      if (!isHidden) this.#own.delete(address);
     }
     if (set === EMPTY) return void this.shown.delete(address);
     for (const { value } of set.siblings) {

@@ -10,6 +10,8 @@ import { type FollowHost, FollowedKeys, type Stored } from "./followed-keys.ts";
 import type { KeyForms } from "./key-forms.ts";
 import type { Shown } from "./shown.ts";
 import type { State } from "./shown-state.ts";
+import { type Row, recordOf } from "../../offline/outbox-row.ts";
+import { readableAt } from "../../values/expiry.ts";
 import type { Version } from "../../values/version-order.ts";
 
 /** Returns a function that reports a `FollowLimitError` once. A live value has no caller to throw it to. */
@@ -186,10 +188,15 @@ export class FollowedPrefixes {
     return this.#edits.size > 0 && keys.some((key) => this.#edits.has(key));
   }
 
-  /** See `FollowedKeys.writes`. Returns undefined if no window contains the key. */
-  writes(key: Key, write: Version): ((stored: Stored | undefined) => void) | undefined {
-    const ends = this.#windowsOf(key).map((keys) => keys.writes(key, write));
-    return ends.length === 0 ? undefined : (stored) => ends.forEach((end) => end(stored));
+  /** See `FollowedKeys.preview`. */
+  preview(key: Key, version: Version): () => void {
+    const ends = this.#windowsOf(key).map((keys) => keys.preview(key, version));
+    return () => ends.forEach((end) => end());
+  }
+
+  showStored(row: Row, answer: Stored): void {
+    for (const keys of this.#windowsOf(row.key))
+      keys.preview(row.key, readableAt(0, recordOf(row).siblings[0]!), answer);
   }
 
   /** See `FollowedKeys.onArrival`. Returns undefined if no list shows the record. */

@@ -10,15 +10,7 @@ export const EARLIER_CALL = "an earlier call on the same key";
 type Timing = Pick<Clock, "now" | "after">;
 
 /** The last place in the queue of each key that has one. */
-class Last extends Map<Key, Promise<unknown> | Reservation> {
-  /** The keys whose queue has had a write without a draft since it was last empty. */
-  readonly undrafted = new Set<Key>();
-
-  override delete(key: Key): boolean {
-    this.undrafted.delete(key);
-    return super.delete(key);
-  }
-}
+type Last = Map<Key, Promise<unknown> | Reservation>;
 
 /** A bulk call reserves thousands of places in one step, so a place has no promise until another call waits for it. */
 class Reservation implements Turn {
@@ -71,17 +63,11 @@ export interface KeyQueues {
   reserveTurn(key: Key): Turn;
   /** Whether the key has running or queued work. */
   hasTurns(key: Key): boolean;
-  /** Identifies the last place in the key's queue. */
-  lastTurn(key: Key): object | undefined;
-  /** Notes that a write is about to join the key's queue, and can get its draft only in its turn. */
-  markUndrafted(key: Key): void;
-  /** Whether the key's queue may contain such a write. */
-  hasUndrafted(key: Key): boolean;
 }
 
 /** `beforeUse` may still add places to the key's queue. */
 export function keyQueues(clock: Timing, beforeUse: (key: Key) => void): KeyQueues {
-  const last = new Last();
+  const last: Last = new Map();
   const lastFor = (key: Key): Last => {
     beforeUse(key);
     return last;
@@ -97,8 +83,5 @@ export function keyQueues(clock: Timing, beforeUse: (key: Key) => void): KeyQueu
     },
     reserveTurn: (key) => new Reservation(clock, lastFor(key), key),
     hasTurns: (key) => lastFor(key).has(key),
-    lastTurn: (key) => lastFor(key).get(key),
-    markUndrafted: (key) => void last.undrafted.add(key),
-    hasUndrafted: (key) => lastFor(key).has(key) && last.undrafted.has(key),
   };
 }

@@ -7,7 +7,7 @@
  */
 
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
-import { type Clock, type Sibling, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
+import { type Clock, type Sibling, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { parseOperation } from "../../../host/driver/request.ts";
 import type { Terms } from "../../offline/draft.ts";
 import { dotOf } from "../../offline/outbox-row.ts";
@@ -79,7 +79,8 @@ export class Put<Value> implements WriteCall {
       isFinal: reads === "never" && !known.isBehind,
       isFinalIfNew: this.#value !== null && !known.isBehind,
       get reads() {
-        if (known.needsAges === true) return "always";
+        if (known.needsAges === true || (replacesEarlier && steps.host.seen.of(address)?.unplaced.length))
+          return "always";
         return reads === "if-rejected" && overwriting.has(steps) ? "if-unsure" : reads;
       },
     };
@@ -108,11 +109,7 @@ export class Put<Value> implements WriteCall {
     }
     if (this.#replacesSeen && found.report)
       known.clock = joinClocks(known.clock, host.seen.place(address, found.siblings));
-    // An earlier update may have been given a value that the page did not have at this call. Its result then stays.
-    const given = host.seen.of(address)?.given;
-    const hadAll =
-      !given || descends(known.clock, given.clock) || (known.replacesUnseen && given.at <= this.#called.now);
-    if (this.#replacesSeen && known.isBehind && hadAll)
+    if (this.#replacesSeen && known.isBehind)
       known.clock = joinClocks(known.clock, host.seen.of(address)?.written ?? []);
     const hidden = known.hidden ? unseenBy(known.clock, versions.conflicting(address, found.siblings)) : [];
     if (known.replacesUnseen) {
@@ -197,7 +194,13 @@ export class Put<Value> implements WriteCall {
     const dropped = sparesHidden ? host.seen.giveUpExcess(address) : 0;
     if (dropped > 0) host.onConflictsDropped(address, dropped);
     const seen = host.seen.of(address)?.clock;
-    const earlier = host.drafts.of(address).flatMap(({ row }) => (row?.state === "draft" ? row : []));
+    // A put that replaces the earlier calls stands for them.
+    const drafts = host.drafts.of(address);
+    const from = Math.max(
+      0,
+      drafts.findLastIndex(({ terms, row }) => terms.replacesEarlier && row?.state === "draft"),
+    );
+    const earlier = drafts.slice(from).flatMap(({ row }) => (row?.state === "draft" ? row : []));
     const clock = this.#replacesSeen ? earlier.reduce((all, row) => joinClocks(all, row.clock), seen ?? []) : [];
     const wantsAll = this.#deletesAll || (this.#replacesSeen && seen === undefined) || this.#isSealedLastWins(address);
     const followed = wantsAll ? host.followed.recordOf(address) : undefined;
@@ -250,7 +253,7 @@ export class Put<Value> implements WriteCall {
     const asked = this.#asked;
     const { replacesUnseen, isBehind } = this.#knownAt(address);
     const seen = host.seen.of(address);
-    if (asked.finds !== undefined || (this.#replacesSeen && seen?.unplaced.length)) return "always";
+    if (asked.finds !== undefined) return "always";
     // An earlier put has read the key since.
     const isRead = isBehind && seen?.written.length && !this.#deletesAll;
     if ((!replacesUnseen || isRead) && !versions.seal) return "never";

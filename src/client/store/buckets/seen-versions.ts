@@ -17,12 +17,6 @@ import { type Version, clockWithout, compareAge, unseenBy } from "../../values/v
 
 const KEYS_MAX = 20_000;
 
-/** Some versions, and a time on the monotonic clock by which they all existed. */
-export interface Given {
-  readonly clock: Clock;
-  readonly at: number;
-}
-
 type Hidden = Version & Pick<Sibling, "dots">;
 
 /** The last record that the page was shown, if that has hidden values. */
@@ -38,8 +32,6 @@ interface Seen {
   readonly clock: Clock;
   /** The part of the clock that covers this store's last write. */
   readonly written: Clock;
-  /** The versions of others that `written` covers only because this store's updates were given them. */
-  readonly given?: Given | undefined;
   /** Ids of this store's writes that the clock may not cover, because they failed or their dot was not reported. */
   readonly unplaced: readonly string[];
   readonly conflict?: Conflict | undefined;
@@ -77,8 +69,8 @@ export class SeenVersions {
     if (before !== UNSEEN) this.#keys.delete(key);
     // A page that stays open would otherwise collect the entries of all writers for ever.
     const joined = pruned({ clock: joinClocks(before.clock, clock), siblings: [] }, this.#floor()).clock;
-    const { written, given, unplaced, conflict } = before;
-    this.#keys.set(key, { clock: joined, written, given, unplaced, conflict });
+    const { written, unplaced, conflict } = before;
+    this.#keys.set(key, { clock: joined, written, unplaced, conflict });
   }
 
   /**
@@ -133,15 +125,10 @@ export class SeenVersions {
     if (seen.conflict !== conflict) this.#keys.set(key, { ...seen, conflict });
   }
 
-  wrote(key: Key, written: Clock, unplaced: readonly string[] = [], given?: Given): void {
+  wrote(key: Key, written: Clock, unplaced: readonly string[] = []): void {
     this.add(key, written);
     const seen = this.#keys.get(key)!;
-    this.#keys.set(key, {
-      ...seen,
-      written,
-      given,
-      unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX),
-    });
+    this.#keys.set(key, { ...seen, written, unplaced: [...seen.unplaced, ...unplaced].slice(-SIBLINGS_MAX) });
   }
 
   /** Marks the `unplaced` writes among these siblings as seen. Returns a clock that covers them, and no others. */

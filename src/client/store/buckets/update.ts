@@ -26,7 +26,6 @@ import { borrowDot } from "./borrowed-dots.ts";
 import { assertFits } from "./merged-size.ts";
 import { NamedUpdate } from "./named-update.ts";
 import { CalledChange, type Repeated, repeatedChange } from "./repeated-change.ts";
-import type { WriteOptions } from "../../offline/request-host.ts";
 import { type BucketSteps, type Found, type Plan, type RequestOptions, type WriteCall, clockOf } from "./write-call.ts";
 
 /** One result of an update's change, and the record that it was computed from. */
@@ -104,6 +103,8 @@ export class Update<Value> implements WriteCall {
         this.#dropLast();
         return this.#called?.shrink(history) ?? true;
       },
+      borrow:
+        runs.joined && ((stored, wait) => borrowDot(this.#steps.host, address, stored.clock, runs.joined!(), wait)),
       checkpoint: () => {
         const last = this.#last;
         return () => void (this.#last = last);
@@ -159,11 +160,6 @@ export class Update<Value> implements WriteCall {
     const earlier = this.#namedOf(address)?.earlier(got);
     this.#earlier = earlier && { address, bytes: earlier.bytes };
     return earlier?.outcome;
-  }
-
-  async borrow(address: Key, found: Found, asked: WriteOptions): Promise<Plan | undefined> {
-    const loan = await borrowDot(this.#steps.host, address, found.clock, this.#runs.joined?.() ?? 0, asked);
-    return loan && this.plan(address, found, loan);
   }
 
   record(_: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult> {

@@ -2,7 +2,7 @@
 
 import type { BucketPutResult, Context, GetResult } from "../../api.ts";
 import type { Key } from "../../../core/dynamo/protocol/identifiers.ts";
-import type { Clock } from "../../../core/dynamo/replica/dvvset.ts";
+import type { Clock, Dot } from "../../../core/dynamo/replica/dvvset.ts";
 import type { Looked } from "../../offline/device-reads.ts";
 import type { Base, Terms } from "../../offline/draft.ts";
 import { decodeContext, encodeContext } from "../../../host/wire/context.ts";
@@ -33,11 +33,9 @@ export interface Started {
 export interface WriteCall {
   termsOf(address: Key): Terms;
   /** Returns undefined, or throws, if the call would not write. Returns the same write for the same record. */
-  plan(address: Key, found: Found): Plan | undefined;
+  plan(address: Key, found: Found, loan?: Dot): Plan | undefined;
   /** For a call with an operation id: an earlier attempt's write, which is to be sent again, or its result. */
   earlier?(address: Key, got: Looked): Plan | BucketPutResult | undefined;
-  /** For a write without an outbox entry: the same plan under a lent actor, if it should have one. */
-  borrow?(address: Key, found: Found, asked: WriteOptions): Promise<Plan | undefined>;
   /** Waits for the write of the last plan, and remembers the caller's operation id. */
   record?(address: Key, writing: Promise<BucketPutResult>): Promise<BucketPutResult>;
 }

@@ -1,9 +1,9 @@
 /** Tests how writes without an outbox share requests. Times are those of the test cluster's virtual clock. */
 
 import { expect, test } from "vitest";
-import { check } from "../../bindings/checks/check.ts";
-import { add, counter } from "../../../crdt.ts";
-import { append, lists, sharedList } from "../../offline/testing/shared-list.ts";
+import { check } from "../bindings/checks/check.ts";
+import { add, counter } from "../../crdt.ts";
+import { append, lists, sharedList } from "./testing/shared-list.ts";
 
 async function slowList(setup: Parameters<typeof sharedList>[0] = {}) {
   const room = await sharedList({ role: "guest without a cache", ...setup });
@@ -15,14 +15,14 @@ async function slowList(setup: Parameters<typeof sharedList>[0] = {}) {
 
 const statusesOf = async (calls: Promise<unknown>[]) => (await Promise.allSettled(calls)).map(({ status }) => status);
 
-test.each([
-  [{ offline: "fail" }, 1],
-  [{ r: 1, w: 1 }, 2],
-] as const)("updates with %o take %i writes, and return their own values", async (options, count) => {
-  const { ada, writes } = await slowList({ role: "guest" });
-  const calls = [1, 2, 3, 4].map(() => ada.bucket<number>("cards", options).update("a", (n = 0) => n + 1));
-  expect([(await Promise.all(calls)).map(({ value }) => value), writes()]).toEqual([[1, 2, 3, 4], count]);
-});
+test.each([{ offline: "fail" }, { r: 1, w: 1 }] as const)(
+  "updates with %o share a write, and return their own values",
+  async (options) => {
+    const { ada, writes } = await slowList({ role: "guest" });
+    const calls = [1, 2, 3, 4].map(() => ada.bucket<number>("cards", options).update("a", (n = 0) => n + 1));
+    expect([(await Promise.all(calls)).map(({ value }) => value), writes()]).toEqual([[1, 2, 3, 4], 1]);
+  },
+);
 
 test("the racing updates of two stores each count once", async () => {
   const { ada, bob, server, cluster, stored } = await slowList();
@@ -45,7 +45,7 @@ test("puts, updates and deletes share a write, which keeps a value from after th
   await cluster.pass(10);
   const results = await Promise.all([...calls, lists(bob).put("a", ["bob"])]);
   expect([results[2], results[4]]).toMatchObject([{ value: ["2", "3"] }, { value: ["4"] }]);
-  expect([(await stored()).values.flat().sort(), writes()]).toEqual([["5", "bob"], 3]);
+  expect([(await stored()).values.flat().sort(), writes()]).toEqual([["5", "bob"], 2]);
 });
 
 test("the context that a put returns does not cover a later put of the same request", async () => {
@@ -55,13 +55,12 @@ test("the context that a put returns does not cover a later put of the same requ
   expect((await stored()).values.flat().sort()).toEqual(["3", "4"]);
 });
 
-test("a read, another quorum, another signal or an operation id separates two puts", async () => {
+test("a read, another quorum or an operation id separates two puts", async () => {
   const { hers, writes } = await slowList();
   const put = (options = {}) => hers.put("a", [], options);
-  const { signal } = new AbortController();
-  const calls = [put(), put(), hers.get("a"), put(), put({ w: 1 }), put(), put({ signal })];
+  const calls = [put(), put(), hers.get("a"), put(), put({ w: 1 }), put(), put()];
   await Promise.all([...calls, put({ operation: "1".repeat(32) }), put()]);
-  expect(writes()).toBe(8);
+  expect(writes()).toBe(6);
 });
 
 test.each(["throws", "is refused"])("an update that %s fails alone", async (how) => {
