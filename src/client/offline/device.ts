@@ -20,7 +20,7 @@ import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
 import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
-import { unbatched } from "./draft-batches.ts";
+import { unbatched } from "./draft-log.ts";
 import type { Base } from "./draft.ts";
 import type { PageHost } from "./open-pages.ts";
 import { KnownRecords, isIdentical } from "./known-records.ts";
@@ -32,6 +32,7 @@ import {
   includes,
   isStale,
   isStored,
+  nameOf,
   needsRead,
   recordOf,
   rowsPrefix,
@@ -287,7 +288,8 @@ export class Device {
     for (const cancel of this.#timers) cancel();
     this.contact.links.stop();
     this.replicas.close();
-    this.outbox.close();
+    this.outbox.log.seal();
+    this.outbox.pages.close();
     this.#writer.close();
     this.#saved.close();
     this.#catchUp();
@@ -303,13 +305,12 @@ export class Device {
 
   /** Resolves when the disk has stored or rejected the changes so far. */
   flush(): Promise<void> {
-    this.outbox.deferred.saveAll();
     return this.#writer.flush().catch(() => undefined);
   }
 
   /** Like `flush`, but waits only for the drafts, which are usually on the disk by now. */
   draftsSaved(): Promise<void> {
-    this.outbox.deferred.saveAll();
+    if (this.outbox.log.isWaiting) this.outbox.log.saveSoon();
     return this.#writer.flushedSoon();
   }
 
@@ -523,7 +524,10 @@ export class Device {
     // A guess must not be cached without the real value beside it, or the next offline update would build on it.
     const isPartial = known.siblings.length < siblings && record.siblings.some(isCommon);
     const row = outbox.find(key, record.siblings[0]!.operation);
-    const entry = row && outbox.isInBatch(row) && isIdentical(known, recordOf(row)) ? row.operation : undefined;
+    const entry =
+      row && outbox.log.stateOf(nameOf(row)) === "known" && isIdentical(known, recordOf(row))
+        ? row.operation
+        : undefined;
     cache.set(key, isPartial ? EMPTY : known, { isConfirmed: true, isAnnounced: hadRow, since, entry });
   }
 

@@ -485,16 +485,25 @@ test("an update that runs again does not drop the put of a crashed page that it 
   expect((await during(notes(server.store).get("a"))).values).toEqual([11]);
 });
 
-test("a draft counts once if another tab has taken its page for gone and built on it", async () => {
+const AS_BYTE = {
+  codec: { encode: (n: number) => Uint8Array.of(n), decode: (bytes: Uint8Array) => bytes[0]! },
+  ...({ offline: "keep", overwrites: "seen", conflicts: "newest" } as const),
+};
+
+test.each([
+  ["JSON", {}],
+  ["bytes", AS_BYTE],
+])("an update of %s counts once if another tab has taken its page for gone and built on it", async (_, options) => {
   const { cluster, during, phone } = await setUp("light client");
-  await during(notes(phone.store).put("a", 0));
+  const numbers = ({ store }: typeof phone) => store.bucket<number>("notes", options);
+  await during(numbers(phone).put("a", 0));
   const second = await cluster.light(phone.device);
   await cluster.setOffline(second, true);
   vi.spyOn(OpenPages.prototype, "isElsewhere").mockReturnValue(false);
   await cluster.setOffline(phone, true, 0);
-  const first = notes(phone.store).update("a", plus(1));
+  const first = numbers(phone).update("a", plus(1));
   await cluster.pass(10);
-  expect((await during(notes(second.store).update("a", plus(10)))).value).toBe(11);
+  expect((await during(numbers(second).update("a", plus(10)))).value).toBe(11);
   await during(first);
-  expect((await during(notes(phone.store).get("a"))).values).toEqual([11]);
+  expect((await during(numbers(phone).get("a"))).values).toEqual([11]);
 });

@@ -108,7 +108,13 @@ export class Lanes {
     });
     device.watch((keys) => this.#wake(keys));
     parts.batches.order.onFree = (keys) => this.#wake(keys);
-    host.closed.addEventListener("abort", () => this.#wake(this.#lanes.keys()));
+    host.closed.addEventListener("abort", () => {
+      // The calls of these entries are about to reject, and the live values of a closed store do not change again.
+      const { outbox } = device;
+      for (const key of [...outbox.keys()])
+        for (const row of outbox.rowsOf(key)) if (row.isVolatile) outbox.remove(row);
+      this.#wake(this.#lanes.keys());
+    });
   }
 
   onCall(key: Key): Lane {

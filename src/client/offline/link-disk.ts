@@ -5,12 +5,8 @@
 
 import { type DeviceDisk, type DeviceEntry, UNLISTED } from "../../host/driver/device-disk.ts";
 import { withUnprefixedEntries } from "./migrations/unprefixed-entries.ts";
-import { ROW } from "./outbox.ts";
 
 export const LINK = "link/";
-
-/** Whether a name that starts with LINK is that of an outbox entry. */
-export const isLinkRow = (name: string): boolean => name.startsWith(ROW, name.indexOf("\0") + 1);
 
 /** `terms` is undefined for a login without users, whose role and scopes may change while its store is open. */
 export function linkDisk(shared: DeviceDisk, terms: string | undefined, mayRead: (key: string) => boolean): DeviceDisk {

@@ -268,11 +268,11 @@ describe("the outbox", () => {
     const stop = new AbortController();
     const writing = notes(phone).put("a", "tea", { signal: stop.signal });
     await cluster.pass(500);
-    expect(namesOn(phone, "outbox/")).toHaveLength(1);
+    expect(namesOn(phone, "drafts/")).toHaveLength(1);
     stop.abort(new Error("stopped"));
     await expect(writing).rejects.toThrow("stopped");
     await cluster.pass(500);
-    expect(namesOn(phone, "outbox/")).toEqual([]);
+    expect([namesOn(phone, "drafts/"), namesOn(phone, "outbox/")]).toEqual([[], []]);
   });
 
   test("accepts a retry of the same write, and rejects a different write with its id", async () => {

@@ -175,7 +175,7 @@ export function dotOf({ clock, write }: Row): Dot {
 }
 
 /** Follows the node id in the actor of a volatile entry. Its dots only order the page's writes, and are never sent. */
-export const PROVISIONAL = "000000000000";
+export const PROVISIONAL = "7e3b0a2d5c91";
 
 export const isProvisional = (actor: Actor): boolean => actor.startsWith(PROVISIONAL, actor.length - 16);
 

@@ -10,21 +10,20 @@
  * Limits: OUTBOX_ROWS_MAX entries, OUTBOX_BYTES_MAX bytes, and STEPS_MAX steps of a key. To make room, entries that a
  * node has stored give up their values, and steps are folded (`folded-updates.ts`) or else merged. A draft that does
  * not fit stays in memory. An entry that waits for another device is never evicted. The "stored" ones have a limit of
- * their own, STORED_ROWS_MAX, at which new calls are rejected, and so have the drafts in `draft-batches.ts`.
+ * their own, STORED_ROWS_MAX, at which new calls are rejected, and the drafts have DRAFTS_MAX.
  */
 
 import { fail } from "../../base/assert.ts";
 import { OutboxFullError, StorageError } from "../../base/errors.ts";
 import type { Generation } from "../../core/dynamo/horizon/horizon.ts";
-import type { Key, Millis, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { Key, OperationId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type DvvSet, EMPTY, clocksEqual, descends, sync } from "../../core/dynamo/replica/dvvset.ts";
 import { type DeviceEntry, LostDatabaseError, adviceAfter } from "../../host/driver/device-disk.ts";
 import { LiveSource } from "../values/live.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { inherit, isApart } from "./dated-rows.ts";
-import { DeferredDrafts } from "./deferred-drafts.ts";
 import type { DeviceWriter } from "./device-writer.ts";
-import { DraftBatches } from "./draft-batches.ts";
+import { DraftLog } from "./draft-log.ts";
 import { OpenPages, type PageHost } from "./open-pages.ts";
 import {
   NEXT_STATES,
@@ -51,8 +50,7 @@ export const OUTBOX_ROWS_MAX = 10_000;
 export const OUTBOX_BYTES_MAX = 32 * 2 ** 20;
 export const STORED_ROWS_MAX = 100_000;
 const STEPS_MAX = 1_000;
-/** Other tabs do not show a conditional draft, so they are told of it only after this delay. Most calls end sooner. */
-const ANNOUNCE_MS: Millis = 100;
+const DRAFTS_MAX = 50_000;
 
 const NO_ROWS: readonly Row[] = [];
 
@@ -65,26 +63,19 @@ export class Outbox {
   /** The entries that include a change which a check has refused. */
   readonly builtOnRefused = new WeakSet<Row>();
   readonly pages: OpenPages;
-  readonly deferred: DeferredDrafts;
+  readonly log: DraftLog;
   /** Lets the page remove steps among these saved entries of a key, if it keeps their functions. */
   foldSteps: (key: Key, saved: readonly Row[], isFull: boolean) => void = () => undefined;
   readonly #host: PageHost;
   readonly #writer: DeviceWriter;
-  readonly #batches: DraftBatches;
   readonly #changed: (keys: readonly Key[]) => void;
   /** The entries by name, oldest first. */
   readonly #rows = new Map<string, Row>();
   readonly #byKey = new Map<Key, readonly Row[]>();
-  /** The held entries that other tabs have not been told of. */
-  readonly #unannounced = new Set<Row>();
-  /** The names of held entries that neither the disk nor another tab has been given, so that no delete is needed. */
-  readonly #unwritten = new Set<string>();
   /** The drafts that are volatile, or for which there is no room. They do not count toward the limits. */
   readonly #overflow = new Set<Row>();
   /** The entries that can make room, oldest first: those that need no value, and those that are not counted. */
   readonly #expendable = { bytes: new Set<Row>(), entries: new Set<Row>() };
-  #cancelAnnouncing: (() => void) | undefined;
-  #isAnnouncingSoon = false;
   /** The keys that have changed during `together`. */
   #changing: Set<Key> | undefined;
   readonly #dueChanges: (() => void)[] = [];
@@ -104,8 +95,7 @@ export class Outbox {
     this.pages = new OpenPages(host, writer, (page) =>
       this.together(() => this.#rows.forEach(({ key, holder }) => holder === page && this.#changing!.add(key))),
     );
-    this.deferred = new DeferredDrafts(host, (row) => this.#saveDraft(row, false));
-    this.#batches = new DraftBatches(writer, this.pages);
+    this.log = new DraftLog(host, writer, this.pages);
     this.#host = host;
     this.#writer = writer;
     this.#changed = changed;
@@ -165,14 +155,9 @@ export class Outbox {
     return this.#rows.has(nameOf(row));
   }
 
-  /** Whether the entry is one of many drafts, and has not changed since the other tabs were told of it. */
-  isInBatch(row: Row): boolean {
-    return this.#batches.of(nameOf(row)) !== undefined;
-  }
-
   /** Whether other tabs may be showing this entry. */
   isAnnounced(row: Row): boolean {
-    return !this.#unannounced.has(row) && !this.deferred.has(row) && !this.#overflow.has(row);
+    return !this.#overflow.has(row) && this.log.stateOf(nameOf(row)) !== "unknown";
   }
 
   /** Returns the record as it will be once the key's entries, or the given ones, have been delivered. */
@@ -201,10 +186,13 @@ export class Outbox {
   hold(row: Row, former?: Row): void {
     const replaced = former === undefined ? [] : [former];
     const name = nameOf(row);
-    const isAnnounced = former !== undefined && this.isAnnounced(former);
-    if (!this.#rows.has(name) && !this.#writer.isPending(name)) this.#unwritten.add(name);
-    if (row.isVolatile || !this.#makeRoom(row, () => replaced)) this.#overflow.add(row);
-    else if (!this.#unwritten.has(name) || !this.deferred.defer(row, former)) this.#saveDraft(row, isAnnounced);
+    const same = this.#rows.get(name);
+    const isSaved = same === undefined ? this.#writer.isPending(name) : !this.#overflow.has(same);
+    const hasRoom = () => this.log.size < DRAFTS_MAX && this.#makeRoom(row, () => replaced);
+    if (row.isVolatile || !(isSaved || hasRoom())) this.#overflow.add(row);
+    // A name that the disk may have would take precedence over the log.
+    else if (isSaved && this.log.stateOf(name) === undefined) void (this.#save(row), this.#writer.flushSoon());
+    else this.log.add(name, row, former !== undefined && this.isAnnounced(former));
     if (!row.isVolatile) this.pages.claim(row);
     this.#replace(row.key, replaced, row);
   }
@@ -298,7 +286,7 @@ export class Outbox {
 
   /** Called when a write reaches its quorum. Removes the write's entry, if any, and the entries that it replaces. */
   settle(row: Row): void {
-    this.deferred.onAcknowledged(row);
+    this.log.onAcknowledged(row);
     const replaced = this.#byKey.has(row.key) || this.has(row) ? this.#replacedBy(row) : [];
     const isAwaited = replaced.some((old) => old.state === "draft" && this.isAnnounced(old));
     this.#replace(row.key, replaced);
@@ -339,17 +327,7 @@ export class Outbox {
   /** Removes the entry of a call that has failed. The disk follows at once, or the next visit would send the write. */
   withdraw(row: Row): void {
     this.remove(row);
-    if (row.isVolatile) return;
-    // A deferred draft may be the successor of this one.
-    this.deferred.saveAll();
-    this.#writer.flushSoon();
-  }
-
-  /** Leaves the entries that this tab holds to the other tabs, and to the next visit. */
-  close(): void {
-    this.deferred.saveAll();
-    this.#announce();
-    this.pages.close();
+    if (!row.isVolatile) this.#writer.flushSoon();
   }
 
   /** Counts a write that has no entry, such as a file that is still being read, until the result is called. */
@@ -389,7 +367,7 @@ export class Outbox {
       // This tab's pending changes are newer. An unchanged entry keeps its identity, because it may be in delivery.
       if (this.#writer.isPending(name) || before?.isVolatile) continue;
       const isTwin = before !== undefined && row?.holder !== undefined && this.pages.isOwn(before);
-      if (!isTwin) this.#batches.load(name, row, batch);
+      if (!isTwin) this.log.load(name, row, batch);
       // Two tabs are making the same write, such as the same `create`. Each goes on with its own entry.
       if (isTwin || isSame(before, row)) continue;
       if (before !== undefined) this.#drop(before);
@@ -412,23 +390,22 @@ export class Outbox {
 
   #replace(key: Key, old: readonly Row[], row?: Row): void {
     if (old.length === 0 && row === undefined) return;
-    const wasAnnounced = old.some((each) => each.operation !== row?.operation && this.isAnnounced(each));
     for (const each of old) {
       const name = nameOf(each);
-      const isOnlyInBatch = this.#batches.of(name) !== undefined && this.pages.isOwn(this.#rows.get(name)!);
+      const present = this.#rows.get(name) ?? each;
+      const isRemoved = each.operation !== row?.operation;
+      if (isRemoved && this.isAnnounced(present)) {
+        const isUnsaved = this.log.stateOf(name) !== undefined && this.pages.isOwn(present);
+        this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued", isUnsaved });
+      }
+      if (isRemoved) this.log.remove(name);
       this.#drop(each);
-      if (each.operation === row?.operation) continue;
-      this.#batches.remove(name);
-      if (this.#unwritten.delete(name)) this.#writer.cancel(name);
-      else this.#writer.set(name, { isAnnounced: true, isReplaced: row?.state === "queued", isUnsaved: isOnlyInBatch });
     }
     if (row !== undefined) {
       // Every tab derives the same name for a merge or a conflict, so another tab's may be here already.
       this.#drop(row);
       this.#add(row);
     }
-    // Other tabs must hear of the entries that remain before they hear of the removal, or they would count none.
-    if (wasAnnounced && this.#unannounced.size > 0) this.#announce();
     this.#recount();
     if (this.#changing === undefined) this.#changed([key]);
     else this.#changing.add(key);
@@ -443,13 +420,13 @@ export class Outbox {
   }
 
   #excess(rows: number, bytes: number): "entries" | "bytes" | undefined {
-    const exempt = this.#stored + this.#overflow.size + this.#batches.size;
+    const exempt = this.#stored + this.#overflow.size + this.log.size;
     if (this.#rows.size - exempt + this.#saving + rows > OUTBOX_ROWS_MAX) return "entries";
     return this.#bytes + bytes > OUTBOX_BYTES_MAX ? "bytes" : undefined;
   }
 
   #makeRoom(row: Row, replacedBy = () => this.#replacedBy(row)): boolean {
-    const places = (each: Row) => (each.state === "stored" || (each !== row && this.isInBatch(each)) ? 0 : 1);
+    const places = (each: Row) => (each.state === "stored" || each.state === "draft" ? 0 : 1);
     if (this.#excess(places(row), bytesOf(row)) === undefined) return true;
     for (;;) {
       const replaced = replacedBy().filter((old) => !this.#overflow.has(old));
@@ -492,51 +469,10 @@ export class Outbox {
     }
   }
 
-  #saveDraft(row: Row, isAnnounced: boolean): void {
-    const name = nameOf(row);
-    const isNew = !isAnnounced && this.#unwritten.has(name) && !this.#writer.isPending(name);
-    // The other tabs can show a full batch while this one plans the next.
-    if (this.#batches.isFull) this.#announce();
-    if (isNew && this.#batches.add(name, row)) this.#unwritten.delete(name);
-    else {
-      this.#batches.remove(name);
-      this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });
-    }
-    if (!isAnnounced) this.#unannounced.add(row);
-    if (isConditional(row)) this.#cancelAnnouncing ??= this.#host.after(ANNOUNCE_MS, () => this.#announce());
-    else if (!isAnnounced) this.#announceSoon();
-    this.#writer.flushSoon();
-  }
-
-  /** The drafts of one task share a message, which leaves before their transaction and their requests. */
-  #announceSoon(): void {
-    if (this.#isAnnouncingSoon) return;
-    this.#isAnnouncingSoon = true;
-    void Promise.resolve().then(() => {
-      this.#isAnnouncingSoon = false;
-      this.#announce();
-    });
-  }
-
   #save(row: Row, isOptional = false): void {
     const name = nameOf(row);
-    this.deferred.delete(this.#rows.get(name)!);
-    this.#unwritten.delete(name);
-    this.#batches.remove(name);
-    // The earlier form of the entry must not be announced after this one.
-    this.#unannounced.delete(this.#rows.get(name)!);
+    this.log.remove(name);
     this.#writer.set(name, { value: () => toDisk(row), isAnnounced: true, isOptional });
-  }
-
-  #announce(): void {
-    this.#cancelAnnouncing?.();
-    this.#cancelAnnouncing = undefined;
-    const entryOf = (row: Row, name = nameOf(row)): DeviceEntry => [name, toDisk(row, this.#batches.of(name))];
-    const entries = Array.from(this.#unannounced, (row) => entryOf(row));
-    this.#batches.seal();
-    this.#unannounced.clear();
-    for (const [name] of entries) this.#unwritten.delete(name);
-    this.#writer.announce(entries);
   }
 
   #add(row: Row): void {
@@ -557,8 +493,6 @@ export class Outbox {
     const row = this.#rows.get(nameOf(named));
     if (row === undefined) return;
     this.pages.count(row, -1);
-    this.deferred.delete(row);
-    this.#unannounced.delete(row);
     this.#rows.delete(nameOf(row));
     if (!this.#overflow.delete(row)) this.#bytes -= bytesOf(row);
     if (this.refused.delete(row)) return;

@@ -8,7 +8,7 @@ export interface SavedRow extends Omit<Row, "state"> {
   readonly isOnServer?: boolean;
   /** Present in a draft. Its value has no meaning. */
   readonly heldUntil?: Millis | undefined;
-  /** The name of the batch that has the entry (`draft-batches.ts`). Announced, but never stored. */
+  /** The name of the batch that has the entry (`draft-log.ts`). Announced, but never stored. */
   readonly batch?: string | undefined;
 }
 

@@ -111,3 +111,15 @@ test("an update builds on another tab's put that its page shows, although that p
   await cluster.pass(1_000);
   expect((await cluster.during(lists(fast.store).get("a"))).values).toEqual([["new", "tea"]]);
 });
+
+test("an update builds on its page's unanswered one, although another tab has saved a result in between", async () => {
+  const { cluster, ada } = await sharedList({ role: "member" });
+  const second = await cluster.add({ sameBrowserAs: 1 });
+  await lists(second).get("a");
+  cluster.cut([1, 4]);
+  const first = append(ada, "one");
+  await cluster.pass(100);
+  await lists(second).update("a", (items) => [...items!, "other"], { timeoutMs: 400 });
+  const [{ value }] = await Promise.all([append(ada, "two"), first]);
+  expect(value.filter((item) => item !== "other")).toEqual(["bread", "one", "two"]);
+});

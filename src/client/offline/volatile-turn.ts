@@ -42,21 +42,18 @@ export class VolatileTurn {
 
   constructor(host: LanesHost, parts: SenderParts, lanes: Lanes, lane: Lane) {
     [this.#host, this.#parts, this.#lanes, this.#lane] = [host, parts, lanes, lane];
-    const calls = parts.calls.of(lane.key);
-    const { terms, order, caller } = calls[0]!;
-    const { options, isStrict } = terms.volatile!;
-    const isAlone = terms.isAlone === true || order <= (lane.stepsUntil ?? -Infinity);
-    const fits = (call: Draft) => call.terms.volatile?.options === options && call.terms.isAlone !== true;
-    this.#due = sharing(calls, (call, at) => !isAlone && at < CALLS_MAX && fits(call));
+    this.#due = this.#sharingCalls();
+    const { terms, caller } = this.#due.at(-1)!;
+    const { isStrict } = terms.volatile!;
     // The calls have the same `timeoutMs`, so the last one has the latest deadline.
-    const endsAt = endOf(host, this.#due.at(-1)!.caller!, isStrict ? defaultConfig.requestTimeoutMs : REQUEST_MS);
+    const endsAt = endOf(host, caller!, isStrict ? defaultConfig.requestTimeoutMs : REQUEST_MS);
     this.#options = { endsAt, signal: lane.request.signal, retryMs: caller!.retryMs };
   }
 
   async run(): Promise<void> {
     const { calls } = this.#parts;
     const lane = this.#lane;
-    if (lane.rejected && this.#options.endsAt.leftMs <= 0) return this.#due.forEach((call) => calls.timeOut(call));
+    if (this.#options.endsAt.leftMs <= 0) return this.#due.forEach((call) => calls.timeOut(call));
     const timed = this.#due.at(-1)!;
     let write: ClientWrite | undefined;
     timed.isTimedByRequest = true;
@@ -74,6 +71,14 @@ export class VolatileTurn {
     } finally {
       timed.isTimedByRequest = false;
     }
+  }
+
+  #sharingCalls(): readonly Draft[] {
+    const { key, stepsUntil = -Infinity } = this.#lane;
+    const calls = this.#parts.calls.of(key);
+    const { terms, order } = calls[0]!;
+    const fits = (call: Draft) => call.terms.volatile?.options === terms.volatile!.options && !call.terms.isAlone;
+    return sharing(calls, (call, at) => at < CALLS_MAX && order > stepsUntil && fits(calls[0]!) && fits(call));
   }
 
   async #readKey(): Promise<void> {
@@ -104,6 +109,12 @@ export class VolatileTurn {
     }
     if (!isStrict) device.over(key, got.set, isComplete(got) ? since : undefined);
     this.#read = { stored: got.set, reached: got.reached, report: got.report };
+    // Updates that were called during the read save a round trip, unless a quorum has promised them a later read, or
+    // nothing would notice a stale one. A running request cannot get more time.
+    const mayShare = ({ terms, caller }: Draft) =>
+      terms.kind === "update" && terms.reads !== "always" && !caller?.endsAt;
+    const all = this.#due[0]!.caller && !isStrict && (r ?? pr ?? w) === undefined ? this.#sharingCalls() : [];
+    if (all.length > 0 && all.every(mayShare)) this.#due = all;
   }
 
   /** Narrows the calls to those whose writes the last one includes. Returns false if there is nothing to send. */
@@ -154,7 +165,12 @@ export class VolatileTurn {
       prefer: write.siblingsMax === 1 ? contact.ordererOf(key).node : plan!.prefer,
     };
     if (!terms.volatile!.isStrict)
-      return keptPut(host, key, contact.mayOutrunOthers(key, write.w) ? { ...write, spansDevices: true } : write, options);
+      return keptPut(
+        host,
+        key,
+        contact.mayOutrunOthers(key, write.w) ? { ...write, spansDevices: true } : write,
+        options,
+      );
     host.assertAdmitted();
     const answer = await host.send(key, write, options);
     return { ...answer, reached: answer.report.answered.length >= contact.writersOf(key, write.w) };
@@ -172,7 +188,8 @@ export class VolatileTurn {
       for (const call of this.#due) drafts.end(call);
       const sent = rowOf(key, { ...write, actor: undefined }, device.outbox.nextOrder());
       const result = terms.volatile!.isStrict ? answer : requests.acknowledged(sent, write, answer, answer.reached);
-      for (const [at, call] of this.#due.entries()) calls.succeed(call, { ...result, clock: clocks[at] ?? result.clock });
+      for (const [at, call] of this.#due.entries())
+        calls.succeed(call, { ...result, clock: clocks[at] ?? result.clock });
     });
     if (descends(write.context, answer.clock)) terms.saw?.(answer.clock, [write.operation]);
     this.#lanes.onAnswer(this.#lane, sending!, answer.report.elapsedMs);

@@ -5,8 +5,7 @@
 
 import { DeviceDatabase, forgetDevice } from "../../host/browser/device-database.ts";
 import type { Person } from "../../core/dynamo/protocol/person.ts";
-import { ROW } from "../offline/outbox-row.ts";
-import type { SavedRow } from "../offline/saved-row.ts";
+import { readOutbox } from "../offline/draft-log.ts";
 import { parseGrant } from "../store/access/credentials.ts";
 import { updateKeyring } from "./guest-database.ts";
 
@@ -19,6 +18,6 @@ export async function forgetFormerSelf(cluster: string, person: Person, discards
   }));
   if (record?.persons.includes(person) !== true) return;
   const disk = new DeviceDatabase(cluster, person);
-  const rows = await disk.read(ROW).finally(() => disk.close());
-  if (discards || rows.every(([, row]) => (row as SavedRow).isOnServer)) await forgetDevice(cluster, person);
+  const rows = await readOutbox(disk).finally(() => disk.close());
+  if (discards || rows.every(([, row]) => row.isOnServer)) await forgetDevice(cluster, person);
 }

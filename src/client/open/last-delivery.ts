@@ -4,11 +4,10 @@ import type { Store } from "../api.ts";
 import { databaseNames, isBlocked } from "../../host/browser/database-calls.ts";
 import { DeviceDatabase, deviceName } from "../../host/browser/device-database.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
-import { BATCH, unbatched } from "../offline/draft-batches.ts";
+import { isOutboxName, readOutbox, unbatched } from "../offline/draft-log.ts";
 import { pause } from "../offline/kept-requests.ts";
 import { extensionHost } from "../store/extension-host.ts";
-import { LINK, isLinkRow } from "../offline/link-disk.ts";
-import { ROW } from "../offline/outbox-row.ts";
+import { LINK } from "../offline/link-disk.ts";
 import type { SavedRow } from "../offline/saved-row.ts";
 import type { Courier } from "./couriers.ts";
 
@@ -19,9 +18,8 @@ const POLL_MS = 100;
 
 /** The writes that no node has. If a node of this browser has one, its replica counts instead. */
 async function writesOn(disk: DeviceDatabase): Promise<[string, SavedRow][]> {
-  // An entry can move from a batch to a name of its own, so the batches are read first.
-  const own = unbatched([...(await disk.read(BATCH)), ...(await disk.read(ROW))]);
-  const rows = [...own, ...(await disk.read(LINK)).filter(([name]) => isLinkRow(name))];
+  const ofLinks = (await disk.read(LINK)).map(([name, value]) => [name.slice(name.indexOf("\0") + 1), value] as const);
+  const rows = [...(await readOutbox(disk)), ...unbatched(ofLinks.filter(([name]) => isOutboxName(name)))];
   return (rows as [string, SavedRow][]).filter(([, row]) => row.write !== undefined && !row.isStored);
 }
 

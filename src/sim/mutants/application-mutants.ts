@@ -55,7 +55,7 @@ export const applicationMutants = mutantsIn<Mutant>({
       trap: "A write that the page has shown is lost in a reload on a silent link.",
       bug: "A write reaches the device's disk only when its call gives up on the network.",
       ...by(8, "no-lost-write", "unspread"),
-      find: "this.#writer.set(name, { value: () => (this.#unwritten.delete(name), toDisk(row)), isAnnounced });",
+      find: "else this.log.add(name, row, former !== undefined && this.isAnnounced(former));",
     },
   },
   "reconcile/redating.ts": {

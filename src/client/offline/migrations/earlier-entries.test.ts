@@ -60,3 +60,12 @@ test("a file whose chunks 0.3.0 has left in the outbox is readable offline, and 
   await cluster.pass(30_000);
   expect(await printOf(await photos(0).get("x"))).toBe(await printOf(blob));
 });
+
+test("the leases of 0.6.0 are deleted with the next write", async () => {
+  const device = new MemoryDevice();
+  device.values.set("lease/page", 5_000);
+  const disk = withEarlierEntries(device.disk());
+  await disk.read("");
+  await disk.write([["met", []]], false);
+  expect([...device.values.keys()]).toEqual(["met"]);
+});

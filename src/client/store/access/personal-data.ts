@@ -22,8 +22,7 @@ import {
 import { namesOfFiles } from "../../offline/device-files.ts";
 import type { DeviceMarks } from "../../offline/device-marks.ts";
 import type { Device } from "../../offline/device.ts";
-import { ROW } from "../../offline/outbox-row.ts";
-import type { SavedRow } from "../../offline/saved-row.ts";
+import { isOutboxName, readOutbox } from "../../offline/draft-log.ts";
 import { pause } from "../../offline/kept-requests.ts";
 import { TIMED_AND_STOPPABLE } from "../call-options.ts";
 import { InvalidClusterOptionsError } from "../open-options.ts";
@@ -165,12 +164,12 @@ export class PersonalData {
       // The grant goes first, so that nobody can start offline as this person if the page closes now.
       await this.#host.parts().guest?.credentials.forget();
       const names = await this.#namesToDelete(disk);
-      const rows = new Map((await this.#read(disk, ROW)) as [string, SavedRow][]);
+      const rows = new Map(await readOutbox({ read: (prefix) => this.#read(disk, prefix) }));
       const unsentFiles = [...rows.values()].flatMap(({ file, isOnServer }) =>
         file && !isOnServer ? file.prefix : [],
       );
       const isUnsent = (name: string) =>
-        name.startsWith(ROW) ? !rows.get(name)?.isOnServer : unsentFiles.some((prefix) => name.includes(prefix));
+        isOutboxName(name) ? !rows.get(name)?.isOnServer : unsentFiles.some((prefix) => name.includes(prefix));
       const deleted = names.filter((name) => leaving?.discards === true || !isUnsent(name));
       if (deleted.length > 0)
         await disk?.write(
@@ -255,16 +254,14 @@ export class PersonalData {
   async #backlog(): Promise<{ readonly unsent: number; readonly refused: number }> {
     const { outbox } = this.#device;
     await this.#device.flush();
-    const rows = await this.#read(this.#disk, ROW).catch((error: unknown) => {
+    const rows = await readOutbox({ read: (prefix) => this.#read(this.#disk, prefix) }).catch((error: unknown) => {
       throw new StorageError(
         `This browser could not check for unsent writes (${String(error)}). ${NOTHING} ` +
           adviceAfter(error, "Retry, or pass `discardUnsent: true`."),
       );
     });
-    const refused = rows.filter(([, row]) => (row as SavedRow).refusal !== undefined).length;
-    const unsent = rows.filter(
-      ([, row]) => (row as SavedRow).refusal === undefined && !(row as SavedRow).isOnServer,
-    ).length;
+    const refused = rows.filter(([, row]) => row.refusal !== undefined).length;
+    const unsent = rows.filter(([, row]) => row.refusal === undefined && !row.isOnServer).length;
     return {
       unsent: Math.max(unsent, outbox.count.current),
       refused: Math.max(refused, outbox.refused.size),
@@ -288,7 +285,7 @@ export class PersonalData {
     const kept = (entries: readonly DeviceEntry[]) =>
       this.#leaving === undefined
         ? entries
-        : entries.filter(([name, value]) => value === undefined || (name.startsWith(ROW) && !this.#leaving!.discards));
+        : entries.filter(([name, value]) => value === undefined || (isOutboxName(name) && !this.#leaving!.discards));
     return this.#marks.attach({
       open: (listener) => void (this.#listener = listener),
       read: async (prefix, isNamesOnly) => {

@@ -84,6 +84,7 @@ export class BucketWrite<Value> {
     const { host } = this.#steps;
     const address = await addressOf(steps, this.#forms, asked);
     const draft = this.#isKept(address, host.isJoining()) ? this.#moveTo(address, true) : undefined;
+    if (draft === undefined) await host.callsEnded(this.#forms, asked.endsAt);
     const isFollowed = draft !== undefined && host.followed.recordOf(address)?.isLive === true;
     const got = isFollowed ? undefined : (looked ?? (await steps.look(address, steps.halved(asked))));
     if (draft === undefined) {

@@ -117,3 +117,17 @@ test("a guest's edit of one of two defaults shows, and hides no real value", asy
   await open(2, { passMs: 20_000 });
   expect(await title(1)).toBe("real");
 });
+
+test("an update of a deleted key does not bring back the value that the delete hides", async () => {
+  const { at, run, pass, afterLoneVisit } = await closingDevices(3);
+  const board = (n: number) => at(n).bucket<string>("board");
+  await run(board(1).put("title", "first"));
+  const { context } = await run(board(1).get("title"));
+  await run(board(2).put("title", "hidden", { context }));
+  await pass(10);
+  await run(board(1).delete("title", { context }));
+  await afterLoneVisit(async () => undefined);
+  expect((await run(board(1).get("title"))).value).toBeUndefined();
+  await run(board(1).update("title", (title = "new") => title));
+  expect((await run(board(1).get("title"))).value).toBe("new");
+});

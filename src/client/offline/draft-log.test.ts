@@ -1,7 +1,7 @@
-/** Tests that the drafts of a bulk call share few names on the disk, and survive like other drafts. */
+/** Tests when drafts are saved, and that those of a bulk call share few names on the disk. */
 
 import { expect, test, vi } from "vitest";
-import { BATCH } from "./draft-batches.ts";
+import { BATCH } from "./draft-log.ts";
 import { OfflineCluster, type Tab } from "./testing/offline-cluster.ts";
 
 const rows = ({ store }: Tab) => store.bucket<number>("rows");
@@ -83,3 +83,37 @@ test("another tab that follows nothing knows the values of a delivered batch", a
   await cluster.pass(1_000);
   expect(await cluster.during(rows(sister).list())).toHaveLength(40);
 });
+
+async function busyPhone(writes = 32) {
+  const cluster = await OfflineCluster.withServers(1, 0);
+  const phone = await cluster.light();
+  const notes = phone.store.bucket<number>("notes");
+  for (let i = 0; i < writes; i++) await Promise.all([notes.put("first", i), cluster.pass(10)]);
+  return { cluster, phone, notes };
+}
+
+test("writes that follow each other on a fast link rarely save their drafts", async () => {
+  const { cluster, phone, notes } = await busyPhone();
+  const saved = vi.spyOn(phone.device!.values, "set");
+  for (let i = 0; i < 20; i++) await Promise.all([notes.update(`${i % 2}`, () => i), cluster.pass(10)]);
+  await cluster.pass(1_000);
+  expect(saved.mock.calls.filter(([name]) => isDraft(name)).length).toBeLessThan(5);
+});
+
+test.each([
+  [32, "reload", 0],
+  [32, "crash", 200],
+  [10, "crash", 1],
+] as const)(
+  "after %i quick writes, a write on a silent link survives a %s after %i ms",
+  async (writes, end, waitMs) => {
+    const { cluster, phone, notes } = await busyPhone(writes);
+    await cluster.setOffline(phone, true, 0);
+    notes.put("last", 1).catch(() => undefined);
+    expect(phone.store.unspread.current).toBe(1);
+    await cluster.pass(waitMs);
+    await cluster[end](phone);
+    await cluster.setOffline(phone, false);
+    expect((await cluster.during(cluster.tabs[0]!.store.bucket("notes").get("last"))).value).toBe(1);
+  },
+);
