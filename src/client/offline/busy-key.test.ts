@@ -13,13 +13,16 @@ async function writersOf(setup: string) {
     setup === "checked guests"
       ? { counts: check<number>({ allow: ({ value, previous = 0 }) => value! > previous }) }
       : undefined;
-  const cluster = await testCluster(setup === "tabs" ? WRITERS : 1, { servers: setup === "tabs" ? 0 : 1, checks });
+  const hasGuests = setup.includes("guests");
+  const size = setup === "tabs" ? WRITERS : setup === "light clients of tabs" ? 3 : 1;
+  const cluster = await testCluster(size, { servers: size > 1 ? 0 : 1, checks });
   onTestFinished(() => cluster.close());
   const first = cluster.stores[0]!;
-  if (setup !== "tabs") await first.setRole("user", { write: ["counts/"], ...(checks && { checked: ["counts"] }) });
-  while (setup !== "tabs" && cluster.stores.length <= WRITERS) {
-    const user = `user ${cluster.stores.length}`;
-    await cluster.add({ grant: await first.grant({ role: "user", user, expiresMs: 86_400_000 }), cache: true });
+  if (hasGuests) await first.setRole("user", { write: ["counts/"], ...(checks && { checked: ["counts"] }) });
+  while (setup !== "tabs" && cluster.stores.length < size + WRITERS) {
+    const terms = { role: "user", user: `user ${cluster.stores.length}`, expiresMs: 86_400_000 };
+    const cache = setup.endsWith("guests");
+    await cluster.add(hasGuests ? { grant: await first.grant(terms), cache } : { light: true, cache });
   }
   await first.bucket("counts").put("a", 0);
   return { cluster, writers: cluster.stores.slice(-WRITERS) };
@@ -29,6 +32,9 @@ test.each([
   ["tabs", true],
   ["guests", false],
   ["checked guests", true],
+  ["guests without a cache", false],
+  ["light clients of a server", true],
+  ["light clients of tabs", false],
 ])(
   "eight %s that each update a key twice a second take turns (following it: %s)",
   async (setup, follows) => {

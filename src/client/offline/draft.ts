@@ -181,13 +181,13 @@ export class Draft {
     const outbox = this.#outbox;
     const operation = this.plan?.operation;
     // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
-    if (this.#row?.operation === operation && !this.terms.volatile && outbox.pages.isOwn(this.#row!)) return this.#row;
+    if (this.#row?.operation === operation && !this.terms.volatile && outbox.pages.isOwn(this.#row)) return this.#row;
     return (this.#row = operation && outbox.find(this.key, operation));
   }
 
   /** Whether another tab has sent, replaced or taken over the entry, or the store has closed. */
   get isTaken(): boolean {
-    return this.plan !== undefined && !this.terms.volatile && !this.#outbox.pages.isOwn(this.row!);
+    return this.plan !== undefined && !this.terms.volatile && !this.#outbox.pages.isOwn(this.row);
   }
 
   become(next: DraftState): void {

@@ -175,11 +175,12 @@ export class Lanes {
   }
 
   /** After silence, the calls that have not even started would wait for many times as long. */
-  onSilence(): void {
+  onSilence(isVolatile: boolean): void {
     const { calls } = this.#parts;
     for (const lane of this.#burst.waiting)
       if (calls.of(lane.key)[0]?.terms.volatile && this.#burst.waiting.delete(lane)) void this.#run(lane);
-      else void calls.release(lane.key);
+      // A volatile call may have asked for a quorum that the others do not need.
+      else if (!isVolatile) void calls.release(lane.key);
   }
 
   onStatus(): void {

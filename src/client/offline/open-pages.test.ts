@@ -72,7 +72,7 @@ test("a page that was frozen while it waited for an answer asks again", async ()
   expect([late.pages.isElsewhere(row), late.changes, writer.pages.isOwn(row)]).toEqual([true, 0, true]);
 });
 
-test("the entry of a closed page is free at once, also at the next visit, and its note is deleted with it", async () => {
+test("the entry of a closed page is free at once, also at the next visit, and its note goes with it", async () => {
   const { device, timers, open, pass, writer, other, row } = browser();
   writer.close();
   const next = open("next");

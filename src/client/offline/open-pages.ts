@@ -17,7 +17,7 @@ import type { Row } from "./outbox-row.ts";
 const STATE_MS = { heard: 3_000, asked: 2_000, gone: Infinity };
 export const SILENT_MS_MAX: Millis = STATE_MS.heard + STATE_MS.asked;
 const TICK_MS: Millis = 1_000;
-/** These precede a page's name. A page that closes while it has entries stores CLOSED. The others are only announced. */
+/** These precede a page's name. A page that closes with entries stores CLOSED. The others are only announced. */
 const [ASKED, OPEN, CLOSED] = ["page-asked/", "page-open/", "page-closed/"];
 
 export interface PageHost extends Pick<Clock, "now" | "wall" | "after"> {

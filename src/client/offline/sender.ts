@@ -6,8 +6,9 @@
  * An entry is a `Row` in the code (`outbox-row.ts`). While its call waits, the page also has a `Draft` of it, which can
  * run the caller's function again. A `Lane` is what the sender remembers about one key.
  *
- * Every open tab sends the entries whose page is gone (`open-pages.ts`), so those of a closed tab are delivered too. Two tabs may send the
- * same entry, which is harmless.
+ * Every open tab sends the entries whose page is gone (`open-pages.ts`). Two tabs may send the same entry, which is
+ * harmless. A call that may not wait on the device has its turn in `volatile-turn.ts`. Only its page has that entry, so
+ * it needs no route and no traces: if a result may have been stored, the call fails instead of running again.
  *
  * The invariants of the write path follow. `#turn` and `#send` assert the first four.
  *
@@ -17,8 +18,8 @@
  * 4. A write counts as reached, and leaves the outbox, only once another device has it. The exceptions are a cluster of
  *    one device, and a quorum that the application has chosen.
  *
- * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer,
- * because any result may have been stored: a rejection speaks for one node, and another tab may have sent it.
+ * `sim/exhaustive/update-model.ts` checks the others in all orders of events. None depends on a timer, because any
+ * result may have been stored: a rejection speaks for one node, and another tab may have sent it.
  * `sim/stores/application/deaf-tabs.test.ts` runs whole stores whose tabs all take each other for gone.
  *
  * 5. A dot names one value. A result never changes, and a second result gets a new dot.
@@ -26,7 +27,7 @@
  *    another version, it leaves a witness of the dot instead (`Drafts.#withNextDot`).
  * 7. So a record or an entry with a trace of any of a call's dots may have its change, and no result is built on it.
  *    Unless the record has the call's last result, that result becomes a conflict.
- * 8. A key's calls run again together and in order, because each result has the changes of the earlier ones.
+ * 8. A page's calls of a key run again together and in order, and each result has the changes of the earlier ones.
  */
 
 import type { BucketPutResult } from "../api.ts";
@@ -179,6 +180,8 @@ export class Sender {
     const reading = this.#readIfNeeded(lane, isLive);
     const read = reading && (await reading);
     const [first] = drafts.of(key).filter(({ state }) => state !== "paused");
+    // The earlier calls have ended during this turn.
+    if (first?.terms.volatile) return undefined;
     // The oldest call's function has thrown, or changes nothing. Only a read can show that this is its final result.
     if (first !== undefined && first.plan === undefined) return void (read && this.calls.endUnwritten(first));
     const batch = this.#batches.next(key, lane);
@@ -374,7 +377,7 @@ export class Sender {
       if (row !== undefined && !(await host.guest()?.outbox.onFailure(row, error))) this.#batches.backOff(row);
       if (sent !== undefined && isStored(sent.last)) return;
       lane.isStalled = true;
-      if (isSilence) this.lanes.onSilence();
+      if (isSilence) this.lanes.onSilence(false);
       return this.#resolveLocally(key);
     }
     // Only a request to a server goes to one node alone. Any other may have left a silent coordinator behind.

@@ -213,6 +213,6 @@ export class VolatileTurn {
     for (const call of this.#due.toReversed())
       if (!mayRetry && call.caller) calls.fail(call, error);
       else if (call.state === "sent") call.become("ready");
-    if (isAbsence(error)) this.#lanes.onSilence();
+    if (isAbsence(error)) this.#lanes.onSilence(true);
   }
 }

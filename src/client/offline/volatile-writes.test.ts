@@ -110,3 +110,28 @@ test('with offline: "fail", a waiting delete keeps a value that was put after it
   await Promise.all([first, strict.delete("a"), cluster.pass(10).then(() => lists(bob).put("a", ["bob"]))]);
   expect((await stored()).values).toEqual([["bob"]]);
 });
+
+test("an update with a quorum runs although the call before it is aborted during its turn", async () => {
+  const { cluster, ada, stored } = await sharedList({ role: "member", follows: false });
+  const stop = new AbortController();
+  cluster.throttle(1, { latencyMs: 100 });
+  const aborted = lists(ada).update("a", (items) => [...items!, "aborted"], { signal: stop.signal });
+  const next = lists(ada).update("a", (items) => [...items!, "next"], { w: 2 });
+  await cluster.pass(10);
+  stop.abort();
+  expect(await statusesOf([aborted, next])).toEqual(["rejected", "fulfilled"]);
+  expect((await stored()).values).toEqual([["bread", "next"]]);
+});
+
+test("a live list shows the writes of a store without a cache at once, and never goes back", async () => {
+  const { hers, cluster } = await slowList();
+  const shown: unknown[] = [];
+  hers.live("a").subscribe((items) => shown.push(items?.[0]));
+  for (const item of "123") {
+    const writing = hers.put("a", [item]);
+    expect(hers.live("a").current).toEqual([item]);
+    await writing;
+  }
+  await cluster.pass(20_000);
+  expect(shown.filter((item, at) => item !== shown[at - 1])).toEqual(["bread", ..."123"]);
+});

@@ -29,7 +29,7 @@ import type { ClientWrite, ReplicaPutReply, RequestFailure, RequestReport, NoRoo
 import { type Outcome, Tally, bothOf, quorumOf } from "./quorum.ts";
 import { type Quorum, ownersNeeded } from "./request-quorum.ts";
 import { type RequestState, advance, isAwaited } from "./request-state.ts";
-import { HeldValues, failureBeforeMinting } from "./sole-attempts.ts";
+import { HeldValues, failureBeforeMinting, rejectionOf } from "./sole-attempts.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { PreferenceList, Ring } from "../ring/ring.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
@@ -280,9 +280,7 @@ export class PutCoordinator {
     if (refusal === "too-old") return { code: refusal, generation: horizonOf(this.#env.ring?.view)?.generation };
     if (refusal !== "too-many-siblings")
       return failureBeforeMinting(refusal === "moved" ? "not-ready" : "storage", write);
-    // No other coordinator was sent this put, so none can still accept it (`sole-attempts.ts`).
-    const isFinal = write.lendAbove !== undefined && write.omittedChecksum === undefined;
-    return { code: refusal, siblings, ...(isFinal && { isFinal }) };
+    return rejectionOf(write, siblings);
   }
 
   onReply(from: NodeId, { request, outcome, owner, durability, counted, noRoom }: ReplicaPutReply): void {

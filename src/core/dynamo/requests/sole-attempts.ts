@@ -28,6 +28,12 @@ export function failureBeforeMinting(code: "not-ready" | "storage", write: Clien
   return write?.lendAbove === undefined ? { code } : { code, isFinal: true };
 }
 
+/** The same for a put that would leave too many siblings. No other coordinator can still accept a sole attempt. */
+export function rejectionOf({ lendAbove, omittedChecksum }: ClientWrite, siblings: number): RequestFailure {
+  const isFinal = lendAbove !== undefined && omittedChecksum === undefined;
+  return { code: "too-many-siblings", siblings, ...(isFinal && { isFinal }) };
+}
+
 /**
  * Whether the failure of a sole attempt proves that no node has written it. "overloaded" is given before any work
  * begins. The other codes may come from a member that has handed the put on to a silent one, so they need `isFinal`.

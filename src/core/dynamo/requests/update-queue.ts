@@ -20,7 +20,7 @@ import { assert } from "../../../base/assert.ts";
 import { crc32 } from "../../../base/crc32.ts";
 import type { Completion, Environment } from "../protocol/environment.ts";
 import type { Key, Millis, NodeId, RequestId } from "../protocol/identifiers.ts";
-import type { ClientResult, ClientWrite, RequestFailure } from "../protocol/message.ts";
+import type { ClientResult, ClientWrite } from "../protocol/message.ts";
 import type { Timer } from "../protocol/timers.ts";
 import { type Clock, type DvvSet, EMPTY, covers } from "../replica/dvvset.ts";
 import { earlierMint, isRival, mint } from "../replica/mint.ts";
@@ -28,6 +28,7 @@ import { dotOfWrite } from "../replica/operation-dots.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import { type ForwardedPut, type ForwardingPlan, HOPS_MAX } from "./forwarded-request.ts";
+import { rejectionOf } from "./sole-attempts.ts";
 import { unansweredReport, underPolicy } from "./request-quorum.ts";
 import { needsOrderer, nextCheckersOf, orderersOf } from "./update-route.ts";
 
@@ -216,7 +217,6 @@ export class UpdateQueue {
   #decide(queue: Queue, set: DvvSet): void {
     assert(queue.state === "reading", "the puts of a key are decided without a read");
     const { now } = this.#env;
-    const rejection: RequestFailure = { code: "too-many-siblings", siblings: set.siblings.length };
     let winner: Put | undefined;
     for (const put of queue.waiting) {
       const write = this.#writeOf(put.what);
@@ -226,7 +226,8 @@ export class UpdateQueue {
       else if (hasLost && (isNext || now - put.arrivedAt >= UNTOLD_MS)) {
         this.#remove(queue, put);
         if (isNext) this.#giveTurn(queue, put);
-        this.#clients.onAnswer(put.request, { outcome: "failed", failure: rejection, report: undefined });
+        const failure = rejectionOf(write, set.siblings.length);
+        this.#clients.onAnswer(put.request, { outcome: "failed", failure, report: undefined });
       }
     }
     queue.state = "open";

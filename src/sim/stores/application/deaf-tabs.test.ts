@@ -1,6 +1,6 @@
 /**
- * Seeds of "edits,members,busy" in which all tabs take each other for gone, as if every tab had just been frozen. That may
- * cause conflicts and change the order of updates, but no edit may be lost or count twice.
+ * Seeds of "edits,members,busy" in which all tabs take each other for gone, as if each had just been frozen. That
+ * may cause conflicts and change the order of updates, but no edit may be lost or count twice.
  */
 
 import { expect, onTestFinished, test, vi } from "vitest";
