@@ -210,7 +210,7 @@ export class VolatileTurn {
     const isRefused = error instanceof AccessError && !isAbsence(error) && !error.mayTakeEffect && this.#due.length > 1;
     if (isRefused) lane.stepsUntil = order;
     const mayRetry = isRefused || (hasLost && !isInDoubt && this.#lanes.onRejection(lane, lane.sending!));
-    for (const call of this.#due.toReversed())
+    for (const call of [...this.#due].reverse())
       if (!mayRetry && call.caller) calls.fail(call, error);
       else if (call.state === "sent") call.become("ready");
     if (isAbsence(error)) this.#lanes.onSilence(true);
