@@ -147,7 +147,7 @@ export class Drafts {
   onMinted(sent: Row, clock: Clock): void {
     const { outbox } = this.#device;
     for (const row of outbox.rowsOf(sent.key))
-      if (row.order > sent.order && row.write !== undefined && includes(row, sent))
+      if (row.order > sent.order && row.write !== undefined && covers(row.clock, dotOf(sent)))
         this.#replace(row, widened(row, clock));
   }
 
@@ -593,14 +593,17 @@ export class Drafts {
     return this.#withDot(key, witnessed === write.context ? write : { ...write, context: witnessed }, order);
   }
 
-  /** A volatile write that replaces the one before continues its actor, so that clocks do not grow with the queue. */
-  #withProvisionalDot({ key, order }: Draft, write: ClientWrite): ClientWrite {
-    const { outbox, contact } = this.#device;
-    const before = outbox.rowsOf(key).findLast((row) => row.isVolatile && row.order < order);
-    const context =
-      before && contact.lastWinsPolicy(key, write) ? joinClocks(write.context, before.clock) : write.context;
-    const { actor } = before?.write ?? {};
-    if (actor && isProvisional(actor) && covers(context, dotOf(before!))) return { ...write, context, actor };
+  /**
+   * A volatile write that replaces the one before continues its actor, so that clocks do not grow with the queue. A put
+   * and an update never share one, because the update is planned after later puts have taken their dots.
+   */
+  #withProvisionalDot({ key, order, terms }: Draft, write: ClientWrite): ClientWrite {
+    const previous = this.of(key).findLast((each) => each.order < order && each.row?.isVolatile);
+    const before = previous?.row;
+    const isLastWins = before !== undefined && this.#device.contact.lastWinsPolicy(key, write) !== undefined;
+    const context = isLastWins ? joinClocks(write.context, before.clock) : write.context;
+    const dot = previous?.terms.kind === terms.kind ? dotOf(before!) : undefined;
+    if (dot && isProvisional(dot.actor) && covers(context, dot)) return { ...write, context, actor: dot.actor };
     const number = (this.#provisionalActors++ % 2 ** 16).toString(16).padStart(4, "0");
     return { ...write, context, actor: (this.#host.self() + PROVISIONAL + number) as Actor };
   }

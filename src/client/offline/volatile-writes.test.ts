@@ -1,6 +1,7 @@
 /** Tests how writes without an outbox share requests. Times are those of the test cluster's virtual clock. */
 
 import { expect, test } from "vitest";
+import { Prng } from "../../base/prng.ts";
 import { check } from "../bindings/checks/check.ts";
 import { add, counter } from "../../crdt.ts";
 import { append, lists, sharedList } from "./testing/shared-list.ts";
@@ -135,3 +136,65 @@ test("a live list shows the writes of a store without a cache at once, and never
   await cluster.pass(20_000);
   expect(shown.filter((item, at) => item !== shown[at - 1])).toEqual(["bread", ..."123"]);
 });
+
+test.each(["guest without a cache", "member"] as const)(
+  "any mix of the waiting calls of a %s takes effect in order, and leaves no conflict",
+  async (role) => {
+    const { ada, server, cluster } = await slowList({ role });
+    const random = Prng.fromNumber(1);
+    for (let round = 0; round < 40; round++) {
+      const key = `${round % 20}`;
+      const options = () =>
+        role === "member" ? random.pick([{}, { w: 2 }, { w: 2 }]) : random.pick([{}, {}, { w: 1 }]);
+      const calls: Promise<unknown>[] = [];
+      let expected = (await lists(server).get(key)).value;
+      for (let call = 0; call < 8; call++) {
+        const [kind, item] = [random.below(8), `${round}.${call}`];
+        if (kind < 4) calls.push(lists(ada).update(key, (items = []) => [...items, item], options()));
+        else if (kind === 4) calls.push(lists(ada).put(key, [item], options()));
+        else if (kind === 5) calls.push(lists(ada).putMany([[key, [item]]], options()));
+        else calls.push(kind === 6 ? lists(ada).delete(key, options()) : lists(ada).get(key));
+        expected = kind < 4 ? [...(expected ?? []), item] : kind < 6 ? [item] : kind === 6 ? undefined : expected;
+        if (random.below(3) === 0) await cluster.pass(random.below(250));
+      }
+      await Promise.all(calls);
+      await cluster.pass(1_000);
+      const { siblings, value } = await lists(server).get(key);
+      expect({ round, value, siblings: siblings.length }).toEqual({ round, value: expected, siblings: 1 });
+    }
+  },
+);
+
+test("a put replaces the updates between it and an earlier put", async () => {
+  const { ada, hers, stored, writes } = await slowList();
+  await Promise.all([hers.put("a", ["1"]), append(ada, "2"), append(ada, "3"), hers.put("a", ["4"])]);
+  expect([(await stored()).values, writes()]).toEqual([[["4"]], 1]);
+});
+
+test.each(["guest without a cache", "guest", "member"] as const)(
+  "under faults, an append of a %s is stored once if it resolves, and not at all if its error says so",
+  async (role) => {
+    const { ada, bob, server, cluster } = await slowList({ role });
+    const random = Prng.fromNumber(2);
+    for (let round = 0; round < 6; round++) {
+      const key = `${round}`;
+      const calls: Promise<readonly [string, number[]]>[] = [];
+      await lists(server).put(key, []);
+      for (let call = 0; call < 16; call++) {
+        const options = { ...random.pick([{}, {}, { w: 1 }]), ...random.pick([{}, {}, { timeoutMs: 900 }]) };
+        const item = `${call}`;
+        const updating = lists(random.pick([ada, ada, bob])).update(key, (items = []) => [...items, item], options);
+        const countsAfter = ({ mayTakeEffect }: { mayTakeEffect?: boolean }) =>
+          mayTakeEffect === false ? [0] : [0, 1];
+        calls.push(updating.then(() => [1], countsAfter).then((counts) => [item, counts]));
+        if (random.below(6) === 0) random.below(2) === 0 ? cluster.cut([1]) : cluster.heal();
+        if (random.below(2) === 0) await cluster.pass(random.below(1_500));
+      }
+      cluster.heal();
+      const [outcomes] = await Promise.all([Promise.all(calls), cluster.pass(40_000)]);
+      const { values } = await lists(server).get(key);
+      const countOf = (item: string) => Math.max(...values.map((items) => items.filter((it) => it === item).length));
+      expect([round, outcomes.filter(([item, counts]) => !counts.includes(countOf(item)))]).toEqual([round, []]);
+    }
+  },
+);

@@ -79,7 +79,7 @@ export class WaitingCalls {
     caller?.resolve(putResult(draft.key, result));
   }
 
-  /** The time of a volatile call is over. */
+  /** The time of a call is over, and it cannot resolve from the device. */
   timeOut(draft: Draft): void {
     const isSent = draft.state === "sent";
     const what = isSent ? "a write that it shares with other calls" : "earlier writes of the key";
@@ -137,10 +137,11 @@ export class WaitingCalls {
   async release(key: Key, last?: Draft): Promise<void> {
     const saving: Promise<void>[] = [];
     this.endTaken(key);
+    // A volatile call cannot be released, and would replace the later ones if they resolved before it.
+    const end = this.of(key).find(({ terms }) => terms.volatile)?.order ?? Infinity;
+    if (last !== undefined && last.order > end) this.timeOut(last);
     this.#device.outbox.together(() => {
-      for (const draft of this.of(key).filter(
-        ({ order, terms }) => !terms.volatile && order <= (last?.order ?? Infinity),
-      ))
+      for (const draft of this.of(key).filter(({ order }) => order < end && order <= (last?.order ?? Infinity)))
         if (draft.row !== undefined) saving.push(this.#release(draft, take(draft)!));
         else if (last === undefined || last === draft) this.endUnwritten(draft);
     });
