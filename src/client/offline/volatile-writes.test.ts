@@ -183,11 +183,16 @@ test.each(["guest without a cache", "guest", "member"] as const)(
       for (let call = 0; call < 16; call++) {
         const options = { ...random.pick([{}, {}, { w: 1 }]), ...random.pick([{}, {}, { timeoutMs: 900 }]) };
         const item = `${call}`;
-        const updating = lists(random.pick([ada, ada, bob])).update(key, (items = []) => [...items, item], options);
+        const updating = lists(random.below(3) === 0 ? bob : ada).update(
+          key,
+          (items = []) => [...items, item],
+          options,
+        );
         const countsAfter = ({ mayTakeEffect }: { mayTakeEffect?: boolean }) =>
           mayTakeEffect === false ? [0] : [0, 1];
         calls.push(updating.then(() => [1], countsAfter).then((counts) => [item, counts]));
-        if (random.below(6) === 0) random.below(2) === 0 ? cluster.cut([1]) : cluster.heal();
+        if (random.below(12) === 0) cluster.cut([1]);
+        else if (random.below(12) === 0) cluster.heal();
         if (random.below(2) === 0) await cluster.pass(random.below(1_500));
       }
       cluster.heal();

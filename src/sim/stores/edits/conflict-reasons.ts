@@ -20,7 +20,17 @@ export function mayBeHidden(history: KeyHistory, network: Connectivity, edit: Ed
   const isUnrepeatable = edit.hasThrown === true || edit.kind === "title" || mayHaveCollided(history, edit);
   if (isUnrepeatable && !isReached(edit)) return true;
   if (originsOf(history).some((origin) => !precedes(origin, edit))) return true;
+  if (!network.seesDisks && edit.isOrphan === true && !showsAcceptance(history, network, edit)) return false;
   return rivalsOf(history, edit).some(([hidden, shown]) => wereApart(network, hidden, shown));
+}
+
+/**
+ * Without a view of the disks, nearly any edit can have been accepted apart from its rival. That would excuse every
+ * conflict that a reload causes, so the edit of a closed page needs a sign that a node has accepted it.
+ */
+function showsAcceptance({ events }: KeyHistory, network: Connectivity, edit: Edit): boolean {
+  if (edit.outcome?.type !== "resolved" || edit.outcome.answered.length > 0 || network.wasLeftAlone(edit)) return true;
+  return events.some((it) => it.type === "shown" && it.device !== edit.device && countIn(it.value, edit.id) > 0);
 }
 
 /** An append whose page has closed is merged into any list, so it can only collide with a delete of the key. */

@@ -9,6 +9,9 @@ import type { Edit } from "./key-history.ts";
 /** After a fault has ended, sockets and links need up to this long to return. */
 const RELINK_MS = 12_000;
 
+/** A device takes the others for closed once signaling has listed none of them for this long. */
+const ALONE_MS = 5_000;
+
 interface Period {
   readonly from: number;
   readonly to: number;
@@ -61,6 +64,13 @@ export class Connectivity {
     return this.#staysUnderWay(edit).some(
       ({ group, groups }) => hasSeveral(group) && groups.some((it) => it !== group && (hasSeveral(it) || it.hasServer)),
     );
+  }
+
+  /** Whether the edit's device may have accepted it by itself. */
+  wasLeftAlone(edit: Edit): boolean {
+    const stays = this.#staysUnderWay(edit);
+    const lastsLong = ({ from }: Stay) => this.#staysOf(edit.host, from + 1, from + ALONE_MS).every(isLeftAlone);
+    return stays.some((stay) => isLeftAlone(stay) && lastsLong(stay));
   }
 
   /** Whether `edit` can have been accepted while all who had accepted `rival` were closed or out of reach. */

@@ -111,6 +111,12 @@ test("an update whose page has closed may become a conflict only if it collides"
   expect(found(deleted, "b2|a1")).toBe("");
 });
 
+test("in real tabs, changing partitions excuse a closed page's conflict only if another device has shown it", () => {
+  const apart = [network("ac", "-b", "-d"), offline("a1"), closed, network("bd", "-a", "-c"), done("b1"), aMinute];
+  expect(found(apart, "b1|a1")).toBe("no-effect a1");
+  expect(found([...apart, shows("c", ["a1"], { isConfirmed: false })], "b1|a1")).toBe("");
+});
+
 test("a pure update may fail or be refused only if the operator has disallowed it", () => {
   const [failed, disallowed] = [[call("a1", "pure"), rejected("a1", "access")], ["access"]];
   expect(found(failed, "")).toBe("no-effect a1");
