@@ -191,8 +191,9 @@ test.each(["guest without a cache", "guest", "member"] as const)(
         const countsAfter = ({ mayTakeEffect }: { mayTakeEffect?: boolean }) =>
           mayTakeEffect === false ? [0] : [0, 1];
         calls.push(updating.then(() => [1], countsAfter).then((counts) => [item, counts]));
-        if (random.below(12) === 0) cluster.cut([1]);
-        else if (random.below(12) === 0) cluster.heal();
+        const fault = random.below(12);
+        if (fault === 0) cluster.cut([1]);
+        else if (fault === 1) cluster.heal();
         if (random.below(2) === 0) await cluster.pass(random.below(1_500));
       }
       cluster.heal();
