@@ -181,6 +181,10 @@ export class StaleRows {
     }
     // A merge would cover the dots of the steps that another page still has, without having their changes.
     if (others.some((old) => isConditional(old) && includes(row, old) && outbox.pages.isElsewhere(old))) return;
+    // The same holds for the steps in an earlier merge that has lost a race, until that has been merged again.
+    const hasLostSteps = (old: Row) =>
+      old.order < row.order && old.base?.mergedDots?.some((dot) => covers(row.clock, dot)) === true;
+    if (others.some((old) => hasLostSteps(old) && !includes(row, old) && !isMergedInto(target, old))) return;
     const steps = others.filter((old) => isConditional(old) && !outbox.pages.hasPage(old) && includes(row, old));
     // The update has built on a put of this device. Only once that has arrived is it known which value is shown.
     const isUnsentPut = (old: Row) => !isConditional(old) && !isStored(old) && !covers(real.clock, dotOf(old));
