@@ -54,7 +54,7 @@ export class Batches {
 
   next(key: Key, answers: Answers): Batch | undefined {
     const { outbox } = this.#device;
-    // A page from the back/forward cache no longer holds its paused drafts, so they leave like a closed page's.
+    // A page from the back/forward cache has given up its paused drafts, so they leave like a closed page's.
     const held = this.#drafts.of(key).filter(({ state, isTaken }) => state !== "paused" || !isTaken);
     const drafts = new Map(held.map((draft) => [draft.row, draft]));
     // Nothing overtakes a call that has no write yet, because it may get one.

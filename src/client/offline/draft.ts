@@ -180,7 +180,7 @@ export class Draft {
   get row(): Row | undefined {
     const outbox = this.#outbox;
     const operation = this.plan?.operation;
-    // Looking an entry up by its name is costly, and this tab no longer holds an entry that has been amended.
+    // Looking an entry up by its name is costly, and an amended entry is a new object.
     if (this.#row?.operation === operation && !this.terms.volatile && outbox.pages.isOwn(this.#row)) return this.#row;
     return (this.#row = operation && outbox.find(this.key, operation));
   }

@@ -1,6 +1,6 @@
 /**
  * Plans this page's writes. A call computes its write at once from what the device knows, and the result becomes an
- * outbox entry that this tab holds. `rebase` computes the key's writes again, in order, when the device knows more.
+ * outbox entry of this page. `rebase` computes the key's writes again, in order, when the device knows more.
  * It keeps invariants 5 to 8 of `sender.ts`.
  */
 
@@ -68,7 +68,7 @@ interface Chain {
 
 /**
  * A result that merges runs again only without an earlier edit that a check has refused, and only guests are checked.
- * One that includes a blind removal is released, because `StaleRows` settles no entry that is held.
+ * One that includes a blind removal is released, because `StaleRows` settles no entry of a running page.
  */
 const mayRunAgain = (row: Row): boolean => isConditional(row) || (row.origin !== undefined && !needsRead(row));
 
@@ -108,9 +108,10 @@ export class Drafts {
     const previous = chain.drafts.at(-1);
     this.#chains.set(key, chain);
     chain.drafts = [...chain.drafts, draft];
-    if (!terms.volatile) this.#learn(key, chain);
-    if (!terms.volatile) outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
-    else if (terms.kind === "put") this.#plan(draft, NOTHING);
+    if (!terms.volatile) {
+      this.#learn(key, chain);
+      outbox.together(() => this.#plan(draft, this.#baseOf(draft, previous, false)));
+    } else if (terms.kind === "put") this.#plan(draft, NOTHING);
     return draft;
   }
 
@@ -171,7 +172,7 @@ export class Drafts {
     });
   }
 
-  /** Leaves the write in the outbox, and resolves when the disk has it. The tab holds what it may compute again. */
+  /** Leaves the write in the outbox, and resolves when the disk has it. The page keeps what it may compute again. */
   async queue(draft: Draft): Promise<void> {
     const { outbox, stamps } = this.#device;
     const { key } = draft;
@@ -479,7 +480,10 @@ export class Drafts {
     const formerDots = former?.base?.firstDots ?? [];
     draft.plan = { operation, context, prefer, policy: device.contact.lastWinsPolicy(key, write) ?? write.policy };
     if (twin !== undefined) outbox.remove(twin);
-    if (row.isVolatile) return (outbox.hold(row, former), true);
+    if (row.isVolatile) {
+      outbox.hold(row, former);
+      return true;
+    }
     if (former !== undefined) this.#boundLaterTraces(row);
     if (given !== undefined) row.base = baseOf(given, dotted.value!, [firstDot, ...formerDots]);
     // An update keeps the deadline of an earlier write, which may be waiting for its correction too.
@@ -565,7 +569,7 @@ export class Drafts {
     this.stale.toConflict(last, stored);
   }
 
-  /** Returns the held entry for a write that has its dot. */
+  /** Returns this page's entry for a write that has its dot. */
   #rowOf(key: Key, write: ClientWrite, order: number, conditions: Conditions, isVolatile = false): Row {
     if (isVolatile) return Object.assign(rowOf(key, write, order), conditions, { state: "draft", isVolatile } as const);
     const origin = this.#host.guest()?.outbox.origin;

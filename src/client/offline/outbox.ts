@@ -182,7 +182,7 @@ export class Outbox {
     throw new OutboxFullError(`${STORED_ROWS_MAX} writes that too few nodes have stored`, false);
   }
 
-  /** Adds an entry that this tab holds in place of `former`, and starts to save it. */
+  /** Adds a draft of this page in place of `former`, and starts to save it. */
   hold(row: Row, former?: Row): void {
     const replaced = former === undefined ? [] : [former];
     const name = nameOf(row);

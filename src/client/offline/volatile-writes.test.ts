@@ -204,3 +204,11 @@ test.each(["guest without a cache", "guest", "member"] as const)(
     }
   },
 );
+
+test("a put under last-write-wins does not lose its policy to a later put", async () => {
+  const { hers, server, stored } = await slowList();
+  await hers.get("a");
+  const calls = [hers.put("a", ["1"], { policy: "last-write-wins" }), hers.put("a", ["2"])];
+  await Promise.all([lists(server).put("a", ["bob"]), ...calls]);
+  expect((await stored()).values).toEqual([["2"]]);
+});

@@ -124,7 +124,7 @@ export class WaitingCalls {
     void Promise.resolve(this.withdraw([draft])).then(resolve);
   }
 
-  /** Ends the drafts whose entries this tab no longer holds. */
+  /** Ends the drafts whose entries no longer belong to this page. */
   endTaken(key: Key): void {
     for (const draft of this.#drafts.of(key)) {
       if (draft.state === "paused" || !draft.isTaken) continue;

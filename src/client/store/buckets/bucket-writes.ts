@@ -159,8 +159,8 @@ export class BucketWrite<Value> {
     const isAlone = this.#given.operation !== undefined || terms.kind === "create";
     Object.assign(terms, { isAlone }, overwrites === "seen" && { saw });
     if (!isKept) {
-      const { r, pr, w, pw, dw, timeoutMs } = { ...quorums, ...this.#given };
-      const options = [r, pr, w, pw, dw, timeoutMs, offline].join();
+      const { r, pr, w, pw, dw, policy, timeoutMs } = { ...quorums, ...this.#given };
+      const options = [r, pr, w, pw, dw, policy, timeoutMs, offline].join();
       const sparesHidden = () => host.seen.hiddenOf(address).length > 0;
       Object.assign(terms, { volatile: { r, pr, w, isStrict: offline !== "keep", options, sparesHidden } });
     }
