@@ -6,6 +6,7 @@ import type { ConflictEvent, Store } from "../api.ts";
 import { MemoryDevice } from "../../host/driver/device-disk.ts";
 import { testCluster } from "../../testing.ts";
 import { newSealKey } from "../store/access/secret.ts";
+import { RowRequests } from "./row-requests.ts";
 import { append, lists } from "./testing/shared-list.ts";
 
 type Role = "member" | "light client" | "guest";
@@ -124,6 +125,30 @@ describe.each<[Role, number]>([
     await lists(await reload()).get("a");
     await heal();
     expect((await lists(bob).get("a")).values).toEqual([["bread", "bob", "one", "two"]]);
+  });
+
+  test("a closed page's append is not lost when its merge loses a race and its next append is merged", async () => {
+    const { cluster, ada, bob, enterTunnel, reload, heal, disk } = await setup();
+    await enterTunnel();
+    await append(ada, "one");
+    const names = new Set(disk.keys());
+    await cluster.pass(10);
+    await append(ada, "two");
+    await ada.close();
+    // The next page merges only the first append, as a tab does while the second waits for another page.
+    const later = [...disk].filter(([name]) => name.startsWith("outbox/") && !names.has(name));
+    for (const [name] of later) disk.delete(name);
+    await append(bob, "bob");
+    const send = vi.spyOn(RowRequests.prototype, "send").mockReturnValue(new Promise(() => undefined));
+    await reload();
+    await heal();
+    await enterTunnel();
+    send.mockRestore();
+    await append(bob, "winner");
+    for (const entry of later) disk.set(...entry);
+    await reload();
+    await heal();
+    expect((await lists(bob).get("a")).values).toEqual([["bread", "bob", "winner", "one", "two"]]);
   });
 
   test("an append counts once if several tabs find it while the key keeps changing", async () => {
