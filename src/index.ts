@@ -34,4 +34,4 @@ export * from "./base/errors.ts";
 export { SignalingError } from "./host/browser/signaling.ts";
 export { type ForgetOptions, type Forgotten, forgetCluster } from "./client/open/forget-cluster.ts";
 export { InsecureContextError, InvalidClusterError } from "./host/browser/page-checks.ts";
-export { knownClusters } from "./host/browser/slots.ts";
+export { knownClusters, renameCluster } from "./client/open/known-clusters.ts";

@@ -117,7 +117,7 @@ kept("`forgetCluster` at a logout hands the data over and leaves no member behin
     await window.closeAll!();
     return window.forgetCluster!(store.status.cluster);
   });
-  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: true });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: true, otherDevices: 1 });
   expect(tabring.server.store.nodes()).toHaveLength(1);
   expect((await tabring.server.store.inspector.recordsOf("raw/offline")).record).toBeDefined();
   expect(await page.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name))).toEqual([
@@ -134,5 +134,5 @@ unkept("`forgetCluster` discards the only copy if it is told to, and says so", a
     await window.closeAll!();
     return window.forgetCluster!(store.status.cluster, { discardUnsent: true });
   });
-  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: false });
+  expect(forgotten).toEqual({ deleted: [0], held: [], handedOver: false, otherDevices: 0 });
 });

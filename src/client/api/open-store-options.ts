@@ -118,6 +118,14 @@ export interface OpenStoreOptions {
    */
   readonly found?: boolean;
   /**
+   * Adds the cluster to this browser's list, from which `knownClusters({ remembered: true })` returns its invite and
+   * its name. This stores the secret and `seal` in IndexedDB, so anybody who uses this browser profile can open the
+   * cluster until `forgetCluster` or `signOut`. Not available to guests or in Node. Defaults to false.
+   */
+  readonly remember?: boolean;
+  /** With `remember`, the cluster's initial name, of 1 to 200 characters. It never undoes a `renameCluster`. */
+  readonly name?: string;
+  /**
    * The cluster's parameters. If this node creates the cluster, they are fixed permanently. If this node joins, they
    * are the parameters that it expects: it does not join a cluster with different ones, and reports a
    * `ParametersDifferError`. Ignored if this node is already a member.

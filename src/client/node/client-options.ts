@@ -62,6 +62,8 @@ function assertClient(options: Omit<OpenStoreOptions, "secret">): void {
       `\`${persist === true ? "persist" : "cache"}\` needs a browser's storage, and a store in Node stores nothing`,
       "Omit it; a write then fails while no node is reachable",
     );
+  if (options.remember === true)
+    throw refusal("`remember` needs a browser's storage, and a store in Node stores nothing", "Omit it");
   if (iceServers !== undefined)
     throw refusal("`iceServers` is for WebRTC, but a store in Node reaches tabs through the server", "Omit it");
 }

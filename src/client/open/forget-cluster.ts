@@ -3,16 +3,18 @@
 import type { Store } from "../api.ts";
 import { UnsentWritesError } from "../../base/errors.ts";
 import type { IdentityHost } from "../../host/browser/page-checks.ts";
+import { heldHere } from "../../host/browser/held-locks.ts";
 import { forgetOwners, namespacesOf } from "../../host/browser/namespaces.ts";
 import { pageClock } from "../../host/browser/page-clock.ts";
+import { announceEntries, entriesOf } from "../../host/browser/remembered.ts";
 import { serverMemory } from "../../host/browser/server-memory.ts";
 import { HOST_OPTIONS, clusterSlots, deleteSlots, freeSlots, slotDatabaseName } from "../../host/browser/slots.ts";
 import { FLAG, FUNCTION, TEXT, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import { couriers } from "./couriers.ts";
 import { forgetGuests, guestsOf } from "./forget-guests.ts";
 import { backlogOf, deliverOutbox } from "./last-delivery.ts";
-import { memberCode } from "./open-store.ts";
-import { type Reopener, reopeners } from "./reopeners.ts";
+import { memberCode, prepareToLeave } from "./open-store.ts";
+import { pageStores, reopeners } from "./reopeners.ts";
 
 /** The time limits for reaching another member (REACH_MS) and for transferring the nodes' data (LEAVE_MS). */
 const REACH_MS = 8_000;
@@ -29,30 +31,37 @@ export interface ForgetOptions extends IdentityHost {
    * Asks the user, instead of rejecting with an `UnsentWritesError`. If it returns true, the data is deleted. Otherwise
    * the call resolves with `declined: true`.
    */
-  readonly confirm?:
-    | ((loss: Pick<UnsentWritesError, "unsent" | "refused" | "replicas">) => boolean | Promise<boolean>)
-    | undefined;
+  readonly confirm?: ((loss: Loss) => boolean | Promise<boolean>) | undefined;
 }
+
+/** What may exist only in this browser, and how many other devices have at least an earlier state. */
+type Loss = Pick<UnsentWritesError, "unsent" | "refused" | "replicas"> & Pick<Forgotten, "otherDevices">;
 
 /** The result of {@link forgetCluster}. */
 export interface Forgotten {
   /** The storage slots, one for each node, that are gone. */
   readonly deleted: readonly number[];
-  /** The slots that a tab is still using. They are kept, and so are the members' cache and outbox. */
+  /** The slots that other tabs still use. They are kept, as are the members' cache and outbox and the list's entry. */
   readonly held: readonly number[];
   /** False if something that may have existed only in this browser was discarded, or would have been. */
   readonly handedOver: boolean;
+  /**
+   * The number of other devices and keeping servers that are members, as far as this browser knows. They keep their
+   * copies. Absent if no node of this browser could be asked, as with light clients and guests.
+   */
+  readonly otherDevices?: number;
   /** Set if `confirm` has kept the data. */
   readonly declined?: true;
 }
 
 /**
- * Deletes this browser's data for a cluster, for example at logout. Data in other browsers is not affected.
+ * Leaves a cluster: deletes this browser's data for it and its entry in `knownClusters`, and closes this page's stores
+ * of it. Other devices keep their copies, and the cluster's links stay valid.
  *
- * If this page has had the cluster open, it first delivers the outboxes, and its nodes transfer their data to the other
- * members and leave. This takes at most 25 seconds. If an unsent or refused write remains, or a replica that no member
- * has taken over, the call rejects with an `UnsentWritesError` and keeps them. Pass `confirm` or `discardUnsent` to
- * delete them.
+ * If the cluster is remembered or this page has had it open, the call first delivers the outboxes, and the browser's
+ * nodes transfer their data to the other members and leave. This takes at most 25 seconds. If an unsent or refused
+ * write remains, or a replica that no member has taken over, the call rejects with an `UnsentWritesError` and keeps
+ * them. A store whose node has not left then stays open. Pass `confirm` or `discardUnsent` to delete them.
  *
  * Guests' keys, grants, caches and outboxes are deleted too, and their stores close in all tabs. A guest that entered
  * through a shared link is a new person afterwards.
@@ -76,20 +85,26 @@ export async function forgetCluster(cluster: string, options: ForgetOptions = {}
     "refused",
   );
   const namespaces = await namespacesOf(cluster);
+  // Without an entry or the members' code, nothing is handed over, and the data counts as the only copy.
+  await Promise.allSettled((await entriesOf(cluster).catch(() => [])).map(prepareToLeave));
   const remains = await Promise.all(namespaces.map((each) => handOver(each, host)));
   const total = (of: "unsent" | "refused" | "replicas") => remains.reduce((sum, each) => sum + each[of], 0);
   const loss = new UnsentWritesError(total("unsent"), total("refused"), total("replicas"));
   const handedOver = loss.unsent + loss.refused + loss.replicas === 0;
   const sorted = (slots: number[]) => [...new Set(slots)].sort((a, b) => a - b);
   const left = remains.flatMap((each) => each.left);
+  const counts = remains.flatMap((each) => each.otherDevices ?? []);
+  const others = counts.length > 0 && { otherDevices: Math.max(...counts) };
   if (!handedOver && discardUnsent !== true) {
     if (confirm === undefined) throw loss;
-    if ((await confirm(loss)) !== true) return { deleted: sorted(left), held: [], handedOver, declined: true };
+    if ((await confirm(Object.assign(loss, others))) !== true)
+      return { deleted: sorted(left), held: [], handedOver, ...others, declined: true };
   }
 
   const results = await Promise.all(
     namespaces.map(async (namespace, i) => {
       await forgetGuests(namespace, !handedOver || discardUnsent === true);
+      await Promise.allSettled(storesOf(namespace).map((store) => store.close()));
       // A slot that has become free since the check may have data that nobody was asked about.
       const result = await deleteSlots(namespace, host, remains[i]!.free);
       couriers.delete(namespace);
@@ -101,18 +116,19 @@ export async function forgetCluster(cluster: string, options: ForgetOptions = {}
   const held = sorted(results.flatMap((each) => each.held));
   // A tab that still has the cluster open needs its secret.
   if (held.length === 0) await forgetOwners(cluster);
-  return { deleted: sorted([...left, ...results.flatMap((each) => each.deleted)]), held, handedOver };
+  announceEntries(cluster);
+  return { deleted: sorted([...left, ...results.flatMap((each) => each.deleted)]), held, handedOver, ...others };
 }
 
 /** Gives the other members what it can, and counts what would be lost with the namespace. It destroys nothing. */
 async function handOver(namespace: string, host: IdentityHost) {
   await Promise.all(couriers.get(namespace)?.map((courier) => deliverOutbox(namespace, courier)) ?? []);
   const before = (await clusterSlots()).get(namespace) ?? [];
-  const reopen = reopeners.get(namespace);
-  if (reopen !== undefined) await leaveAll(reopen);
+  const otherDevices = await withNodes(namespace, leaveAll);
   const after = (await clusterSlots()).get(namespace) ?? [];
-  const free = await freeSlots(namespace, host);
-  // The members' outbox is kept as long as a tab holds a slot.
+  const own = after.filter((slot) => heldHere.has(slotDatabaseName(namespace, slot)));
+  const free = [...(await freeSlots(namespace, host)), ...own];
+  // The members' outbox is kept as long as another tab holds a slot.
   const owners = [...(await guestsOf(namespace)), ...(free.length < after.length ? [] : [undefined])];
   const backlogs = await Promise.all(owners.map((person) => backlogOf(namespace, person)));
   const hasData = (slot: number) =>
@@ -124,32 +140,60 @@ async function handOver(namespace: string, host: IdentityHost) {
     // A node that leaves deletes its own database.
     left: before.filter((slot) => !after.includes(slot)),
     free,
+    otherDevices,
     replicas: (await Promise.all(free.map(hasData))).filter(Boolean).length,
     unsent: backlogs.reduce((sum, { unsent }) => sum + unsent, 0),
     refused: backlogs.reduce((sum, { refused }) => sum + refused, 0),
   };
 }
 
-async function leaveAll(reopen: Reopener): Promise<void> {
-  const stores: Store[] = [];
+function storesOf(namespace: string): Store[] {
+  return [...pageStores].flatMap(([store, each]) => (each === namespace ? store : []));
+}
+
+/** Calls `use` with a running store for each of this browser's members that no other tab runs. */
+async function withNodes<Result>(namespace: string, use: (members: Store[]) => Promise<Result>): Promise<Result> {
+  const isOpen = ({ status }: Store): boolean => status.state !== "closed";
+  // A store that is still closing has not released its slot yet.
+  await Promise.allSettled(storesOf(namespace).map(async (store) => isOpen(store) || store.close()));
+  const reopened: Store[] = [];
   try {
-    while (stores.length < LEAVERS_MAX) {
-      const store = await reopen();
+    while (reopened.length < LEAVERS_MAX) {
+      // A node that cannot be opened keeps its database, and counts as a replica that was not handed over.
+      const store = await reopeners
+        .get(namespace)?.()
+        .catch(() => undefined);
       if (store === undefined) break;
-      stores.push(store);
+      reopened.push(store);
     }
-    const own = new Set(stores.map(({ status }) => status.node));
-    const signal = abortedAfter(LEAVE_MS);
-    await Promise.allSettled(
-      stores.map(async (store) => {
-        if (await reachesOthers(store, own)) await store.leave({ signal });
-      }),
-    );
-  } catch {
-    // A node that cannot be opened keeps its database, and counts as a replica that was not handed over.
+    return await use([
+      ...storesOf(namespace).filter((store) => isOpen(store) && store.status.role === "member"),
+      ...reopened,
+    ]);
   } finally {
-    await Promise.allSettled(stores.map((store) => store.close()));
+    await Promise.allSettled(reopened.map((store) => store.close()));
   }
+}
+
+/** Each member leaves if another can take over its data. Resolves with the number of other devices, if it is known. */
+async function leaveAll(members: readonly Store[]): Promise<number | undefined> {
+  const own = new Set(members.map(({ status }) => status.node));
+  const signal = abortedAfter(LEAVE_MS);
+  let otherDevices: number | undefined;
+  await Promise.allSettled(
+    members.map(async (store) => {
+      const mayLeave = await reachesOthers(store, own);
+      const nodes = store.nodes();
+      const ownZone = nodes.find(({ self }) => self)?.zone;
+      const others = nodes.filter(({ node, capacity, zone }) => capacity > 0 && zone !== ownZone && !own.has(node));
+      if (ownZone !== undefined)
+        otherDevices = Math.max(otherDevices ?? 0, new Set(others.map(({ zone }) => zone)).size);
+      if (!mayLeave) return;
+      await store.leave({ signal });
+      await store.close();
+    }),
+  );
+  return otherDevices;
 }
 
 /** Safari before 16 has no `AbortSignal.timeout`. */

@@ -192,7 +192,7 @@ function fragmentOf(address: string): { path: string; query: string } {
 }
 
 /** Returns the WebSocket URL of the server that served a page, or an empty string if the page is not from a server. */
-function serverOf(page: string): string {
+export function serverOf(page: string): string {
   const [, secure, host] = /^http(s?):\/\/(?:[^/?#]*@)?([^/?#]+)/.exec(page) ?? [];
   return host === undefined ? "" : `ws${secure}://${host}/signal`;
 }

@@ -1,7 +1,7 @@
 /** What a page can do and learn about data that only its browser has. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { knownClusters } from "../../host/browser/slots.ts";
+import { knownClusters } from "./known-clusters.ts";
 import { newCluster } from "../store/access/secret.ts";
 import { forgetCluster } from "./forget-cluster.ts";
 import { openStore } from "./open-store.ts";
@@ -20,7 +20,12 @@ test("forgetCluster keeps a cluster's only replica, unless the user confirms", a
   const second = await openStore({ cluster });
   expect((await second.bucket("notes").get("today")).value).toBe("jam");
   await second.close();
-  expect(await forgetCluster(cluster, { confirm: () => true })).toEqual({ deleted: [0], held: [], handedOver: false });
+  expect(await forgetCluster(cluster, { confirm: () => true })).toEqual({
+    deleted: [0],
+    held: [],
+    handedOver: false,
+    otherDevices: 0,
+  });
   expect(await knownClusters()).not.toContain(cluster);
 });
 

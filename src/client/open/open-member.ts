@@ -26,12 +26,25 @@ import type { StoreParts } from "../store/parts.ts";
 import { inviteOf, transportOf } from "./page-parts.ts";
 import { persistence } from "./persistence.ts";
 import { type CloseBecause, type Opening, PageStore } from "./page-store.ts";
-import { reopeners } from "./reopeners.ts";
+import { type Reopener, reopeners } from "./reopeners.ts";
 import { random } from "../store/access/secret.ts";
 
 export { isMember } from "../../host/browser/identity.ts";
 
 const spareCode = onDemand("spare seats", () => import("../store/tables/spare-tabs.ts"));
+
+type Cluster = [options: OpenStoreOptions, namespace: string, secret: Uint8Array, parameters: ClusterParameters];
+
+/** A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released. */
+function spareOpener(...[options, ...rest]: Cluster): (slot: Identity) => Promise<PageStore> {
+  const ofSpare = { ...options, found: false, persist: false };
+  return (slot) => PageStore.open((close) => memberOpening(ofSpare, ...rest, close, undefined, slot), undefined);
+}
+
+export function reopenerOf(...cluster: Cluster): Reopener {
+  const [, namespace] = cluster;
+  return () => claimSlotOf(namespace, "any").then((slot) => slot && spareOpener(...cluster)(slot));
+}
 
 export async function memberOpening(
   options: OpenStoreOptions,
@@ -47,23 +60,8 @@ export async function memberOpening(
   const zone = Promise.resolve(options.zone ?? profileZone());
   zone.catch(() => undefined);
   const identity = spare ?? (await claimIdentity({ cluster: namespace, mayClaim }));
-  // A spare node closes permanently with its page's own node, so it never reopens on a slot that it has released.
-  const openSpare = (slot: Identity) =>
-    PageStore.open(
-      (close) =>
-        memberOpening(
-          { ...options, found: false, persist: false },
-          namespace,
-          secret,
-          parameters,
-          close,
-          undefined,
-          slot,
-        ),
-      undefined,
-    );
-  if (spare === undefined)
-    reopeners.set(namespace, () => claimSlotOf(namespace, "any").then((slot) => slot && openSpare(slot)));
+  const openSpare = spareOpener(options, namespace, secret, parameters);
+  if (spare === undefined) reopeners.set(namespace, reopenerOf(options, namespace, secret, parameters));
   // No data may cross a simulated partition, and the other tab could be on its far side.
   const mayShowNeighbour = identity.origin === "new" && cutKeeperOf(options)?.mayClaim(identity.node, true) !== false;
   const hasCache = options.cache !== false && spare === undefined;

@@ -27,12 +27,19 @@ import { onDemand } from "../../host/driver/on-demand.ts";
 import { InvalidClusterOptionsError, openOptions } from "../store/open-options.ts";
 import { type MakeOpening, PageStore } from "./page-store.ts";
 import { WATCHED_LOGIN, loginListeners } from "../store/access/page-logins.ts";
-import { addCourier } from "./couriers.ts";
+import { addCourier, couriers } from "./couriers.ts";
+import { isUnfounded, rememberCluster } from "./remember-cluster.ts";
+import { pageStores, reopeners } from "./reopeners.ts";
+import { type Entry, changeEntries, entriesOf } from "../../host/browser/remembered.ts";
+import { clusterSlots } from "../../host/browser/slots.ts";
+import { EXTENSION_HOST } from "../store/extension-host.ts";
+import { isSignedOut } from "../values/live.ts";
 import { lightParts } from "./light-parts.ts";
 import { claimNamespace, fingerprintInPage, recordedNamespace, unusableDisk, whileOwner } from "./own-namespace.ts";
 import { inviteOf, transportOf } from "./page-parts.ts";
 import { persistence } from "./persistence.ts";
-import { newCluster, parseSecret, random } from "../store/access/secret.ts";
+import { newCluster } from "./new-cluster.ts";
+import { parseSecret, random } from "../store/access/secret.ts";
 import { SharedStores } from "./shared-stores.ts";
 import { untilAborted } from "../../host/driver/until-aborted.ts";
 import { announce, announceOpening } from "./store-observers.ts";
@@ -101,7 +108,13 @@ async function openAnyRole(
       : withDefaults;
     const isNewSecret = isLocal && full.secret === withDefaults.secret;
     const name = JSON.stringify([cluster, full.secret, light, full.seal]);
-    return stores.open(name, () => openOwn(full, parameters, isNewSecret).then(announce), full.shared === true, signal);
+    const open = async () => {
+      const mustFound = full.remember === true && !light && (await isUnfounded(full));
+      return announce(await openOwn(mustFound ? { ...full, found: true } : full, parameters, isNewSecret));
+    };
+    const store = await stores.open(name, open, full.shared === true, signal);
+    if (full.remember === true) await rememberCluster(store, full);
+    return store;
   });
 }
 
@@ -192,7 +205,7 @@ async function openOwn(
   // This reports a page that cannot be a node before its storage is touched.
   if (!light) await assertLocks();
   const key = await fingerprintInPage(secret);
-  const claiming = (light && !cache ? recordedNamespace : claimNamespace)({
+  const claiming = (light && !cache && options.remember !== true ? recordedNamespace : claimNamespace)({
     cluster,
     seeds: options.seeds,
     kind: "secret",
@@ -210,29 +223,51 @@ async function openOwn(
   });
   const place = light ? await claiming.catch(unusableDisk) : await claiming;
   const disk = () => (typeof place === "string" ? new DeviceDatabase(place) : place);
-  if (cache && typeof place === "string")
-    addCourier(place, "secret", {
-      open: () => PageStore.open(() => lightOpening(options, secret, { device: disk() }), undefined),
-    });
+  if (cache && typeof place === "string") addSecretCourier(options, place);
+  let store: PageStore | undefined;
   const make: MakeOpening = async (closeBecause, before) =>
     light || typeof place !== "string"
       ? lightOpening(options, secret, {
           [cache ? "device" : "unusedDevice"]: disk(),
           persistent: persistence(cache && options.persist !== false),
+          // The next person at this browser must not find the secret in the list. `signOut` waits for this.
+          async onClosed() {
+            if (store === undefined || !isSignedOut(store[EXTENSION_HOST].over)) return;
+            if ((await entriesOf(cluster).catch(() => [])).length > 0)
+              await changeEntries(cluster, key, () => undefined);
+          },
         })
       : (await memberCode()).memberOpening(options, place, secret, parameters, closeBecause, before);
   const isStored = typeof place === "string" && (cache || !light);
-  return PageStore.open(
-    isStored ? whileOwner({ kind: "secret", key, namespace: place }, make) : make,
-    options.canaryMs,
-  );
+  const owned = isStored ? whileOwner({ kind: "secret", key, namespace: place }, make) : make;
+  const opened = (store = await PageStore.open(owned, options.canaryMs));
+  if (typeof place === "string" && !opened[EXTENSION_HOST].over.aborted) {
+    pageStores.set(opened, place);
+    const remove = (): boolean => pageStores.delete(opened);
+    opened[EXTENSION_HOST].over.addEventListener("abort", () => void opened.close().then(remove, remove));
+  }
+  return opened;
+}
+
+function addSecretCourier(options: OpenStoreOptions, namespace: string): void {
+  const opening = () => lightOpening(options, parseSecret(options.secret)!, { device: new DeviceDatabase(namespace) });
+  addCourier(namespace, "secret", { open: () => PageStore.open(opening, undefined) });
+}
+
+/** Lets `forgetCluster` hand over the data of a remembered cluster that this page has not opened. */
+export async function prepareToLeave({ cluster, secret, seeds, namespace }: Entry): Promise<void> {
+  const options = { cluster, secret, seeds };
+  if (!couriers.get(namespace)?.some(({ name }) => name === "secret")) addSecretCourier(options, namespace);
+  if (reopeners.has(namespace) || !(await clusterSlots()).has(namespace)) return;
+  const { reopenerOf } = await memberCode();
+  reopeners.set(namespace, reopenerOf(options, namespace, parseSecret(secret)!, parseParameters(options)));
 }
 
 /** A light client gets a new node id each time it opens. */
 async function lightOpening(
   options: OpenStoreOptions,
   secret: Uint8Array,
-  disks: Pick<StoreParts, "device" | "unusedDevice" | "persistent">,
+  disks: Pick<StoreParts, "device" | "unusedDevice" | "persistent" | "onClosed">,
 ) {
   const node = lightId(toHex(random(16)));
   const shared = await lightParts(options);

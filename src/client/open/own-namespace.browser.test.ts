@@ -3,7 +3,7 @@
 import { deleteDB } from "idb";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { LocalStoreOptions, OpenStoreOptions } from "../api.ts";
-import { knownClusters } from "../../host/browser/slots.ts";
+import { knownClusters } from "./known-clusters.ts";
 import { forgetCluster } from "./forget-cluster.ts";
 import { newCluster, openStore } from "./open-store.ts";
 

@@ -87,7 +87,7 @@ async function claim(claimant: Claimant): Promise<string> {
     const code = await otherSecretCode().catch(known && (() => undefined));
     if (code === undefined) return known!.namespace;
     const verdict = await code.judge(claimant, owners, hasUnownedData);
-    own = { kind, key, namespace: verdict.namespace ?? listed?.namespace ?? fresh, doubt: verdict.doubt };
+    own = { ...listed, kind, key, namespace: verdict.namespace ?? listed?.namespace ?? fresh, doubt: verdict.doubt };
   }
 
   const updated = await updateOwners(cluster, (now) => {

@@ -7,3 +7,6 @@ export type Reopener = () => Promise<Store | undefined>;
 
 /** One reopener per cluster, with the options of this page's last member. The secret is kept only in memory. */
 export const reopeners = new Map<string, Reopener>();
+
+/** This page's stores that have the secret, with their namespaces, until they have finished closing. */
+export const pageStores = new Map<Store, string>();

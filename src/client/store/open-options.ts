@@ -28,13 +28,23 @@ export class InvalidClusterOptionsError extends TabringError {
   }
 }
 
-const SEEDS: Kind = {
+export const SEEDS: Kind = {
   wanted: 'an array of WebSocket URLs, or ["same-browser"]',
   own: (given) =>
     Array.isArray(given) && given.every((seed) => typeof seed === "string" || seed instanceof URL)
       ? given.map(String)
       : undefined,
 };
+
+export const SEAL_KEY = kind(
+  "a key from `newSealKey`",
+  (given) => typeof given === "string" && /^[\w-]{43}$/.test(given),
+);
+
+export const CLUSTER_NAME = kind(
+  "a string of 1 to 200 characters that is not blank",
+  (given) => typeof given === "string" && given.length <= 200 && given.trim() !== "",
+);
 
 export const GRANT_SOURCE = kind(
   "a grant as a string, or a function that fetches one",
@@ -47,8 +57,10 @@ const OPEN: Kinds<OpenStoreOptions & Pick<GuestStoreOptions, "grant">> = {
   secret: ANY,
   seeds: SEEDS,
   grant: GRANT_SOURCE,
-  seal: kind("a key from `newSealKey`", (given) => typeof given === "string" && /^[\w-]{43}$/.test(given)),
+  seal: SEAL_KEY,
   found: FLAG,
+  remember: FLAG,
+  name: CLUSTER_NAME,
   ...memberOptions(NOTHING),
   capacity: ANY,
   zone: TEXT,
@@ -84,6 +96,15 @@ export function openOptions(
   if ("grant" in options && (!isGuest || options.light === false))
     throw new InvalidClusterOptionsError(
       `A guest is a light client without the secret. ${NOTHING} Omit \`grant\`, or \`secret\` and \`light\`.`,
+    );
+  if (isGuest && options.remember === true)
+    throw new InvalidClusterOptionsError(
+      `A guest's link cannot be remembered, because a grant expires and belongs to one person. ${NOTHING} ` +
+        "Omit `remember` if the invite has a `grant`.",
+    );
+  if (options.name !== undefined && options.remember !== true)
+    throw new InvalidClusterOptionsError(
+      `Only a remembered cluster has a \`name\`. ${NOTHING} Add \`remember: true\`, or name a member with \`label\`.`,
     );
   if (isGuest ? !ofLogin : options.secret !== undefined)
     parseArgument("The option `seeds` of openStore", options.seeds, SEEDS, NOTHING);

@@ -18,7 +18,7 @@ import { usable } from "./page-checks.ts";
 import { pageClock } from "./page-clock.ts";
 import { DatedJournal } from "./slot-dates.ts";
 import { claimSlot } from "./slot-takeover.ts";
-import { deleteSlots, knownClusters, profileZone, slotDatabaseName } from "./slots.ts";
+import { deleteSlots, storedClusters, profileZone, slotDatabaseName } from "./slots.ts";
 
 /** A fake sessionStorage for one tab, independent of the tab that runs the tests. */
 function tabMemory(copyOf: Record<string, string> = {}) {
@@ -330,16 +330,16 @@ describe("claimFounding", () => {
   });
 });
 
-test("knownClusters lists those with a database; deleteSlots keeps slots in use and other clusters", async () => {
+test("storedClusters lists those with a database; deleteSlots keeps slots in use and other clusters", async () => {
   const [kept, forgotten] = [freshCluster(), freshCluster()];
   await (await claim(kept)).release();
   const inUse = await claim(forgotten);
   await (await claim(forgotten)).release();
-  expect(await knownClusters()).toEqual(expect.arrayContaining([kept, forgotten]));
+  expect(await storedClusters()).toEqual(expect.arrayContaining([kept, forgotten]));
   expect(await deleteSlots(forgotten)).toEqual({ deleted: [1], held: [0] });
   await inUse.release();
   expect(await deleteSlots(forgotten)).toEqual({ deleted: [0], held: [] });
-  const known = await knownClusters();
+  const known = await storedClusters();
   expect(known).toContain(kept);
   expect(known).not.toContain(forgotten);
 });

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import "fake-indexeddb/auto";
 import { claimIdentity } from "./identity.ts";
 import { InsecureContextError, InvalidClusterError } from "./page-checks.ts";
-import { deleteSlots, knownClusters } from "./slots.ts";
+import { deleteSlots, storedClusters } from "./slots.ts";
 
 const locks = { request: () => Promise.reject(new Error("not asked")) } as unknown as LockManager;
 
@@ -37,7 +37,7 @@ describe("the error gives the cause and the remedy when a page cannot run a node
   test("no IndexedDB", async () => {
     vi.stubGlobal("indexedDB", undefined);
     await expect(claimIdentity({ cluster: "shop", locks })).rejects.toThrow(/no IndexedDB/);
-    await expect(knownClusters({ locks })).rejects.toBeInstanceOf(InsecureContextError);
+    await expect(storedClusters({ locks })).rejects.toBeInstanceOf(InsecureContextError);
     await expect(deleteSlots("shop", { locks })).rejects.toBeInstanceOf(InsecureContextError);
   });
 });

@@ -21,6 +21,27 @@ export interface Owner {
    * this secret, which may yet turn out to have replaced another.
    */
   readonly doubt?: "data" | "secret" | undefined;
+  /** Present only if a page has asked for it, because it contains the secret; see `remembered.ts`. */
+  readonly remembered?: Remembered | undefined;
+}
+
+/** An entry of the browser's list of clusters. `KnownCluster` documents the fields that a page sees. */
+export interface Remembered {
+  readonly secret: string;
+  readonly seeds: readonly string[];
+  readonly seal: string | undefined;
+  readonly light: boolean;
+  readonly name: ClusterName | undefined;
+  readonly openedAt: number;
+  readonly isFounder: boolean;
+  /** True until the founder's node has created or met the cluster. */
+  readonly isUnfounded: boolean;
+}
+
+export interface ClusterName {
+  readonly text: string;
+  /** When a user chose the name, in milliseconds since 1970. */
+  readonly at: number;
 }
 
 /** Also the name of the BroadcastChannel on which a tab announces that a secret has been replaced. */

@@ -6,7 +6,7 @@
 import { deleteDB } from "idb";
 import { toHex } from "../../base/bytes.ts";
 import { StorageError } from "../../base/errors.ts";
-import { ANY, parseOptions } from "../driver/arguments.ts";
+import { ANY } from "../driver/arguments.ts";
 import { databaseNames } from "./database-calls.ts";
 import { forgetDevice } from "./device-database.ts";
 import { type Host, type IdentityHost, refusedLock, usable } from "./page-checks.ts";
@@ -92,16 +92,8 @@ export async function profileZone(options: IdentityHost = {}): Promise<string> {
   }
 }
 
-/**
- * Lists the clusters that have a database on this origin, sorted. Empty if the browser cannot list databases. Rejects
- * with an `InsecureContextError` if this page cannot be a node.
- *
- * ```ts
- * const isFirstVisit = !(await knownClusters()).includes("my-app");
- * ```
- */
-export async function knownClusters(options: IdentityHost = {}): Promise<string[]> {
-  parseOptions("knownClusters", options, HOST_OPTIONS);
+/** The ids of the clusters that have a slot on this origin, sorted. Empty if the browser cannot list databases. */
+export async function storedClusters(options: IdentityHost = {}): Promise<string[]> {
   usable(options);
   return [...new Set([...(await clusterSlots()).keys()].map(clusterOf))].sort();
 }

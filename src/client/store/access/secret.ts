@@ -26,13 +26,7 @@ export function parseSecret(text: string): Uint8Array | undefined {
   return fromBase64Url(text);
 }
 
-/**
- * Generates a random id and secret for a new cluster. Never throws.
- *
- * ```ts
- * const store = await openStore({ ...newCluster(), seeds: ["wss://example.org/signal"], found: true });
- * ```
- */
+/** Generates a random id and secret. The public function of this name is in `client/open/new-cluster.ts`. */
 export function newCluster(): { cluster: string; secret: string } {
   const secret = toBase64Url(random(32));
   return { cluster: toHex(random(8)), secret };
