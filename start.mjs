@@ -21,9 +21,9 @@ if (isDemoStale()) {
   }
 }
 
-// These defaults keep the shop's data after all tabs have closed, let phones connect, and give the tabs votes for
-// tables. The user's flags come later, so they override the defaults.
-process.argv.splice(2, 0, "--keep", "--host", "0.0.0.0", "--table-votes", "shared");
+// These defaults keep the data of all shops after their tabs have closed, let phones connect, and give the tabs votes
+// for tables. The user's flags come later, so they override the defaults.
+process.argv.splice(2, 0, "--keep", "--mailbox", "--host", "0.0.0.0", "--table-votes", "shared");
 // Run the server in this process, so that it receives Ctrl-C directly and only once.
 const server = join(root, "signaling", "main.ts");
 process.argv[1] = server;

@@ -5,6 +5,9 @@ import type { ServerOptions } from "../src/server/server-options.ts";
 /** For each flag, the placeholder of its value and its help text. */
 export const NODE_FLAGS = {
   "data-limit": ["SIZE", "limit for bucket data on disk, such as 2GiB (default: 10GiB)"],
+  mailbox: ["", "keep sealed hints for all clusters, so that devices that are never open together stay in sync"],
+  "mailbox-limits": ["LIST", "sizes for the mailbox (default: cluster=32MiB,address=128MiB,server=1GiB)"],
+  "mailbox-unused": ["TIME", "delete a cluster's hints after this time without a visit, or never (default: 90d)"],
   "connection-limit": ["N", "how many tabs and guests may be connected at once (default: 4000 if the machine allows)"],
   "list-limit": ["SIZE", "memory for the open lists of all guests (default: a quarter of Node's heap)"],
   salvage: ["", "if the data is corrupt, keep a copy, load what is intact, and fetch the rest from other nodes"],
@@ -27,12 +30,13 @@ export const NODE_FLAGS = {
 } as const;
 
 /** Flags whose values accumulate when the flag is repeated. */
-export const LIST_FLAGS: readonly string[] = ["history", "quorum"];
+export const LIST_FLAGS: readonly string[] = ["history", "quorum", "mailbox-limits"];
 
 type NodeFlag = keyof typeof NODE_FLAGS;
 export type NodeOptions = Pick<
   ServerOptions,
   | "dataBytesMax"
+  | "mailbox"
   | "connectionsMax"
   | "listBytesMax"
   | "salvage"
@@ -69,6 +73,11 @@ const SIZE: Quantity = {
   units: { "": 1, b: 1, kb: 1e3, mb: 1e6, gb: 1e9, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
   advice: "Use a size in bytes, or with one of the units kB, MB, GB, KiB, MiB or GiB, such as 2GiB",
 };
+const MAILBOX_LIMITS: Readonly<Record<string, string>> = {
+  cluster: "clusterBytesMax",
+  address: "addressBytesMax",
+  server: "bytesMax",
+};
 const COUNT: Quantity = { units: { "": 1 }, advice: "Use a whole number" };
 
 /** Parses the flag values. `startServer` later validates their ranges and checks that they are consistent. */
@@ -102,7 +111,16 @@ export function nodeOptionsOf(
   const tableVotes = given["table-votes"];
   if (tableVotes !== undefined && tableVotes !== "servers" && tableVotes !== "shared")
     throw refusal(`--table-votes has the invalid value ${JSON.stringify(tableVotes)}`, "Use servers or shared");
+  const sizes = list("mailbox-limits", SIZE, "cluster=32MiB,address=128MiB,server=1GiB") ?? [];
+  const mailboxLimits = sizes.map(([name, bytes]): [string, number | undefined] => {
+    if (Object.hasOwn(MAILBOX_LIMITS, name)) return [MAILBOX_LIMITS[name]!, bytes];
+    throw refusal(`--mailbox-limits has the unknown name ${JSON.stringify(name)}`, "Use cluster, address or server");
+  });
+  if (given["mailbox-unused"] !== undefined) mailboxLimits.push(["unusedMs", timeOrNever("mailbox-unused")]);
+  if (mailboxLimits.length > 0 && given.mailbox === undefined)
+    throw refusal("--mailbox-limits and --mailbox-unused apply only to the mailbox", "Add --mailbox, or omit them");
   return {
+    mailbox: given.mailbox === undefined ? undefined : Object.fromEntries(mailboxLimits),
     tableVotes,
     tableLogOnly: given["table-log-only"] === undefined ? undefined : true,
     tableBytesMax: single("table-limit", SIZE),

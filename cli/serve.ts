@@ -28,7 +28,7 @@ const CERTIFICATE_NOTE =
 function welcomeLines(
   server: TabringServer,
   pages: string | undefined,
-  { keep, https, staticFolder }: Settings,
+  { keep, https, staticFolder, node }: Settings,
 ): string[] {
   const lines: string[] = [];
   const { address, network, invite } = server;
@@ -62,6 +62,7 @@ function welcomeLines(
       ? "The server keeps the data, even when all tabs are closed."
       : "The tabs keep the data. With --keep, the server keeps it too.",
   );
+  if (node.mailbox) lines.push("Its mailbox keeps sealed hints, so devices that take turns see each other's writes.");
   lines.push(`Its data folder is ${server.dataFolder}`);
   if (pages !== undefined && isDemo(pages) && !isBuiltInDemo)
     lines.push(`New here? Start with three nodes in one page: ${address.href}#/try`);

@@ -64,7 +64,9 @@ export interface SignalingOptions extends AdmissionOptions {
   readonly isForSignaling: (request: IncomingMessage) => boolean;
   /** Called once for older clients that are refused, and once for newer ones. */
   readonly onOtherProtocol: (notice: string) => void;
-  /** Called when a request has become a WebSocket. */
+  /** Takes the WebSocket requests for the mailbox, if the server has one. Tabs are told so when they join. */
+  readonly mailbox?: ((request: IncomingMessage, stream: Duplex, head: Buffer) => void) | undefined;
+  /** Called when a request becomes a WebSocket. */
   readonly onUpgraded: (request: IncomingMessage) => void;
 }
 
@@ -110,8 +112,9 @@ export function serveSignaling(http: Server, options: SignalingOptions): Running
       stream.end("HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n", () => stream.destroy());
       return;
     }
+    options.onUpgraded(request);
+    if (options.mailbox && /[?&]mailbox=/.test(request.url ?? "")) return options.mailbox(request, stream, head);
     sockets.handleUpgrade(request, stream, head, (socket) => {
-      options.onUpgraded(request);
       limitUnfinished(socket, stream);
       signaling.accept(socket);
     });
@@ -151,6 +154,7 @@ const SILENT_SEED: SeedListeners = { absent: () => {}, relay: () => {}, drained:
 class Signaling {
   readonly #limits: SignalingLimits;
   readonly #relay: boolean;
+  readonly #hasMailbox: boolean;
   readonly #onFull: (notice: string) => void;
   readonly #onOtherProtocol: (notice: string) => void;
   readonly #protocolNotices = new Set<string>();
@@ -171,6 +175,7 @@ class Signaling {
   constructor(options: SignalingOptions) {
     this.#limits = options.limits;
     this.#relay = options.relay;
+    this.#hasMailbox = options.mailbox !== undefined;
     this.#onFull = options.onFull;
     this.#onOtherProtocol = options.onOtherProtocol;
     this.#admission = new Admission(this.#rooms, options);
@@ -401,6 +406,8 @@ class Signaling {
         case "message":
           // A tab begins its first WebRTC connections as soon as it has joined.
           if (send.message.type === "joined" && this.#iceOffer.length > 0) this.#sendIceOffer(send.socket);
+          if (send.message.type === "joined" && this.#hasMailbox)
+            this.#send(this.#connections.get(send.socket), formatMessage({ type: "mailbox" }));
           this.#send(this.#connections.get(send.socket), formatMessage(send.message));
           if (send.message.type === "error" && send.message.code === "not-joined") this.#count(send.socket);
           if (send.message.type === "joined") {

@@ -7,7 +7,7 @@ import { useNativeCrypto } from "../../src/client/node/native-crypto.ts";
 import type { GuestInvite } from "../../src/client/api.ts";
 import { TabringError } from "../../src/base/errors.ts";
 import { pageClock } from "../../src/host/browser/page-clock.ts";
-import type { SocketConstructor } from "../../src/host/browser/signaling-client.ts";
+import type { SocketConstructor } from "../../src/host/browser/socket-like.ts";
 import { WebRtcTransport } from "../../src/host/browser/webrtc-transport.ts";
 import { MemoryStorage } from "../../src/host/driver/memory-storage.ts";
 import { TabringStore } from "../../src/client/store/store.ts";

@@ -237,6 +237,15 @@ export class MemberNode {
     return this.#parts.copies.budget.keepsCopies;
   }
 
+  get allowsCopies(): boolean {
+    return this.#parts.copies.budget.allowsCopies;
+  }
+
+  /** See `MerkleForest.sums`. */
+  sums(count: number): number[] {
+    return this.#parts.forest.sums(count, this.view?.parameters.partitions ?? 1);
+  }
+
   /** Records that were acknowledged from memory and are not on the disk yet, for the simulator's checkers. */
   buffered(): Iterable<readonly [Key, DvvSet]> {
     return this.#parts.replica.buffered();
@@ -456,8 +465,7 @@ export class MemberNode {
       this.#parts.dormancy.onSignalingTime(time, closed);
     },
     "client-copy": ({ request, records, view }) => {
-      if (view !== undefined)
-        this.#parts.membership.learn(undefined, view.members, view.claims, view.buckets, view.state);
+      if (view !== undefined) this.#parts.membership.learn(view, view.members, view.claims, view.buckets, view.state);
       this.#parts.copies.onGiven(request, records);
     },
     "check-links": () => this.#parts.detector.pace.stir(),

@@ -29,6 +29,7 @@ import { SPAN, memberOptions } from "../host/driver/member-options.ts";
 import { iceOption } from "../host/driver/ice-option.ts";
 import { TABLE_BYTES } from "../host/driver/table-memory.ts";
 import { validateCertificate, tidyPem } from "./http/certificate.ts";
+import { type MailboxLimits, mailboxOption } from "../host/mailbox/mailbox-limits.ts";
 import { NAME, NOTHING_STARTED, upTo, warn } from "./option-kinds.ts";
 
 /** The options of `startServer`. */
@@ -92,6 +93,11 @@ export interface ServerOptions {
    * that only dormant tabs have.
    */
   readonly keep?: boolean | undefined;
+  /**
+   * Keeps sealed hints for every cluster without a keeping server, so that devices that are never open together see
+   * each other's writes. The server cannot read them. Pages need no option. An object sets limits. False by default.
+   */
+  readonly mailbox?: boolean | Partial<MailboxLimits> | undefined;
   /** The server's weight on the ring. The data folder remembers it. With `keep: true`, it starts at 1. */
   readonly capacity?: number;
   /**
@@ -278,6 +284,7 @@ export const SERVER_OPTIONS: Kinds<ServerOptions> = {
   spa: FLAG,
   dataFolder: NAME,
   keep: FLAG,
+  mailbox: mailboxOption(NOTHING_STARTED),
   capacity: upTo(1_000),
   dataBytesMax: POSITIVE,
   salvage: FLAG,

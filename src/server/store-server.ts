@@ -51,7 +51,10 @@ import { connectionLimits, defaultListBytes } from "./connection-limits.ts";
 import { SeedTransport } from "../../signaling/seed/seed-transport.ts";
 import { openServerClock } from "./node/server-clock.ts";
 import { type ServerOptions, serverOptions } from "./server-options.ts";
-import { startSignaling } from "./http/http-server.ts";
+import { startSignaling, throttled } from "./http/http-server.ts";
+import { MailboxSockets } from "./mailbox/mailbox-sockets.ts";
+import { type RunningMailbox, startMailbox } from "./mailbox/server-mailbox.ts";
+import { boxIdOf, tokenOf } from "../host/mailbox/sealed-box.ts";
 import { noticeRefusals } from "./node/refusal-notices.ts";
 import { noticeTables } from "./node/table-notices.ts";
 
@@ -62,6 +65,7 @@ export { ListenError, PortTakenError } from "./http/listening.ts";
 export { type App, type AppSetup, type ServeAppOptions, serveApp } from "./app-host.ts";
 export { staticPages } from "./http/static-pages.ts";
 export type { ServerHealth } from "./http/health.ts";
+export type { MailboxLimits } from "../host/mailbox/mailbox-limits.ts";
 export type { ServerOptions } from "./server-options.ts";
 
 /** How to reach a server's DynamoDB endpoint. It can be passed to `new DynamoDBClient` as it is. */
@@ -221,14 +225,19 @@ async function start(
   };
   const endpoint = own.dynamodb === true ? new Endpoint(own.address, own.enforceCapacity) : undefined;
   const routes = { health: fullHealth, metrics: meter && metrics, dynamoDb: endpoint?.serve };
-  const server = await startSignaling({ port: 8787, ...own, ...routes, certificate, limits: limits.server });
+  const mailboxNotice = throttled(notice);
+  // Tabs must hear of the mailbox from the start, or they would take their replicas for all that there is.
+  const sockets = own.mailbox ? new MailboxSockets(limits.server.outsideMax, mailboxNotice) : undefined;
+  let mailbox: RunningMailbox | undefined;
+  const listening = { ...routes, certificate, limits: limits.server, mailboxUpgrade: sockets?.upgrade };
+  const server = await startSignaling({ port: 8787, ...own, ...listening });
   // Tabs of other clusters can link while the data is still loading.
   server.offerIceServers(stunServersIn(firstIceServers));
   if (own.http !== undefined) endpoint?.attach(own.http);
   let closeNode = () => Promise.resolve();
   let closed: Promise<void> | undefined;
   const closeRest = () => Promise.resolve(endpoint?.close()).then(() => server.close());
-  const close = () => (closed ??= closeNode().finally(closeRest));
+  const close = () => (closed ??= ((mailbox ?? sockets)?.close(), closeNode().finally(closeRest)));
   try {
     const { storage, node, nodeKey, privateKey, cluster, secret, formerSecrets, servers } = await openDataFolder(own);
     closeNode = () => storage.close();
@@ -246,6 +255,9 @@ async function start(
         notice(`The certificate was not saved (${String(error)}). After a restart, browsers warn again.`),
       );
     const secretBytes = Buffer.from(secret, "base64url");
+    const onlyBox = own.ownClusterOnly === true ? boxIdOf(tokenOf(cluster, secretBytes)) : undefined;
+    const wall = () => clock.wall();
+    mailbox = startMailbox(sockets, { dataFolder, given: own.mailbox, wall, notice: mailboxNotice, onlyBox });
     const savedWrites = endpoint && (await SavedWrites.open(storage, clock));
     const tableArchive = await TableArchive.open({ files: historyFolder(dataFolder), clock, random, notice });
     closeNode = () =>

@@ -4,7 +4,8 @@
  */
 
 import type { NodeId } from "../core/dynamo/protocol/identifiers.ts";
-import type { Clock, Transport } from "../host/driver/ports.ts";
+import type { Clock, DialMailbox, Transport } from "../host/driver/ports.ts";
+import type { MemoryMailbox } from "../host/mailbox/memory-mailbox.ts";
 import { KnownVisits } from "../host/wire/known-visits.ts";
 import { VisitLog, type VisitNews } from "../host/wire/visit-log.ts";
 
@@ -18,6 +19,8 @@ interface Socket {
 export class MemoryRoom {
   readonly #clock: Clock;
   readonly #sockets = new Set<Socket>();
+  /** Set if the server has one. It must be set before a transport opens. */
+  mailbox: MemoryMailbox | undefined;
   /** Undefined while the server is stopped. */
   #log: VisitLog | undefined;
 
@@ -35,6 +38,7 @@ export class MemoryRoom {
 
   stop(): void {
     this.#log = undefined;
+    this.mailbox?.disconnect(() => true);
     for (const { known, changed } of this.#sockets) {
       known.onHeard();
       known.onLost();
@@ -48,6 +52,14 @@ export class MemoryRoom {
     const [open, close] = [transport.open.bind(transport), transport.close.bind(transport)];
     let socket: Socket | undefined;
     Object.defineProperty(transport, "visits", { get: () => known.current });
+    let dial: { readonly log: VisitLog; readonly mailbox: DialMailbox | undefined } | undefined;
+    Object.defineProperty(transport, "mailbox", {
+      get: () => {
+        const log = socket && this.#log;
+        if (log !== dial?.log) dial = log && { log, mailbox: member && this.mailbox?.dialOf(member) };
+        return dial?.mailbox;
+      },
+    });
     transport.open = (handlers) => {
       if (member !== undefined) this.#tell(this.#log?.arrive("", member));
       this.#sockets.add((socket = { member, known, changed: () => handlers.seedChanged?.() }));

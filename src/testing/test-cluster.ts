@@ -19,6 +19,8 @@ import {
 } from "../host/driver/arguments.ts";
 import { memberOptions } from "../host/driver/member-options.ts";
 import type { LineSpeed } from "../host/driver/memory-line.ts";
+import { type MailboxLimits, mailboxOption } from "../host/mailbox/mailbox-limits.ts";
+import { MemoryMailbox } from "../host/mailbox/memory-mailbox.ts";
 import { TABLE_BYTES, defaultTableBytes } from "../host/driver/table-memory.ts";
 import { GRANT_SOURCE, InvalidClusterOptionsError } from "../client/store/open-options.ts";
 
@@ -79,6 +81,11 @@ export interface TestClusterServers {
    * It runs no reactions, and keeps no history or backups of tables: such calls reject with a `TableRestoreError`.
    */
   readonly servers?: number | undefined;
+  /**
+   * As for `startServer`: members without a keeping server deposit their records in a mailbox, so that they need not be
+   * open together. `cut` leaves the mailbox with the stores that are in no group.
+   */
+  readonly mailbox?: boolean | Partial<MailboxLimits> | undefined;
   /** As for `startServer`. It needs `servers`. */
   readonly forgetAfterMs?: number | undefined;
   /** As for `startServer`, but for all members. */
@@ -224,13 +231,14 @@ export async function testCluster(
     ttlDelayMs: DELAY,
     checks: CHECKS,
     servers: whole(0, size),
+    mailbox: mailboxOption(NOT_OPENED),
     tableBytesMax: TABLE_BYTES,
     forgetAfterMs: FORGET_AFTER,
     history: memberOptions(NOT_OPENED).history,
   };
   refuseLackingOptions(options, NOT_OPENED);
   const own = parseOptions<NonNullable<typeof options>>("testCluster", options, kinds, NOT_OPENED, "refused");
-  const { now, ttlDelayMs, checks, servers = 0, tableBytesMax, forgetAfterMs, history, ...parameters } = own;
+  const { now, ttlDelayMs, checks, servers = 0, tableBytesMax, forgetAfterMs, history, mailbox, ...parameters } = own;
   if (forgetAfterMs !== undefined && servers === 0)
     throw new InvalidArgumentError(
       `Only a server forgets. ${NOT_OPENED} Pass \`servers: 1\`, or omit \`forgetAfterMs\`.`,
@@ -241,6 +249,7 @@ export async function testCluster(
   if (now !== undefined) clock.wallStart = Math.floor(now) - clock.time;
   // oxlint-disable-next-line no-console -- a test has no `onNotice`, and must still show the error of a check
   const warn = (text: string) => console.warn(text);
+  if (mailbox) nodes.room.mailbox = new MemoryMailbox(clock, mailbox, warn);
   const ofServers = servers > 0 || checks ? nodeChecks(checks ?? {}, "test", warn) : undefined;
   const shared = {
     ttlDelayMs,

@@ -140,6 +140,8 @@ export class TestNodes extends MemoryNodes {
     const cuts = ({ cut }: TestNode, { id }: TestNode) => cut === "all" || (cut !== "none" && cut.includes(id));
     for (const { id, browser } of this.#nodes)
       if (this.#lines.has(browser)) this.hub.lines.set(id, this.#lines.get(browser)!);
+    // The mailbox is with the stores that are in no group.
+    this.room.mailbox?.setCut(this.#groups.flat().map((index) => this.#nodes[index]!.id));
     this.hub.heal();
     for (const [i, a] of this.#nodes.entries())
       for (const [j, b] of this.#nodes.slice(0, i).entries())

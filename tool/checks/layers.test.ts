@@ -19,6 +19,7 @@ const LAYERS: readonly (readonly [prefix: string, layer: number])[] = [
   ["src/reconcile/", 1],
   ["src/host/wire/", 2],
   ["src/host/driver/", 3],
+  ["src/host/mailbox/", 3],
   ["src/sim/", 3],
   ["src/host/browser/", 4],
   ["app/lab/model/", 4],
@@ -91,7 +92,7 @@ interface ForbiddenImports {
 
 /** Files in `from` must not import anything in `to`, even where the layers would allow it. */
 const FORBIDDEN_IMPORTS: readonly ForbiddenImports[] = [
-  { from: "src/sim/", to: ["src/host/driver/"], except: /^src\/sim\/stores\// },
+  { from: "src/sim/", to: ["src/host/driver/", "src/host/mailbox/"], except: /^src\/sim\/stores\// },
   { from: "src/sim/", to: ["src/sim/paper/"], except: /^src\/sim\/paper\// },
   { from: "src/host/driver/", to: ["src/sim/"] },
   // What users import, the published test kit included, contains no simulator.
@@ -159,6 +160,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     from: "app/pair/",
     modules: [
       "src/client/store/store.ts",
+      "src/host/mailbox/",
       "src/host/driver/",
       "src/core/",
       "src/base/",

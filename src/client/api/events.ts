@@ -80,6 +80,9 @@ export interface StoreEvents {
    * The remaining kinds concern links:
    * - "rtc-refused": the browser rejected the STUN or TURN address in `key`, or WebRTC altogether if `key` is empty.
    *   `status.rtcRefusal` has the reason.
+   * - "mailbox-full": the server's mailbox takes no more of this cluster's writes. `key` names the limit: "cluster",
+   *   "address", "server", "disk", "connections", or "refused" if the server keeps hints only for its own cluster.
+   * - "mailbox-lost": the mailbox has lost this cluster's hints, or has deleted them as unused. They are deposited again.
    * - "too-many-neighbours": this node needs links to `count` members, which exceeds its limit. It reaches the rest
    *   through other members, so requests take longer. Create the cluster with fewer `partitions`.
    */
@@ -97,6 +100,8 @@ export interface StoreEvents {
       | "disk-repaired"
       | "storage-lost"
       | "rtc-refused"
+      | "mailbox-full"
+      | "mailbox-lost"
       | "too-many-neighbours";
     readonly key: string;
     readonly count: number;

@@ -12,6 +12,22 @@ import type { TablesStatus } from "./tables.ts";
 
 export type { LightStatus };
 
+/** Where the user's work is. See {@link Store.safety}. */
+export interface Safety {
+  /**
+   * - "loading": the page has just opened, and does not know yet.
+   * - "waiting": this device does not have the data, and nobody who has it is online.
+   * - "saving": changes are on their way off this device. After five seconds without progress, it is "device-only".
+   * - "device-only": losing this device would lose work. Its other tabs do not count as a second place.
+   * - "safe": all work is also on another device, on a keeping server or in the server's mailbox.
+   * - "deleted": another device has deleted the cluster from the mailbox. This one keeps what it has.
+   * - "closed": the store is closed.
+   */
+  readonly state: "loading" | "waiting" | "saving" | "device-only" | "safe" | "deleted" | "closed";
+  /** The state in English, for users. It also says if an absent device may have later changes. */
+  readonly text: string;
+}
+
 /** The state of a node and its view of the cluster. See {@link Store.status}. */
 export interface StoreStatus {
   /** "light" for a light client or guest, which is not a member, holds no replica, and is not listed in `nodes()`. */
@@ -36,7 +52,7 @@ export interface StoreStatus {
    * - "closed": the store is closed, and `reason` says why.
    */
   readonly state: "starting" | "waiting" | "joining" | "leaving" | "online" | "degraded" | "alone" | "closed";
-  /** A description of the state that is suitable for showing to users. For a guest, it describes `guest`. */
+  /** A description of the state, for diagnosis. For a guest, it describes `guest`. Show users {@link Store.safety}. */
   readonly reason: string;
   /**
    * True while the state is "degraded" or "alone" only because members that are still linked are slow to answer, as
@@ -147,6 +163,15 @@ export interface StoreStatus {
    * - "none": the node was given no seeds.
    */
   readonly seed: "connected" | "connecting" | "same-browser" | "none";
+  /**
+   * This member's use of its server's mailbox. Absent if there is none, or if the cluster has a keeping server.
+   * - "reading": the member is fetching what other devices have deposited.
+   * - "connected": it deposits its records, and gets those of others.
+   * - "full": the cluster or the server is at a limit, so the tabs go on without deposits.
+   * - "unreachable": the mailbox does not answer, and the member keeps trying.
+   * - "deleted": a member has deleted the cluster with `forgetCluster`.
+   */
+  readonly mailbox?: "reading" | "connected" | "full" | "unreachable" | "deleted" | undefined;
   /**
    * The number of tabs linked to this node without WebRTC. These links are relayed by a server and depend on it, or are
    * relayed by the browser with "same-browser".

@@ -49,7 +49,7 @@ import type { GetOptions, GetResult, PreferenceEntry, PutOptions, PutResult } fr
 import type { SchemaOptions, TypedBucketOptions } from "./schemas.ts";
 import type { SetAsideValue } from "./set-aside.ts";
 import type { Canary, ClusterStatistics } from "./statistics.ts";
-import type { StoreStatus } from "./status.ts";
+import type { Safety, StoreStatus } from "./status.ts";
 import type { HistorySpan, RestoreTableOptions, TableRestored } from "./table-history.ts";
 import type {
   Got,
@@ -129,13 +129,21 @@ export interface Store extends AsyncDisposable {
   /**
    * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
    * A write counts from its call, and finished writes to one key count once. Unless it sets its own `w`, it stops
-   * counting once a keeping server has it or, for a guest or light client, the cluster's only member. Pending writes
+   * counting once a keeping server or the mailbox has it or, for a guest or light client, the cluster's only member. Pending writes
    * are replicated when other nodes become reachable, and with the `cache` option the count survives a reload. The
    * quorum must include another device than this browser, if the cluster has one; see {@link StoreStatus.otherDevices}.
    *
    * Once the store has closed, `state` is "offline", and 0 does not mean that everything is saved.
    */
   readonly unspread: Live<number>;
+  /**
+   * Whether the user's work is only on this device or safe elsewhere, or the page waits for somebody who has the data.
+   *
+   * ```ts
+   * store.safety.subscribe(({ text }) => (document.title = text));
+   * ```
+   */
+  readonly safety: Live<Safety>;
   /**
    * The writes from the outbox that were refused: a guest's role changed while it was offline, or a write was first
    * sent too long ago (`WriteTooOldError`). They stay in this browser until you retry or discard them.

@@ -3,7 +3,7 @@
  * into advice. It uses `ws`, because Node's own WebSocket hides the cause too.
  */
 
-import type { SocketConstructor } from "../../host/browser/signaling-client.ts";
+import type { SocketConstructor } from "../../host/browser/socket-like.ts";
 
 /** A server that does not answer the closing handshake must not keep the process alive. */
 const CLOSE_MS = 1_000;

@@ -34,6 +34,8 @@ export interface DoubtFacts {
   readonly reached: ReadonlyMap<NodeId, "in-step" | "linked" | "routed">;
   /** The members that this node has seen dormant, or has awaited in their absence, and is not in step with since. */
   readonly apart: ReadonlySet<NodeId>;
+  /** See `MailboxContact.unsettled`. */
+  readonly unsettled?: readonly { readonly node: NodeId; readonly at: Millis }[];
   /** Whether the node is on this device, or has shown that it has no data of this cluster. */
   readonly isIgnored: (node: NodeId) => boolean;
 }
@@ -136,14 +138,17 @@ export function awaitedOf(facts: DoubtFacts): Awaited {
   // visitor has joined through a member, which is then awaited itself.
   const mayBeOlder = ({ arrivedAt, leftAt }: Visitor): boolean =>
     partners.length === 0 || (view.state?.heard === undefined && arrivedAt === null && leftAt! < ownArrival);
-  const unknown = [...visitors.values()].filter(
-    (visitor) => visitor.node !== self && !memberOf(view, visitor.node) && mayBeOlder(visitor),
+  // One that has joined through the mailbox is known only to the server until its first deposit.
+  const joiners = (visits === undefined ? [] : (facts.unsettled ?? [])).filter(
+    ({ node, at }) => (heardOf(view, node)?.until ?? -Infinity) < at && isBefore(at + LEFT_MS),
   );
+  const strangers = new Set([...[...visitors.values()].filter(mayBeOlder), ...joiners].map(({ node }) => node));
+  const unknown = [...strangers].filter((node) => node !== self && !memberOf(view, node));
   const nodes = [
-    ...partners.filter((member) => !takesPart(member) && mayHaveMore(member.node, member)),
-    ...unknown.filter(({ node }) => !isIgnored(node) && mayHaveMore(node)),
+    ...partners.filter((member) => !takesPart(member) && mayHaveMore(member.node, member)).map(({ node }) => node),
+    ...unknown.filter((node) => !isIgnored(node) && mayHaveMore(node)),
   ];
-  return { nodes: nodes.map(({ node }) => node).sort(), silent, validMs };
+  return { nodes: nodes.sort(), silent, validMs };
 }
 
 /**

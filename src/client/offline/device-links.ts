@@ -111,7 +111,10 @@ export class DeviceLinks {
     const reachesServer = servers.some(({ node }) => this.reachable.has(node));
     const running = view === undefined || reachesServer ? undefined : this.#runningElsewhere(view);
     this.#linkedAt = isLinked ? (this.#linkedAt ?? now) : undefined;
-    this.#desertedAt = !isLinked && running?.length === 0 ? (this.#desertedAt ?? now) : undefined;
+    const mailbox = this.#host.mailbox();
+    // An update must not be accepted on a value that the mailbox is about to replace.
+    const isDeserted = !isLinked && running?.length === 0 && !mailbox.mayHaveNews;
+    this.#desertedAt = isDeserted ? (this.#desertedAt ?? now - (mailbox.isRead ? this.#unvisitedMs : 0)) : undefined;
     // Only the signaling server can tell a partner that has left from a device that has itself been away that long.
     const hasLeft = (member: Member) =>
       this.#desertedAt !== undefined &&
@@ -123,7 +126,7 @@ export class DeviceLinks {
       isLight: light === true,
       reaches: reachesNothing ? "nothing" : reachesServer ? "server" : isLinked ? "other-device" : "own-device",
       servers: servers.length,
-      hasPartners: !partners.every(hasLeft),
+      hasPartners: !partners.every(hasLeft) || mailbox.mayHaveNews,
       lacksLinks: running?.some((node) => !this.reachable.has(node)) === true,
       desertedMs: now - (this.#desertedAt ?? now),
       linkedMs: now - (this.#linkedAt ?? now),
@@ -148,6 +151,14 @@ export class DeviceLinks {
     return transport.seedState === "connecting"
       ? undefined
       : (transport.running ?? transport.present ?? []).some(isOther);
+  }
+
+  /** For how long the signaling server has seen no other device. A short visit would otherwise end before its updates. */
+  get #unvisitedMs(): Millis {
+    const { visits } = this.#host.parts().transport;
+    if (typeof visits !== "object") return 0;
+    const others = visits.visitors.filter(({ node }) => !this.isHere(node));
+    return visits.time - Math.max(visits.since, ...others.map(({ leftAt }) => leftAt ?? 0));
   }
 
   /** The members of other devices that the signaling server lists. Undefined if it does not answer. */

@@ -18,6 +18,7 @@ import { isCommon, newestOf } from "../values/version-order.ts";
 import type { ClusterContact } from "./cluster-contact.ts";
 import { hasBirthBelow } from "./dated-bases.ts";
 import { hasOldActors, inherit, isApart, isUnsentPartOf, redated } from "./dated-rows.ts";
+import { DeviceFacts } from "./device-facts.ts";
 import { type DeviceFile, DeviceFiles, isManifestKey } from "./device-files.ts";
 import { DeviceWriter } from "./device-writer.ts";
 import { unbatched } from "./draft-log.ts";
@@ -97,6 +98,7 @@ export class Device {
   readonly replicas: ReplicaReader;
   readonly outbox: Outbox;
   readonly named: NamedUpdates;
+  readonly facts: DeviceFacts;
   readonly files: DeviceFiles;
   readonly receipts: Receipts;
   readonly contact: ClusterContact;
@@ -152,6 +154,7 @@ export class Device {
     this.replicas = new ReplicaReader(this.cache, contact, clock, (keys) => this.#notify(keys));
     this.outbox = new Outbox(clock, this.#writer, (keys) => this.#notify(keys));
     this.named = new NamedUpdates(this.#writer);
+    this.facts = new DeviceFacts(this.#writer);
     this.receipts = new Receipts(clock, contact, this.#writer, () => this.#disk);
     this.files = new DeviceFiles(
       () => clock.wall(),
@@ -631,6 +634,8 @@ export class Device {
     this.contact.doubt.clockErrorMs ??= entries.find(([name]) => name === CLOCK_ERROR)?.[1] as Millis | undefined;
     const keys = isAnnounced ? this.cache.onAnnounced(entries) : changed;
     this.named.load(entries);
+    // The facts decide whether the entries that follow may leave.
+    if (this.facts.load(entries)) this.contact.links.count();
     this.outbox.load(entries, isAnnounced, keys);
   }
 

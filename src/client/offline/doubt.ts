@@ -56,7 +56,7 @@ export class Doubt {
   }
 
   get exists(): boolean {
-    return this.awaited.length > 0 || this.#passingUntil !== undefined;
+    return this.awaited.length > 0 || this.#isPending;
   }
 
   /**
@@ -64,7 +64,7 @@ export class Doubt {
    * died is only concurrent, and must not outrank a write that a quorum has acknowledged meanwhile.
    */
   get makesGuesses(): boolean {
-    return this.awaited.some((node) => !this.#silent.has(node)) || this.#passingUntil !== undefined;
+    return this.awaited.some((node) => !this.#silent.has(node)) || this.#isPending;
   }
 
   /** How much longer a read should wait for the doubt to end. */
@@ -111,7 +111,10 @@ export class Doubt {
     }
     const offsetMs = visits.time - this.#host.parts().clock.now();
     const { view } = driver;
-    const heard = view === undefined ? [] : [...bridgedHeard(view, visits), ...this.#handedIn(view, visits, offsetMs)];
+    const heard =
+      view === undefined
+        ? []
+        : [...bridgedHeard(view, visits), ...this.#handedIn(view, visits, offsetMs), ...this.#deposited(view, visits)];
     const closed = view === undefined ? [] : this.#closed(view, visits);
     const left = closed.map(({ node, at }) => node + at).join();
     const told = this.#told?.driver === driver ? this.#told : undefined;
@@ -146,6 +149,11 @@ export class Doubt {
     this.#cancelReview?.();
   }
 
+  /** Whether there is a doubt that no awaited member explains. */
+  get #isPending(): boolean {
+    return this.#passingUntil !== undefined || this.#host.mailbox().mayHaveNews;
+  }
+
   /** Undefined where the rule does not apply: with a keeping server, without a signaling server, or without copies. */
   get #visits(): Visits | "unknown" | undefined {
     const { view } = this.#host.driver();
@@ -160,6 +168,11 @@ export class Doubt {
       const visitor = visitors.find((each) => each.node === node);
       return covers(heard, visitor, since) && !covers(heardOf(view, node), visitor, since) ? heard : [];
     });
+  }
+
+  #deposited(view: View, visits: Visits): Heard[] {
+    const all = this.#host.mailbox().heard(visits);
+    return all.filter(({ node, until }) => until > (heardOf(view, node)?.until ?? -Infinity));
   }
 
   /** The members of the ring that have left the signaling server, so that they may become dormant sooner. */
@@ -194,14 +207,19 @@ export class Doubt {
     if (visits !== "unknown") this.#onFirstVisits(view, visits);
     const isIgnored = (node: NodeId) =>
       this.#links.isHere(node) || this.#host.isStranger(node) || driver.knowsNoCluster(node);
-    const { nodes, silent, validMs } = awaitedOf({ self, view, visits, reached, apart: this.#apart, isIgnored });
+    const mailbox = this.#host.mailbox();
+    const facts = { self, view, visits, reached, apart: this.#apart, unsettled: mailbox.unsettled, isIgnored };
+    const { nodes, silent, validMs } = awaitedOf(facts);
     if (validMs < Infinity && !this.#isStopped) this.#cancelReview = clock.after(validMs, this.#host.statusChanged);
     const absent = nodes.filter((node) => !online.has(node) && !reached.has(node));
     const known = [...view.members, ...visitors].map(({ node }) => node);
     const isApart = (node: NodeId) => this.#apart.has(node) || (visits !== "unknown" && absent.includes(node));
     this.#apart = new Set(known.filter((node) => isApart(node) && reached.get(node) !== "in-step"));
     this.#silent = silent;
-    this.#setPassing(absent.length === 0 && (nodes.some((node) => !silent.has(node)) || isHandingIn));
+    const isSettling = absent.length === 0 && (nodes.some((node) => !silent.has(node)) || isHandingIn);
+    // What the mailbox has said about the absent members takes effect with the next status.
+    const isHearing = visits !== "unknown" && this.#deposited(view, visits).some(({ node }) => absent.includes(node));
+    this.#setPassing(isSettling || isHearing || mailbox.isReading || (mailbox.mayHaveNews && this.#isDialing));
     return nodes;
   }
 
@@ -213,6 +231,10 @@ export class Doubt {
     const visitorOf = (node: NodeId) => visitors.find((visitor) => visitor.node === node);
     if (typeof visitorOf(this.#host.parts().node)?.leftAt === "number") return;
     for (const node of remembered) if (!covers(heardOf(view, node), visitorOf(node), since)) this.#apart.add(node);
+  }
+
+  get #isDialing(): boolean {
+    return this.#host.parts().transport.isDialing === true;
   }
 
   #setPassing(isPassing: boolean): void {

@@ -12,10 +12,11 @@ import type { CutKeeper } from "../../host/driver/cut-keeper.ts";
 import type { DeviceDisk } from "../../host/driver/device-disk.ts";
 import type { Driver, DriverOptions } from "../../host/driver/driver.ts";
 import type { ClosedTab, HandIn } from "../../host/driver/hand-in.ts";
-import type { Clock, ReplicaView, Storage, Transport } from "../../host/driver/ports.ts";
+import type { Clock, DialMailbox, ReplicaView, Storage, Transport } from "../../host/driver/ports.ts";
 import type { ArchivePort } from "../../host/driver/tables-watch.ts";
 import type { Visits } from "../../host/wire/known-visits.ts";
 import type { Doubt } from "../offline/doubt.ts";
+import type { MailboxContact } from "../offline/node-host.ts";
 import type { Credentials } from "./access/credentials.ts";
 import type { ExpiryClock } from "./expiry-clock.ts";
 import type { GuestHost } from "./access/guest-host.ts";
@@ -44,6 +45,8 @@ export interface StoreTransport extends Transport {
   readonly running?: readonly NodeId[];
   /** When the cluster's members were online. Undefined without a signaling server. `seedChanged` reports a change. */
   readonly visits?: Visits | "unknown" | undefined;
+  /** Set while a server with a mailbox is connected. It is a new function for each connection. */
+  readonly mailbox?: DialMailbox | undefined;
   /** The server's own node. */
   readonly seedNode?: NodeId | undefined;
 }
@@ -220,6 +223,7 @@ export interface StoreHost {
   readonly wall: () => Millis;
   readonly expiry: () => ExpiryClock;
   readonly doubt: () => Doubt;
+  readonly mailbox: () => MailboxContact & { readonly isDeposited: boolean; delete(): Promise<boolean> };
   /** Replicas of each key. */
   readonly n: () => number;
   readonly ringOf: (view: View | undefined) => Ring | undefined;

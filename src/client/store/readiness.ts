@@ -52,7 +52,7 @@ export async function untilReady(store: StartingStore, signal: AbortSignal | und
     }
     const others = role === "light" ? reachable : reachable - 1;
     const handIn = store.host.handIn();
-    if (isAwaitingLink && handIn?.isPending === true) return false;
+    if (isAwaitingLink && (handIn?.isPending === true || store.host.mailbox().isReading)) return false;
     return !isAwaitingLink || others > 0 || handIn?.hasAll === true || (members <= 1 && role !== "light");
   };
   const { clock } = store.host.parts();

@@ -146,6 +146,11 @@ const WHERE_WRITES_ARE: Readonly<Partial<Record<Contact, string>>> = {
   alone: "The other devices have closed, so new writes are saved on this device only.",
 };
 
+const MAILBOX_MESSAGES: Readonly<Record<string, string>> = {
+  full: "The server's mailbox has no room for this cluster, so writes reach only the devices that are open.",
+  deleted: "Another device has deleted this cluster from the server's mailbox.",
+};
+
 export function statusOf(
   node: NodeView | undefined,
   parts: StoreParts,
@@ -156,6 +161,7 @@ export function statusOf(
   tables?: StoreStatus["tables"],
   contact: Contact = "unlinked",
   expectedLinks: ReadonlySet<NodeId> = new Set(),
+  mailbox?: StoreStatus["mailbox"],
 ): StoreStatus {
   const view = node?.view;
   const known = node === undefined ? [] : nodesOf(node, () => undefined, 0);
@@ -223,9 +229,11 @@ export function statusOf(
   if (dormant > 0 && state !== "closed")
     reason += ` ${count(dormant, "other member")} ${dormant === 1 ? "is" : "are"} dormant.`;
   // Reachable tabs of this browser, and members that are ignored as dormant, would otherwise suggest a second copy.
-  if (contact in WHERE_WRITES_ARE && (!isAlone || dormant > 0) && state !== "closed")
+  if (mailbox !== undefined && mailbox in MAILBOX_MESSAGES) reason += ` ${MAILBOX_MESSAGES[mailbox]}`;
+  if (mailbox === "connected" && contact === "alone") reason += " New writes go to the server's mailbox.";
+  else if (contact in WHERE_WRITES_ARE && (!isAlone || dormant > 0) && state !== "closed")
     reason += ` ${WHERE_WRITES_ARE[contact]}`;
-  if (contact === "only-device" && dormant > 0 && state !== "closed")
+  if (contact === "only-device" && dormant > 0 && state !== "closed" && mailbox !== "connected")
     reason += " All reachable data is on this device.";
   const { loadError, permissionAdvice, rtcRefusal, serverRefusal } = parts.transport;
   if (loadError !== undefined && state !== "closed") reason += ` ${loadError.message}`;
@@ -273,6 +281,7 @@ export function statusOf(
     },
     patience: node?.patience ?? 1,
     seed: parts.transport.seedState,
+    ...(mailbox && { mailbox }),
     relayedPeers: parts.transport.relayedPeers ?? 0,
     oneZone: keepers.length > 0 && new Set(keepers.map((info) => info.zone)).size === 1,
     zonesOfKeys: view === undefined ? 0 : listsOf(view, parts.node).zones,

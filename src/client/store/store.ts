@@ -74,6 +74,8 @@ import { type Spares, type StoreHost, type StoreParts, configOf } from "./parts.
 import { type Validator, validatorIn } from "./schema.ts";
 import { ExpectedLinks } from "./expected-links.ts";
 import { type Closure, changesStatus, nodesOf, statusOf, warningOf, withAwaited, withReleases } from "./status.ts";
+import { SafetyWatch } from "./safety.ts";
+import { StoreMailbox } from "./store-mailbox.ts";
 import { StoreTables } from "./tables/store-tables.ts";
 
 const loadBucketNames = onDemand("listBuckets", () => import("./buckets/bucket-names.ts"));
@@ -115,6 +117,7 @@ export class TabringStore implements Store {
     wall: () => this.faults.clock.wall(),
     expiry: () => this.#expiry,
     doubt: () => this.#buckets.device.contact.doubt,
+    mailbox: () => this.#mailbox,
     n: () => this.#n(),
     ringOf: (view) => this.#ringOf(view),
     parametersDiffer: () => this.#refusals.otherParameters !== undefined,
@@ -169,6 +172,14 @@ export class TabringStore implements Store {
     this.#over.signal,
   );
   #earlyWarnings: StoreEvents["warning"][] | undefined;
+  readonly #mailbox: StoreMailbox = new StoreMailbox(
+    this.#host,
+    this.#buckets.device,
+    (warning) => this.#warn(warning),
+    () => this.#safety.review(),
+  );
+  readonly #safety: SafetyWatch = new SafetyWatch(this.#host, this.#buckets.device, this.#mailbox, this.#over.signal);
+  readonly safety: Store["safety"] = this.#safety.live;
   readonly #listed = new ListedRecords(this.#host, this.#buckets.device.cache);
   readonly #personal = new PersonalData(this.#host, this.#buckets.device, this.#buckets.conflicts.marks, (why) =>
     this.closeBecause(why, "signed-out"),
@@ -404,6 +415,7 @@ export class TabringStore implements Store {
       this.#driver.tables?.status,
       this.#buckets.device.contact.links.count(),
       this.#expectedLinks.members(closure === undefined ? node : undefined, this.#parts),
+      closure === undefined ? this.#mailbox.state : undefined,
     );
     const backlog = { waiting: this.unspread.current, refused: this.refusedWrites.current.length };
     const ofRole = this.#parts.guest?.status(status, backlog, closure?.why) ?? status;
@@ -445,6 +457,8 @@ export class TabringStore implements Store {
    */
   protected begin(parts: StoreParts): void {
     this.#closing = undefined;
+    this.#mailbox.open();
+    this.#safety.setClosed(false);
     this.#refusals = new Refusals(this.#host);
     this.#founding = undefined;
     this.#handIn = undefined;
@@ -509,6 +523,7 @@ export class TabringStore implements Store {
           ? this.#expiry.onReport(author, Number(text))
           : this.#channels.onHeard(channel, author, text),
       onStoring: (key, set) => (this.#buckets.device.isOpen ? this.#buckets.followed.onArrival(key, set) : undefined),
+      onRecord: () => this.#mailbox.onRecord(),
       onLinks: () => {
         this.#founding?.checkNow();
         this.#queueStatus();
@@ -580,6 +595,8 @@ export class TabringStore implements Store {
       this.#closure = { why, data };
       this.#canary?.stop();
       this.#handIn?.close();
+      this.#mailbox.close();
+      this.#safety.setClosed(true);
       this.#expectedLinks.stop();
       const farewell = this.unspread.current === 0 ? { at: this.#host.doubt().serverTime } : undefined;
       this.#host.doubt().stop();
@@ -686,12 +703,14 @@ export class TabringStore implements Store {
     this.#parts.clock.after(STATUS_MS * (1 + Math.floor(this.#driver.linkCount / 128)), () => {
       this.#statusQueued = false;
       if (this.#closing === undefined) this.#refusals.askOthers();
+      if (this.#closing === undefined) this.#mailbox.onStatus();
       if (this.#closing === undefined) this.#host.doubt().onStatus();
       this.#parts.guest?.onStatus();
       if (this.#closing === undefined) this.#buckets.onStatus();
       // This also preloads the code for tables, because the web server may be unreachable by the first call.
       if (this.#driver.tables) this.#tables.call("watchVotes").catch(() => undefined);
       if (this.#driver.access) loadMemberCalls().catch(() => undefined);
+      this.#safety.review();
       this.#listeners.tell("status", this.status);
       this.#listeners.tell("membership", this.nodes());
     });

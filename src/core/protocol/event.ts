@@ -161,7 +161,10 @@ export type NodeEvent = {
         readonly isEstimate?: true;
         readonly closed?: readonly { readonly node: NodeId; readonly at: Millis }[] | undefined;
       }
-    /** Records of a closed node on this device, to be merged as copies, and its view. Answered by "copied". */
+    /**
+     * Records of a closed node on this device or from the mailbox, to be merged as copies, and the view that came with
+     * them. A node without a view joins with it. Answered by "copied".
+     */
     | {
         readonly kind: "client-copy";
         readonly request: RequestId;

@@ -7,7 +7,7 @@
 
 import { ProbingSocket, dial, needsProbe } from "./firefox-sockets.ts";
 import { pageClock } from "./page-clock.ts";
-import type { SocketConstructor, SocketLike } from "./signaling-client.ts";
+import type { SocketConstructor, SocketLike } from "./socket-like.ts";
 
 /** A server closes a socket that has not joined within 5 s, and the join needs time to get there. */
 const ADOPT_WITHIN_MS = 3_000;

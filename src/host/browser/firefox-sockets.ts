@@ -9,7 +9,7 @@
  * Limit: the status of a response from another origin is hidden, so a proxy's error page there counts as an answer.
  */
 
-import type { SocketLike } from "./signaling-client.ts";
+import type { SocketLike } from "./socket-like.ts";
 
 const FREE_ATTEMPTS = 3;
 /** Firefox forgets its failures a minute after their delay has passed, so attempts this far apart never add up. */

@@ -137,6 +137,10 @@ export class LateTransport implements Transport {
     return this.#real?.visits ?? (this.seedState === "connecting" ? "unknown" : undefined);
   }
 
+  get mailbox(): WebRtcTransport["mailbox"] {
+    return this.#real?.mailbox;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#real?.rtcRefusal;
   }

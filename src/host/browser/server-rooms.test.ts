@@ -4,7 +4,7 @@ import { LeapingClock } from "../driver/leaping-clock.ts";
 import { SERVERS_MAX } from "../wire/signaling-news.ts";
 import type { ServerMessage } from "../wire/signaling.ts";
 import { ServerRooms } from "./server-rooms.ts";
-import type { SocketConstructor } from "./signaling-client.ts";
+import type { SocketConstructor } from "./socket-like.ts";
 import type { SignalingHandlers } from "./signaling.ts";
 
 const [self, ada, seed] = ["1", "2", "3"].map((digit) => digit.repeat(32)) as [NodeId, NodeId, NodeId];

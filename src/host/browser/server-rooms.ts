@@ -74,6 +74,10 @@ export class ServerRooms implements Signaling {
     return known.sort((a, b) => Number(a.isLost) - Number(b.isLost) || a.since - b.since)[0] ?? "unknown";
   }
 
+  get mailbox(): Signaling["mailbox"] {
+    return this.#joined().find(({ client }) => client.mailbox)?.client.mailbox;
+  }
+
   get bufferedBytes(): number {
     return this.#joined().reduce((sum, { client }) => sum + client.bufferedBytes, 0);
   }

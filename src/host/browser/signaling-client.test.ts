@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { encodeRelay } from "../wire/signaling.ts";
-import { SignalingClient, type SocketLike } from "./signaling-client.ts";
+import { SignalingClient } from "./signaling-client.ts";
+import type { SocketLike } from "./socket-like.ts";
 import type { SignalingHandlers } from "./signaling.ts";
 import { ManualClock } from "../driver/testing/manual-clock.ts";
 

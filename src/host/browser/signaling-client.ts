@@ -15,7 +15,7 @@ import { unreachable } from "../../base/assert.ts";
 import { toHex } from "../../base/bytes.ts";
 import { ProtocolVersionError, TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
-import type { Clock } from "../driver/ports.ts";
+import type { Clock, DialMailbox } from "../driver/ports.ts";
 import { checkIceServers } from "../wire/ice-list.ts";
 import { joinMessage } from "../wire/join-ticket.ts";
 import { KnownVisits, type Visits } from "../wire/known-visits.ts";
@@ -29,19 +29,10 @@ import {
   SIGNALING_PROTOCOL,
 } from "../wire/signaling.ts";
 import { LocalNetworkPermission } from "./local-network.ts";
+import { mailboxAt } from "./mailbox-socket.ts";
 import { deadline } from "./page-clock.ts";
 import { type Signaling, SignalingError, type SignalingHandlers } from "./signaling.ts";
-
-/** The part of a WebSocket that the client uses: the browser's own, or that of `ws`. */
-export interface SocketLike {
-  binaryType: string;
-  readonly bufferedAmount: number;
-  send(data: string | Uint8Array<ArrayBuffer>): void;
-  close(): void;
-  addEventListener(type: "open" | "close" | "error", listener: () => void): void;
-  addEventListener(type: "message", listener: (event: { readonly data: unknown }) => void): void;
-}
-export type SocketConstructor = new (address: string) => SocketLike;
+import type { SocketConstructor, SocketLike } from "./socket-like.ts";
 
 export interface SignalingClientOptions {
   readonly self: NodeId;
@@ -85,6 +76,8 @@ export class SignalingClient implements Signaling {
   readonly #nodeKey: string;
   readonly #visits = new KnownVisits(() => this.#options.clock.now());
   refusal: TabringError | undefined;
+  /** Set while the server that has announced a mailbox is connected. */
+  mailbox: DialMailbox | undefined;
   /** Whether the address may lead to another server each time. */
   isBalanced = false;
   /** How long the last socket took to open. */
@@ -281,6 +274,9 @@ export class SignalingClient implements Signaling {
         return this.#handlers?.undeliverable(message.to, message.session);
       case "probe-reply":
         return;
+      case "mailbox":
+        this.mailbox = mailboxAt(this.#address, this.#options.socket ?? WebSocket);
+        return;
       case "ice-servers": {
         const list = checkIceServers(message.iceServers);
         return typeof list === "object" ? this.#handlers?.offered?.(list) : undefined;
@@ -344,7 +340,7 @@ export class SignalingClient implements Signaling {
     // A refusal is reported until a later attempt ends differently.
     if (socket !== undefined) this.refusal = this.#lastError;
     this.#lastError = undefined;
-    this.#socket = undefined;
+    this.#socket = this.mailbox = undefined;
     this.#isOpen = this.#joined = false;
     this.#isWaiting = false;
     this.#visits.onLost();

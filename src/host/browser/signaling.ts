@@ -2,6 +2,7 @@
 
 import { TabringError } from "../../base/errors.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import type { DialMailbox } from "../driver/ports.ts";
 import type { Visits } from "../wire/known-visits.ts";
 import type { IceServer, ServerNews } from "../wire/signaling-news.ts";
 import type { ServerChoice } from "./server-choice.ts";
@@ -56,6 +57,8 @@ export interface Signaling {
   readonly permissionAdvice?: string | undefined;
   /** When the cluster's members were online. Undefined without a server. */
   readonly visits?: Visits | "unknown";
+  /** Set while a server with a mailbox is connected. It is a new function for each connection. */
+  readonly mailbox?: DialMailbox | undefined;
   /** With several servers, the bytes buffered on the connection that leads to `node`. */
   bufferedBytesTo?(node: NodeId): number;
   /** Additionally connects to the servers that the server `from` has announced. */

@@ -297,6 +297,10 @@ export class WebRtcTransport implements Transport {
     return this.#signaling?.visits;
   }
 
+  get mailbox(): Signaling["mailbox"] {
+    return this.#signaling?.mailbox;
+  }
+
   get rtcRefusal(): string | undefined {
     return this.#ice.refusal;
   }

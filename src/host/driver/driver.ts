@@ -133,6 +133,8 @@ export interface DriverOptions {
   readonly onHeard?: (channel: string, author: NodeId, text: string) => void;
   /** The disk begins to store a record, and has little else to do. Returns a function to call when the store ends. */
   readonly onStoring?: (key: Key, set: DvvSet) => (() => void) | undefined;
+  /** Like `onStoring`, but also for the records that the page must not show yet. */
+  readonly onRecord?: () => void;
   /** A link came up or was lost. */
   readonly onLinks?: () => void;
   /** `knowsNoCluster` may have changed for a peer. */
@@ -499,6 +501,16 @@ export class Driver {
     return this.#member?.keepsCopies === true;
   }
 
+  /** See `CopyBudget.allowsCopies`. */
+  get allowsCopies(): boolean {
+    return this.#member?.allowsCopies === true;
+  }
+
+  /** The sums of the replica's record digests in `count` equal parts of the ring. Empty at a light client. */
+  sums(count: number): number[] {
+    return this.#member?.sums(count) ?? [];
+  }
+
   observe(observer: NodeObserver): () => void {
     this.#observers.add(observer);
     return () => void this.#observers.delete(observer);
@@ -560,7 +572,10 @@ export class Driver {
     const disk = (this.#disk = new code.NodeDisk(storage, clock, config.history, {
       ended: (result) => this.#step(result),
       // A node that is joining or fenced may store records that its followers must not see.
-      storing: (key, set) => (this.#phase === "member" ? this.#options.onStoring?.(key, set) : undefined),
+      storing: (key, set) => {
+        this.#options.onRecord?.();
+        return this.#phase === "member" ? this.#options.onStoring?.(key, set) : undefined;
+      },
       stored: (writes) => this.#notifyStored(writes),
       refusalChanged: () => onDisk?.(),
     }));

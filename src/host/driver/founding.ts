@@ -28,7 +28,7 @@ const CLAIM_AGAIN_MS: Millis = 2_000;
 const DISK_MS: Millis = 2_000;
 
 /** "unfounded": every node in the room has said that it knows no cluster. */
-type Situation = "nobody" | "no-server" | "connected" | "connecting" | "unfounded";
+type Situation = "nobody" | "no-server" | "mailbox" | "connected" | "connecting" | "unfounded";
 
 /** What founding needs from its store. `StoreHost` and `StoreParts` document these members. */
 interface FoundingHost {
@@ -41,6 +41,7 @@ interface FoundingHost {
     knowsNoCluster(peer: NodeId): boolean;
     linkOf(peer: NodeId): LinkInfo["kind"] | undefined;
   };
+  mailbox(): { readonly isReading: boolean };
   parametersDiffer(): boolean;
   meetsOtherProtocol(): boolean;
   isStranger(node: NodeId): boolean;
@@ -83,7 +84,8 @@ export class Founding {
       if (waitMs === 0) break;
       this.#isPolling = waitMs === POLL_MS;
       const slept = this.#sleep(waitMs).then(() => (this.#isPolling = false));
-      if (this.#situation !== "no-server" || waitMs === CLAIM_AGAIN_MS) {
+      const isAsking = this.#situation === "mailbox" && this.#host.driver().silence.now() - this.#since < SERVER_MS;
+      if ((this.#situation !== "no-server" && !isAsking) || waitMs === CLAIM_AGAIN_MS) {
         // Continue in the background, so that the caller does not wait for other nodes.
         void slept.then(() => this.start());
         return;
@@ -139,6 +141,8 @@ export class Founding {
     const { transport, node: self } = this.#parts;
     // Without a server, `claimFounding` alone decides.
     if (transport.seedState === "connecting") return ["no-server", SERVER_MS];
+    // The mailbox has the cluster's view if any member has ever used it.
+    if (this.#host.mailbox().isReading) return ["mailbox", Infinity];
     if (transport.seedState !== "connected") return ["nobody", 0];
     const { seedNode, present = [] } = transport;
     const others = [...(seedNode === undefined ? [] : [seedNode]), ...present].filter(

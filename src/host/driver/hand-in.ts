@@ -10,7 +10,7 @@
  */
 
 import { utf8Encode } from "../../base/bytes.ts";
-import { StorageError, TabringError } from "../../base/errors.ts";
+import { StorageError } from "../../base/errors.ts";
 import {
   type Member,
   type View,
@@ -26,7 +26,7 @@ import { leafOf, partitionOfLeaf } from "../../core/dynamo/repair/merkle-forest.
 import { type AddressRange, keyOfRecord, parseHintAddress, partitionRange } from "../../core/dynamo/ring/address.ts";
 import type { KeyedRecord } from "../../core/extensions/follow/followed.ts";
 import type { NodeView } from "../../core/node.ts";
-import { decodeRecord } from "../wire/record.ts";
+import { PAGE, entriesOf, setOf } from "./disk-scan.ts";
 import { LeafJournal } from "./leaf-journal.ts";
 import type { Clock, Storage } from "./ports.ts";
 
@@ -37,7 +37,6 @@ const RELOAD_MS: Millis = 2_000;
 /** A verdict takes a round trip to the server, and never comes if `dormantAfterMs` is set. */
 const VERDICT_MS: Millis = 1_000;
 const AGAIN_MS_MAX: Millis = 64_000;
-const PAGE = { countMax: 512, bytesMax: 1_048_576 };
 
 /** The disk of another member in this browser, whose tab is not running. */
 export interface ClosedTab {
@@ -273,23 +272,4 @@ export class HandIn {
 
 function markOf({ node, meta }: ClosedTab) {
   return { store: "meta", key: `handed-in/${node}`, value: utf8Encode(String(meta.incarnation)) } as const;
-}
-
-async function* entriesOf(disk: Storage, store: "records" | "hints", range: AddressRange) {
-  for (let { after } = range; ;) {
-    const { entries, done } = await disk.scan(store, { ...range, after, ...PAGE });
-    yield* entries;
-    if (done) return;
-    after = entries.at(-1)![0];
-  }
-}
-
-/** Undefined for a corrupt record, which nobody can recover from that disk. */
-function setOf(bytes: Uint8Array): KeyedRecord["set"] | undefined {
-  try {
-    return decodeRecord(bytes).set;
-  } catch (error) {
-    if (error instanceof TabringError) return undefined;
-    throw error;
-  }
 }

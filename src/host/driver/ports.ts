@@ -214,6 +214,15 @@ export interface Transport {
   close(): Promise<void>;
 }
 
+/** A connection to a server's mailbox. It may be used before it is open. */
+export interface MailboxSocket {
+  send(message: Uint8Array<ArrayBuffer>): void;
+  close(): void;
+}
+
+/** Opens such a connection. `receive` is called later, with each message in order, and with undefined at the end. */
+export type DialMailbox = (receive: (message: Uint8Array | undefined) => void) => MailboxSocket;
+
 /** What a light client's node knows about the cluster's servers. */
 export interface ServerState {
   /** The servers that have not left the cluster and are not leaving it. */

@@ -68,6 +68,7 @@ const ofServer: { readonly [T in ServerMessage["type"]]: fc.Arbitrary<Extract<Se
     visitors: [{ node: alice, arrivedAt: null, cameAt: 2, leftAt: 5 }],
   }),
   "other-protocol": fc.constant({ type: "other-protocol", protocol: 3 }),
+  mailbox: fc.constant({ type: "mailbox" }),
   "probe-reply": fc.constant({ type: "probe-reply" }),
   "ice-servers": fc.constant({ type: "ice-servers", iceServers: [{ urls: "stun:one.test" }] }),
   error: fc.record(

@@ -101,6 +101,8 @@ const serverMessage = variant(
     signal: { from: node, session, payload },
     undeliverable: { to: node, session },
     "probe-reply": {},
+    /** Precedes `joined` if the server keeps sealed hints for this cluster; see `host/mailbox`. */
+    mailbox: {},
     /** The STUN and TURN servers for a room in which the server has no node. `checkIceServers` validates them. */
     "ice-servers": { iceServers: list(16, (entry): unknown => entry) },
     /** Refuses a `join` of another protocol, and names the server's own. */

@@ -7,7 +7,7 @@ import { type IncomingMessage, type RequestListener, type Server, createServer }
 import type { AddressInfo } from "node:net";
 import { Server as TlsServer } from "node:tls";
 import { type SignalingLimits, defaultSignalingLimits } from "../../../signaling/limits.ts";
-import { type RunningSignaling, serveSignaling } from "../../../signaling/server.ts";
+import { type RunningSignaling, type SignalingOptions, serveSignaling } from "../../../signaling/server.ts";
 import { InvalidArgumentError } from "../../host/driver/arguments.ts";
 import { isLoopback } from "../../host/wire/signaling-news.ts";
 import { type Certificate, namesOf } from "./certificate.ts";
@@ -64,6 +64,8 @@ export interface ServerOptions {
   readonly dynamoDb?: RequestListener | undefined;
   /** If true, only clusters with a seed on this server get a room. */
   readonly ownClusterOnly?: boolean | undefined;
+  /** Serves the WebSockets of the mailbox. */
+  readonly mailboxUpgrade?: SignalingOptions["mailbox"];
   /** Called when a limit is reached, at most every ten minutes for each limit. */
   readonly onNotice?: (text: string) => void;
   readonly limits?: Partial<ServerLimits>;
@@ -147,7 +149,7 @@ function baseOf({ address }: ServerOptions): string {
 }
 
 /** Drops repeats of a notice. There is one text for each limit, so the map stays small. */
-function throttled(notice: ServerOptions["onNotice"]): (text: string) => void {
+export function throttled(notice: ServerOptions["onNotice"]): (text: string) => void {
   const reportedAt = new Map<string, number>();
   return (text) => {
     if (performance.now() - (reportedAt.get(text) ?? -Infinity) < FULL_NOTICE_MS) return;
@@ -180,6 +182,7 @@ export async function startSignaling(options: ServerOptions): Promise<RunningSer
     ownClusterOnly,
     relay,
     onFull,
+    mailbox: options.mailboxUpgrade,
     onOtherProtocol: (text) => options.onNotice?.(text),
     isForSignaling: (request) => isForSignaling(request, options),
     onUpgraded: (request) => host.connections?.onUpgraded(request),

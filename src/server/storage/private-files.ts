@@ -18,7 +18,7 @@ export const GIT_SUBFOLDER = ".git";
 /** Marks a folder as a copy whose server must not connect to the cluster's other servers. */
 export const COPY_FILE = "tabring.copy";
 
-const PRIVATE_NAME = /^tabring\.(db|log|identity|key|invite|pem|dynamodb)\b/;
+const PRIVATE_NAME = /^tabring\.(db|log|identity|key|invite|pem|dynamodb|mailbox)\b/;
 
 /** Creates an empty file. An existing file is removed first, because it would keep its permissions and open handles. */
 export async function createPrivate(path: string): Promise<FileHandle> {

@@ -116,6 +116,18 @@ export class MerkleForest {
     return this.digest(0, partition);
   }
 
+  /** The sums of `count` equal parts of the ring. `count` is a power of two up to LEAVES_PER_PARTITION. */
+  sums(count: number, partitions: number): Digest[] {
+    const level = WIDTHS.findIndex((width) => width * partitions >= count);
+    const nodes = WIDTHS[level]! * partitions;
+    const sums = Array<Digest>(count).fill(0);
+    for (let index = 0; index < nodes; index++) {
+      const part = Math.floor((index * count) / nodes);
+      sums[part] = addDigests(sums[part]!, this.digest(level, index));
+    }
+    return sums;
+  }
+
   /** The digests of a node's children, in order. Undefined for a child that is not settled. */
   children(level: number, index: number): (Digest | undefined)[] {
     return Array.from({ length: FANOUT }, (_, i) => {

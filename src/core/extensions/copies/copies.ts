@@ -237,7 +237,7 @@ export class Copies {
     this.wake(QUIET_MS);
   }
 
-  /** Merges records that the host has found elsewhere on this device. */
+  /** Merges records that the host has found on this device or in the mailbox. */
   onGiven(request: RequestId, records: readonly KeyedRecord[]): void {
     const isAllowed = this.#node.isStarted() && this.budget.allowsCopies;
     if (!isAllowed || records.length === 0) return this.#node.kept(request, isAllowed);
