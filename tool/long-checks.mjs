@@ -126,6 +126,7 @@ const STEPS = [
   ["application", "the same, with only edits of lists", () => seeds(DAILY_SEED, FRESH_SEEDS, "--workload=edits")],
   ["copies", "simulator, members with copies", () => seeds(DAILY_SEED, 100, "--workload=buckets,copies")],
   ["copies", "simulator, devices that open and close over days", () => seeds(DAILY_SEED, 500, "--workload=days")],
+  ["copies", "the same, with a mailbox that fails", () => seeds(DAILY_SEED, 300, "--workload=days,mailbox")],
   ["application", "three simulated years", () => program(["src/sim/stores/years/run-years.ts"], HOURS)],
   [
     "lines",

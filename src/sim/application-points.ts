@@ -13,7 +13,17 @@ export const daysPoints = [
   "signaling server restarts",
 ] as const;
 
-export type DaysPoint = (typeof daysPoints)[number];
+export const mailboxPoints = [
+  "devices that take turns become equal",
+  "mailbox alters",
+  "mailbox is full",
+  "mailbox loses",
+  "mailbox repeats",
+  "mailbox withholds",
+  "page says that its work is safe",
+] as const;
+
+export type DaysPoint = (typeof daysPoints)[number] | (typeof mailboxPoints)[number];
 
 /** Those of the seeds in which the cluster forgets. */
 export const forgettingPoints = [

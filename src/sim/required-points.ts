@@ -2,7 +2,7 @@
  * The situations that a run of many seeds must reach. A run that misses one has stopped exercising a dangerous case.
  */
 
-import { applicationPoints, daysPoints, forgettingPoints } from "./application-points.ts";
+import { applicationPoints, daysPoints, forgettingPoints, mailboxPoints } from "./application-points.ts";
 import { sometimesPoints, tablePoints } from "./checkers/sometimes.ts";
 import { guestPoints } from "./guests/guest-points.ts";
 import { linePoints } from "./lines/line-plan.ts";
@@ -19,6 +19,7 @@ const REQUIRED: Readonly<Record<string, readonly [seedsMin: number, points: read
   application: [200, applicationPoints],
   "application,forgetting": [100, forgettingPoints],
   days: [50, daysPoints],
+  "days,mailbox": [50, mailboxPoints],
   mixed: [200, mixedPoints],
 };
 

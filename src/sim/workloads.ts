@@ -3,10 +3,10 @@
 import { Prng } from "../base/prng.ts";
 
 /**
- * The last seven run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
+ * The last eight run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
- * keeping server; with "busy" none has, and edits are frequent. "servers" and "days" run alone. "copies" is a variant
+ * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone, and "days" alone or with "mailbox". "copies" is a variant
  * of the simulator's own workloads, in which members keep copies of all records.
  */
 export const WORKLOADS = [
@@ -24,6 +24,7 @@ export const WORKLOADS = [
   "members",
   "busy",
   "days",
+  "mailbox",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 
@@ -72,8 +73,10 @@ export function parseWorkloads(names: readonly string[]): WorkloadChoice {
       throw new Error(`"${variant}" is a variant of "edits"; use --workload edits,${variant}`);
   if (names.includes("copies") && names.every((name) => name === "copies"))
     throw new Error('"copies" is a variant of other workloads; use --workload buckets,copies');
+  if (names.includes("mailbox") && !names.includes("days"))
+    throw new Error('"mailbox" is a variant of "days"; use --workload days,mailbox');
   for (const lone of ["servers", "days"])
-    if (names.includes(lone) && names.some((name) => name !== lone))
+    if (names.includes(lone) && names.some((name) => name !== lone && name !== "mailbox"))
       throw new Error(`"${lone}" has a cluster of its own, and cannot be combined with another workload`);
   const variants = new Set(names.filter((name) => name !== "application"));
   if (names.includes("application") && !["", "lines", "forgetting"].includes([...variants].join()))

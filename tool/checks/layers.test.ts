@@ -160,7 +160,6 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
     from: "app/pair/",
     modules: [
       "src/client/store/store.ts",
-      "src/host/mailbox/",
       "src/host/driver/",
       "src/core/",
       "src/base/",
@@ -219,6 +218,7 @@ const ALLOWED_IMPORTS: readonly AllowedImports[] = [
       "src/server/",
       "src/host/wire/",
       "src/host/driver/",
+      "src/host/mailbox/",
       "src/core/",
       "src/base/",
       "src/client/api.ts",

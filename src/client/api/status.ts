@@ -20,7 +20,7 @@ export interface Safety {
    * - "saving": changes are on their way off this device. After five seconds without progress, it is "device-only".
    * - "device-only": losing this device would lose work. Its other tabs do not count as a second place.
    * - "safe": all work is also on another device, on a keeping server or in the server's mailbox.
-   * - "deleted": another device has deleted the cluster from the mailbox. This one keeps what it has.
+   * - "deleted": a member has deleted the cluster from the mailbox. This device keeps what it has.
    * - "closed": the store is closed.
    */
   readonly state: "loading" | "waiting" | "saving" | "device-only" | "safe" | "deleted" | "closed";

@@ -12,6 +12,7 @@ import { HOST_OPTIONS, clusterSlots, deleteSlots, freeSlots, slotDatabaseName } 
 import { FLAG, FUNCTION, TEXT, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import { couriers } from "./couriers.ts";
 import { forgetGuests, guestsOf } from "./forget-guests.ts";
+import { deleteInMailbox, isLeftInMailbox, leaveInMailbox, until } from "./forget-in-mailbox.ts";
 import { backlogOf, deliverOutbox } from "./last-delivery.ts";
 import { memberCode, prepareToLeave } from "./open-store.ts";
 import { pageStores, reopeners } from "./reopeners.ts";
@@ -27,6 +28,11 @@ const NOTHING = "Nothing was deleted.";
 export interface ForgetOptions extends IdentityHost {
   /** Also deletes what may exist only in this browser, instead of rejecting. Defaults to false. */
   readonly discardUnsent?: boolean | undefined;
+  /**
+   * Deletes the cluster instead of leaving it: nothing is handed over, and the server's mailbox drops its hints. Other
+   * devices keep their copies, but learn from `store.safety` that the cluster is deleted. Defaults to false.
+   */
+  readonly everywhere?: boolean | undefined;
   /**
    * Asks the user, instead of rejecting with an `UnsentWritesError`. If it returns true, the data is deleted. Otherwise
    * the call resolves with `declined: true`.
@@ -50,6 +56,8 @@ export interface Forgotten {
    * copies. Absent if no node of this browser could be asked, as with light clients and guests.
    */
   readonly otherDevices?: number;
+  /** What has become of the cluster's hints in the server's mailbox. Absent if there are none, or nobody could ask. */
+  readonly mailbox?: "kept" | "deleted";
   /** Set if `confirm` has kept the data. */
   readonly declined?: true;
 }
@@ -61,7 +69,10 @@ export interface Forgotten {
  * If the cluster is remembered or this page has had it open, the call first delivers the outboxes, and the browser's
  * nodes transfer their data to the other members and leave. This takes at most 25 seconds. If an unsent or refused
  * write remains, or a replica that no member has taken over, the call rejects with an `UnsentWritesError` and keeps
- * them. A store whose node has not left then stays open. Pass `confirm` or `discardUnsent` to delete them.
+ * them. A store whose node has not left then stays open. Pass `confirm` or `discardUnsent` to delete them. If the other
+ * devices are closed, it is enough that the server's mailbox has everything.
+ *
+ * With `everywhere`, the call rejects with a `NotReadyError`, and deletes nothing, unless it reaches the server.
  *
  * Guests' keys, grants, caches and outboxes are deleted too, and their stores close in all tabs. A guest that entered
  * through a shared link is a new person afterwards.
@@ -76,18 +87,17 @@ export interface Forgotten {
 export async function forgetCluster(cluster: string, options: ForgetOptions = {}): Promise<Forgotten> {
   parseArgument("The cluster to forget", cluster, TEXT, NOTHING);
   // Deletion is irreversible, so an unknown option such as `dryRun` must not be silently ignored.
-  const kinds = { ...HOST_OPTIONS, discardUnsent: FLAG, confirm: FUNCTION };
-  const { discardUnsent, confirm, ...host } = parseOptions<ForgetOptions>(
-    "forgetCluster",
-    options,
-    kinds,
-    NOTHING,
-    "refused",
-  );
+  const kinds = { ...HOST_OPTIONS, discardUnsent: FLAG, everywhere: FLAG, confirm: FUNCTION };
+  const {
+    discardUnsent,
+    everywhere = false,
+    confirm,
+    ...host
+  } = parseOptions<ForgetOptions>("forgetCluster", options, kinds, NOTHING, "refused");
   const namespaces = await namespacesOf(cluster);
   // Without an entry or the members' code, nothing is handed over, and the data counts as the only copy.
   await Promise.allSettled((await entriesOf(cluster).catch(() => [])).map(prepareToLeave));
-  const remains = await Promise.all(namespaces.map((each) => handOver(each, host)));
+  const remains = await Promise.all(namespaces.map((each) => handOver(each, host, everywhere)));
   const total = (of: "unsent" | "refused" | "replicas") => remains.reduce((sum, each) => sum + each[of], 0);
   const loss = new UnsentWritesError(total("unsent"), total("refused"), total("replicas"));
   const handedOver = loss.unsent + loss.refused + loss.replicas === 0;
@@ -95,15 +105,16 @@ export async function forgetCluster(cluster: string, options: ForgetOptions = {}
   const left = remains.flatMap((each) => each.left);
   const counts = remains.flatMap((each) => each.otherDevices ?? []);
   const others = counts.length > 0 && { otherDevices: Math.max(...counts) };
-  if (!handedOver && discardUnsent !== true) {
+  if (everywhere ? confirm !== undefined : !handedOver && discardUnsent !== true) {
     if (confirm === undefined) throw loss;
     if ((await confirm(Object.assign(loss, others))) !== true)
       return { deleted: sorted(left), held: [], handedOver, ...others, declined: true };
   }
+  const mailbox = await endInMailbox(namespaces, remains, everywhere);
 
   const results = await Promise.all(
     namespaces.map(async (namespace, i) => {
-      await forgetGuests(namespace, !handedOver || discardUnsent === true);
+      await forgetGuests(namespace, !handedOver || discardUnsent === true || everywhere);
       await Promise.allSettled(storesOf(namespace).map((store) => store.close()));
       // A slot that has become free since the check may have data that nobody was asked about.
       const result = await deleteSlots(namespace, host, remains[i]!.free);
@@ -117,14 +128,38 @@ export async function forgetCluster(cluster: string, options: ForgetOptions = {}
   // A tab that still has the cluster open needs its secret.
   if (held.length === 0) await forgetOwners(cluster);
   announceEntries(cluster);
-  return { deleted: sorted([...left, ...results.flatMap((each) => each.deleted)]), held, handedOver, ...others };
+  const deleted = sorted([...left, ...results.flatMap((each) => each.deleted)]);
+  return { deleted, held, handedOver, ...others, ...(mailbox && { mailbox }) };
+}
+
+/** This cannot be undone, so it follows the question to the user. */
+async function endInMailbox(
+  namespaces: readonly string[],
+  remains: readonly Pick<Awaited<ReturnType<typeof leaveAll>>, "deposited" | "hasMailbox">[],
+  everywhere: boolean,
+): Promise<Forgotten["mailbox"]> {
+  const signal = abortedAfter(REACH_MS);
+  if (everywhere) {
+    // A namespace without a member has the data of a replaced secret, or of guests.
+    const deleteIn = (namespace: string) =>
+      withNodes(namespace, async ([store]) => store && deleteInMailbox(store, signal));
+    const results = await Promise.all(namespaces.map(deleteIn));
+    if (results.every((result) => result === undefined)) await deleteInMailbox(undefined, signal);
+    return results.includes(true) ? "deleted" : undefined;
+  }
+  for (const namespace of namespaces.filter((_, i) => remains[i]!.deposited > 0))
+    await withNodes(namespace, async (members) => {
+      for (const store of members) await leaveInMailbox(store, signal);
+    });
+  return remains.some(({ hasMailbox }) => hasMailbox) ? "kept" : undefined;
 }
 
 /** Gives the other members what it can, and counts what would be lost with the namespace. It destroys nothing. */
-async function handOver(namespace: string, host: IdentityHost) {
-  await Promise.all(couriers.get(namespace)?.map((courier) => deliverOutbox(namespace, courier)) ?? []);
+async function handOver(namespace: string, host: IdentityHost, everywhere: boolean) {
+  if (!everywhere)
+    await Promise.all(couriers.get(namespace)?.map((courier) => deliverOutbox(namespace, courier)) ?? []);
   const before = (await clusterSlots()).get(namespace) ?? [];
-  const otherDevices = await withNodes(namespace, leaveAll);
+  const found = await withNodes(namespace, (members) => leaveAll(members, everywhere));
   const after = (await clusterSlots()).get(namespace) ?? [];
   const own = after.filter((slot) => heldHere.has(slotDatabaseName(namespace, slot)));
   const free = [...(await freeSlots(namespace, host)), ...own];
@@ -140,8 +175,8 @@ async function handOver(namespace: string, host: IdentityHost) {
     // A node that leaves deletes its own database.
     left: before.filter((slot) => !after.includes(slot)),
     free,
-    otherDevices,
-    replicas: (await Promise.all(free.map(hasData))).filter(Boolean).length,
+    ...found,
+    replicas: Math.max(0, (await Promise.all(free.map(hasData))).filter(Boolean).length - found.deposited),
     unsent: backlogs.reduce((sum, { unsent }) => sum + unsent, 0),
     refused: backlogs.reduce((sum, { refused }) => sum + refused, 0),
   };
@@ -175,25 +210,31 @@ async function withNodes<Result>(namespace: string, use: (members: Store[]) => P
   }
 }
 
-/** Each member leaves if another can take over its data. Resolves with the number of other devices, if it is known. */
-async function leaveAll(members: readonly Store[]): Promise<number | undefined> {
+/**
+ * Each member leaves if another can take over its data, unless this `onlyCounts`. `deposited` is the number of those
+ * that stay, but whose data the closed devices will get from the mailbox.
+ */
+async function leaveAll(members: readonly Store[], onlyCounts: boolean) {
   const own = new Set(members.map(({ status }) => status.node));
   const signal = abortedAfter(LEAVE_MS);
   let otherDevices: number | undefined;
+  let hasMailbox = false;
   await Promise.allSettled(
     members.map(async (store) => {
-      const mayLeave = await reachesOthers(store, own);
+      const mayLeave = await reachesOthers(store, own, onlyCounts);
+      hasMailbox ||= store.status.mailbox === "connected";
       const nodes = store.nodes();
       const ownZone = nodes.find(({ self }) => self)?.zone;
       const others = nodes.filter(({ node, capacity, zone }) => capacity > 0 && zone !== ownZone && !own.has(node));
       if (ownZone !== undefined)
         otherDevices = Math.max(otherDevices ?? 0, new Set(others.map(({ zone }) => zone)).size);
-      if (!mayLeave) return;
+      if (!mayLeave || onlyCounts) return;
       await store.leave({ signal });
       await store.close();
     }),
   );
-  return otherDevices;
+  // The mailbox alone is no place for the last copy: it expires, and this browser is about to forget the link.
+  return { otherDevices, hasMailbox, deposited: otherDevices ? members.filter(isLeftInMailbox).length : 0 };
 }
 
 /** Safari before 16 has no `AbortSignal.timeout`. */
@@ -204,17 +245,20 @@ function abortedAfter(ms: number): AbortSignal {
 }
 
 /** Resolves with whether a member that can take over the data is reached in time. */
-function reachesOthers(store: Store, own: ReadonlySet<string>): Promise<boolean> {
+async function reachesOthers(store: Store, own: ReadonlySet<string>, onlyCounts: boolean): Promise<boolean> {
   const takers = () => store.nodes().filter(({ node, capacity }) => capacity > 0 && !own.has(node));
-  return new Promise((resolve) => {
-    const look = (): void => {
-      if (store.status.state === "starting") return;
-      if (takers().length === 0) resolve(false);
-      else if (takers().some(({ reachability }) => reachability === "up")) resolve(true);
-    };
-    const signal = abortedAfter(REACH_MS);
-    signal.addEventListener("abort", () => resolve(false));
-    store.on("status", look, { signal });
-    look();
-  });
+  const isReached = () => takers().some(({ reachability }) => reachability === "up");
+  await until(() => {
+    const { state, mailbox } = store.status;
+    // The mailbox may tell of devices that this one has never met.
+    if (state === "starting" || mailbox === "reading") return false;
+    const isAsking = mailbox === "unreachable";
+    return (
+      isReached() ||
+      isLeftInMailbox(store) ||
+      mailbox === "deleted" ||
+      (!isAsking && (onlyCounts || takers().length === 0))
+    );
+  }, abortedAfter(REACH_MS));
+  return isReached();
 }

@@ -223,7 +223,10 @@ export interface StoreHost {
   readonly wall: () => Millis;
   readonly expiry: () => ExpiryClock;
   readonly doubt: () => Doubt;
-  readonly mailbox: () => MailboxContact & { readonly isDeposited: boolean; delete(): Promise<boolean> };
+  readonly mailbox: () => MailboxContact & {
+    readonly isDeposited: boolean;
+    end(how: "delete" | "leave"): Promise<boolean>;
+  };
   /** Replicas of each key. */
   readonly n: () => number;
   readonly ringOf: (view: View | undefined) => Ring | undefined;

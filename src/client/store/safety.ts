@@ -20,7 +20,7 @@ const TEXTS: Readonly<Record<Safety["state"], string>> = {
   saving: "Saving…",
   "device-only": "Saved on this device only.",
   safe: "Saved here and elsewhere.",
-  deleted: "This was deleted on another device. Changes are saved on this device only.",
+  deleted: "Somebody has deleted this. The copy on this device is no longer shared.",
   closed: "Closed. Further changes are not saved.",
 };
 
@@ -84,7 +84,7 @@ export class SafetyWatch {
     if (state === "safe" || state === "closed") this.#wait = undefined;
     const hasData = this.#host.driver().view !== undefined;
     const isInDoubt = (state === "safe" || state === "device-only") && this.#host.doubt().awaited.length > 0;
-    let text = state === "deleted" && !hasData ? "This was deleted." : TEXTS[state];
+    let text = state === "deleted" && !hasData ? "Somebody has deleted this." : TEXTS[state];
     if (isInDoubt) text += " Another device may have later changes.";
     if (state === "device-only" && this.#device.outbox.refused.size > 0) text += " Some changes were not accepted.";
     else if (state === "device-only" && this.#mailbox.state === "full") text += " The server has no room for it.";

@@ -148,7 +148,7 @@ const WHERE_WRITES_ARE: Readonly<Partial<Record<Contact, string>>> = {
 
 const MAILBOX_MESSAGES: Readonly<Record<string, string>> = {
   full: "The server's mailbox has no room for this cluster, so writes reach only the devices that are open.",
-  deleted: "Another device has deleted this cluster from the server's mailbox.",
+  deleted: "A member has deleted this cluster from the server's mailbox.",
 };
 
 export function statusOf(

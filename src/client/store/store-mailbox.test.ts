@@ -1,5 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import type { Bucket } from "../api.ts";
+import type { Bucket, Store } from "../api.ts";
+import { INTERNALS, type StoreInternals } from "./internals.ts";
 import type { StoredBox } from "../../host/mailbox/memory-boxes.ts";
 import { MemoryMailbox } from "../../host/mailbox/memory-mailbox.ts";
 import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
@@ -228,6 +229,42 @@ describe("a mailbox that fails", () => {
     await visit(1, async () => {});
     const page = await open(3);
     expect([page.shown(), page.list.state]).toEqual([{ a: 1, b: 2 }, "live"]);
+  });
+});
+
+describe("the end of a cluster", () => {
+  const end = (store: Store, how: "leave" | "delete") =>
+    (store as unknown as { [INTERNALS]: StoreInternals })[INTERNALS][0].mailbox().end(how);
+
+  test("a member that leaves through the mailbox is gone for the others, who keep its writes", async () => {
+    const { visit, open, run, pass } = turns();
+    await visit(1, (cards) => cards.put("a", 1));
+    const bob = await open(2);
+    await run(bob.cards.put("b", 2));
+    await pass(1_000);
+    expect(await run(end(bob.store, "leave"))).toBe(true);
+    await bob.close();
+    for (const n of [3, 1]) {
+      const page = await open(n, { passMs: 3_000 });
+      expect([page.shown(), page.list.state]).toEqual([{ a: 1, b: 2 }, "live"]);
+      expect(page.store.nodes().map(({ node }) => node)).not.toContain(nodeId(2));
+      await page.close();
+    }
+  });
+
+  test("a deleted cluster is not deposited again, and the other devices keep their copies", async () => {
+    const { visit, open, run, pass, mailbox } = turns();
+    await visit(1, (cards) => cards.put("a", 1));
+    const bob = await open(2);
+    expect(await run(end(bob.store, "delete"))).toBe(true);
+    await bob.close();
+    const ada = await open(1);
+    await run(ada.cards.put("b", 2));
+    await pass(10_000);
+    expect([ada.shown(), ada.store.safety.current.state]).toEqual([{ a: 1, b: 2 }, "deleted"]);
+    expect([...mailbox.boxes.entries.values()][0]!.slots.size).toBe(0);
+    await ada.close();
+    expect((await open(3)).store.safety.current).toEqual({ state: "deleted", text: "Somebody has deleted this." });
   });
 });
 

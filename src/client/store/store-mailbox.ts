@@ -88,9 +88,12 @@ export class StoreMailbox implements MailboxContact {
     return this.#use?.dial === this.#host.parts().transport.mailbox ? (this.#use?.sync?.heard(visits) ?? []) : [];
   }
 
-  /** Resolves with whether the server has replaced the cluster's hints with a notice. */
-  async delete(): Promise<boolean> {
-    return (await this.#use?.sync?.delete()) === true;
+  /** See `MailboxSync.end`. A member with too much data for deposits may still have made some earlier. */
+  async end(how: "delete" | "leave"): Promise<boolean> {
+    const dial = this.#host.parts().transport.mailbox;
+    if (this.#use !== undefined || dial === undefined || this.#isCut) return (await this.#use?.sync?.end(how)) === true;
+    const sync = this.#newSync(await loadSync(), dial);
+    return sync.end(how).finally(() => sync.close(false));
   }
 
   /** The replica begins to store a record. */
@@ -156,15 +159,19 @@ export class StoreMailbox implements MailboxContact {
   }
 
   async #start(use: Use): Promise<void> {
-    const [parts, driver] = [this.#host.parts(), this.#host.driver()];
-    const { outbox, contact } = this.#device;
-    const [code] = await Promise.all([loadSync().catch(() => undefined), driver.started]);
+    const [code] = await Promise.all([loadSync().catch(() => undefined), this.#host.driver().started]);
     if (this.#use !== use) return;
     if (code === undefined) {
       use.hasFailed = true;
-      parts.clock.after(LOAD_AGAIN_MS, () => void this.#start(use));
+      this.#host.parts().clock.after(LOAD_AGAIN_MS, () => void this.#start(use));
       return this.#tell();
     }
+    use.sync = this.#newSync(code, use.dial);
+  }
+
+  #newSync(code: Awaited<ReturnType<typeof loadSync>>, dial: DialMailbox): MailboxSync {
+    const [parts, driver] = [this.#host.parts(), this.#host.driver()];
+    const { outbox, contact } = this.#device;
     const { node, cluster, clock, random, storage, expects } = parts;
     const host = {
       ...{ node, cluster, clock, random, storage, expects, driver },
@@ -175,7 +182,7 @@ export class StoreMailbox implements MailboxContact {
       onDeposited: (records: readonly KeyedRecord[]) => this.#onDeposited(records),
       onChange: () => this.#tell(),
     };
-    use.sync = new code.MailboxSync(host, use.dial);
+    return new code.MailboxSync(host, dial);
   }
 
   /** The replica keeps the write, and deposits it again if the mailbox loses it, so its entry has no further use. */

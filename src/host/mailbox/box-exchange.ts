@@ -13,8 +13,9 @@
  */
 
 import { StorageError } from "../../base/errors.ts";
-import { type Member, type View, hasDeparted, memberOf } from "../../core/dynamo/membership/membership.ts";
-import type { Key, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
+import { goneEntry } from "../../core/dynamo/membership/member-entries.ts";
+import { type Member, type View, hasDeparted, memberOf, mergeView } from "../../core/dynamo/membership/membership.ts";
+import type { Key, Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Digest } from "../../core/dynamo/repair/merkle-forest.ts";
 import { EMPTY, sync } from "../../core/dynamo/replica/dvvset.ts";
 import { keyOfRecord, partitionOfKey, partitionRange } from "../../core/dynamo/ring/address.ts";
@@ -105,10 +106,20 @@ export class BoxExchange {
   }
 
   /** Replaces the box with a head that says that the cluster is deleted. */
-  async delete(): Promise<OpenedBox["outcome"]> {
+  delete(): Promise<OpenedBox> {
     const head = this.#sealed.sealHead({ ...EMPTY_HEAD, isDeleted: true });
     const { version } = this.connection.box!;
-    return (await this.connection.ask({ kind: "write", version, head, slots: [], drops: "everything" })).outcome;
+    return this.connection.ask({ kind: "write", version, head, slots: [], drops: "everything" });
+  }
+
+  /** Writes a view in which this member has left, as a member does once others have taken over its data. */
+  leave(at: Millis): Promise<OpenedBox> {
+    const { node } = this.#host;
+    const { version, sums, view, isDeleted } = this.connection.box!;
+    const own = memberOf(this.#host.driver.view!, node)!;
+    const left = view && mergeView(view, [goneEntry(own, "left", node, at)], undefined);
+    const head = this.#sealed.sealHead({ sums, view: left, isDeleted });
+    return this.connection.ask({ kind: "write", version, head, slots: [], drops: "nothing" });
   }
 
   #has({ sums }: OpenedBox, part: number): boolean {

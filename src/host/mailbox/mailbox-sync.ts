@@ -30,6 +30,7 @@ const OTHERS_FIRST_MS: Millis = 3_000;
 const REPLY_MS: Millis = 15_000;
 const AGAIN_MS: Millis = 500;
 const DOUBLINGS_MAX = 6;
+const RACES_MAX = 8;
 const FULL_MS: Millis = 60_000;
 /** The two sockets of a tab that closes end within this time of each other. */
 const CLOSING_MS: Millis = 2_000;
@@ -83,7 +84,7 @@ export class MailboxSync {
     this.#host = host;
     this.#dial = dial;
     this.#sealed = new SealedBox(host.cluster, host.secret, host.random);
-    this.#run();
+    void this.#run();
   }
 
   /**
@@ -114,14 +115,21 @@ export class MailboxSync {
     return this.#exchange?.connection.box?.marks.filter(({ isDeposited }) => !isDeposited) ?? [];
   }
 
-  /** Replaces the cluster's hints with a notice. Resolves with whether the server has done so. */
-  async delete(): Promise<boolean> {
+  /**
+   * Deletes the cluster's hints, or says that this member has left, and then exchanges nothing more. Resolves with
+   * whether the server has done so.
+   */
+  async end(how: "delete" | "leave"): Promise<boolean> {
     while (this.#running !== undefined) await this.#running;
-    this.#run(async (exchange) => {
-      for (let left = 8; left > 0 && (await exchange.delete()) === "raced"; left--);
+    let isDone = false;
+    await this.#run(async (exchange) => {
+      // A member that leaves must not declare its data safe unless it is.
+      for (let left = RACES_MAX; left > 0 && !isDone && (how === "delete" || exchange.compare().isDeposited); left--)
+        isDone =
+          (await (how === "delete" ? exchange.delete() : exchange.leave(this.#host.clock.wall()))).outcome === "ok";
+      if (isDone && how === "leave") this.close(true);
     });
-    await Promise.resolve(this.#running);
-    return this.state === "deleted";
+    return isDone;
   }
 
   /** Unless the store is closing, the member may go on writing, so its mark must not vouch for it. */
@@ -164,7 +172,7 @@ export class MailboxSync {
     const at = Math.max(clock.now() + delayMs, this.#endedAt + Math.max(this.#pauseMs, roomMs, vainMs));
     if (this.#running !== undefined || at >= (this.#timer?.at ?? Infinity)) return;
     this.#stopTimer();
-    this.#timer = { at, cancel: clock.after(at - clock.now(), () => this.#run()) };
+    this.#timer = { at, cancel: clock.after(at - clock.now(), () => void this.#run()) };
   }
 
   #stopTimer(): void {
@@ -172,7 +180,7 @@ export class MailboxSync {
     this.#timer = undefined;
   }
 
-  #run(work = (exchange: BoxExchange) => this.#pass(exchange)): void {
+  #run(work = (exchange: BoxExchange) => this.#pass(exchange)): Promise<void> {
     this.#stopTimer();
     const { clock } = this.#host;
     const [startedAt, isFirst] = [clock.now(), this.state === "reading"];
@@ -190,6 +198,7 @@ export class MailboxSync {
         if (this.#exchange !== undefined) this.#pauseMs = isFirst ? 0 : pauseMs;
         this.#review();
       });
+    return this.#running;
   }
 
   /** Resolves with undefined if the server refuses. */

@@ -13,8 +13,9 @@ import { decodeRecord } from "../../../host/wire/record.ts";
 import type { SeedOrder, SeedReport } from "../../seed-order.ts";
 import { type SeedOutcome, failureFrom } from "../../swarm.ts";
 import { SeedClock, withSeededGlobals } from "../application/virtual-time.ts";
+import { FaultyMailbox, MAILBOX_FAULTS } from "./faulty-mailbox.ts";
 import { Meetings } from "./meetings.ts";
-import { type Device, Team } from "./team.ts";
+import { type Device, SECRET, Team } from "./team.ts";
 
 const HOUR_MS: Millis = 3_600_000;
 /** A seed's cost grows with the square of its tabs, so most teams are small. */
@@ -29,13 +30,22 @@ export async function runOrder({ seed, options, twice }: SeedOrder): Promise<See
   return { outcome, same: !twice || (await runSeed(seed, options)).transcriptHash === outcome.transcriptHash };
 }
 
-async function runSeed(seed: number, { onLine, without = [] }: SeedOrder["options"]): Promise<SeedOutcome> {
+async function runSeed(
+  seed: number,
+  { onLine, without = [], workloads = [] }: SeedOrder["options"],
+): Promise<SeedOutcome> {
   const prng = Prng.fromNumber(seed);
   const length = prng.pick(prng.chance(DEVICES.largeShare) ? DEVICES.large : DEVICES.usual)!;
   const tabs = Array.from({ length }, () => (prng.chance(0.3) ? 2 : 1));
-  const budget = seed % 3 === 0 ? prng.pick(BUDGETS) : undefined;
+  const hasMailbox = workloads.includes("mailbox");
+  const budget = seed % (hasMailbox ? 13 : 3) === 0 ? prng.pick(BUDGETS) : undefined;
   const clock = new SeedClock();
   const team = Object.assign(new Team(clock, prng.fork(), tabs, budget), { onLine, ignored: without });
+  // Every other seed has a sound mailbox.
+  const fault = hasMailbox && seed % 2 === 1 ? MAILBOX_FAULTS[(seed >> 1) % MAILBOX_FAULTS.length] : undefined;
+  if (hasMailbox) team.mailbox = new FaultyMailbox(clock, prng.fork(), SECRET, fault);
+  // After a restart of the server, nothing tells an old box from the present one.
+  if (fault === "repeats") team.ignored = [...without, "confident", "no-guess"];
   actors.forget();
   const failure = await withSeededGlobals(clock, prng.fork(), () => run(team)).then(() => undefined, failureFrom);
   return {
@@ -65,12 +75,16 @@ async function run(team: Team): Promise<void> {
   const founder = await meetings.open(devices[0]!.slots[0]!, true);
   await team.wait(founder.tab.store.ready(), "the founding");
   for (let i = 0; i < 12; i++) founder.put(`c${i}`);
-  // The other slots join on a later day.
-  await meetings.gather(devices.flatMap(({ slots }) => slots.filter(() => prng.chance(0.8))));
+  // The other slots join on a later day. Only the mailbox knows of a device that joins through it, so a mailbox that
+  // loses its box hides that device's writes without a trace.
+  const { fault } = team.mailbox ?? {};
+  const share = team.mailbox === undefined ? 0.8 : fault === "loses" ? 1 : 0.3;
+  await meetings.gather(devices.flatMap(({ slots }) => slots.filter(() => prng.chance(share))));
   await meetings.closeAll();
   for (let left = prng.between(4, 7); left > 0; left--) {
     await team.skip(prng.pick([0, 1, 14, 14])! * HOUR_MS);
     if (prng.chance(0.1)) team.restartServer();
+    team.strikeMailbox();
     const present = Array.from({ length: prng.pick([1, 1, 2, 2, 3, 4])! }, () => prng.pick(devices)!);
     await meetings.hold(present, prng.between(5, 12));
     if (team.budget === undefined && prng.chance(0.5)) {
@@ -78,6 +92,10 @@ async function run(team: Team): Promise<void> {
       if (prng.chance(0.5)) await meetings.loseLinks();
     }
     await meetings.closeAll();
+  }
+  if (team.mailbox !== undefined && fault !== "is full" && team.budget === undefined) {
+    await team.skip(14 * HOUR_MS);
+    await meetings.takeTurns(devices.flatMap(({ slots }) => slots));
   }
   await reunite(team, meetings);
   await leave(team, meetings, prng.pick(devices)!);

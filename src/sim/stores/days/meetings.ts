@@ -2,6 +2,7 @@
 
 import type { Millis } from "../../../core/dynamo/protocol/identifiers.ts";
 import { recordDigest } from "../../../core/dynamo/repair/merkle-forest.ts";
+import { type DvvSet, descends, joinClocks } from "../../../core/dynamo/replica/dvvset.ts";
 import { keyOfRecord } from "../../../core/dynamo/ring/address.ts";
 import type { MemoryDisk } from "../../../host/driver/memory-storage.ts";
 import { decodeRecord } from "../../../host/wire/record.ts";
@@ -66,6 +67,7 @@ export class Meetings {
       const closed = prng.pick(device.slots.filter(({ tab }) => tab === undefined));
       const isLinked = device.line.silence === "none" && device.line.linkSilence === "none";
       if (prng.chance(0.015)) team.restartServer();
+      if (team.mailbox !== undefined && prng.chance(0.15)) team.strikeMailbox();
       if (page === undefined) team.setOnline(device, prng.chance(0.88));
       if (closed !== undefined && (page === undefined || prng.chance(0.25))) (await this.open(closed)).read();
       else if (prng.chance(0.12)) team.close(page!.tab, prng.chance(0.3));
@@ -75,6 +77,7 @@ export class Meetings {
       else if (page!.isMember) await this.#act(page!);
       await team.pass(this.pages.length <= 3 && prng.chance(0.04) ? DORMANT_MS : prng.pick(PAUSES_MS)!);
       for (const each of this.pages) each.judgeShown();
+      for (const each of this.pages) this.#judgeSafety(each);
     }
   }
 
@@ -112,6 +115,32 @@ export class Meetings {
     team.reached("members become equal");
   }
 
+  /** Each slot opens alone, in three rounds: one to write, one to deposit what was held back, and one to read. */
+  async takeTurns(slots: readonly Slot[]): Promise<void> {
+    const team = this.#team;
+    for (const round of [1, 2, 3])
+      for (const slot of slots) {
+        team.setOnline(slot.device, true);
+        if (team.prng.chance(0.2)) team.restartServer();
+        const page = await this.open(slot);
+        await team.pass(round === 1 ? 2_000 : 0);
+        if (round === 1 && page.isMember) page.put(`c${team.prng.below(CARDS)}`);
+        const { safety } = page.tab.store;
+        const isDone = () => safety.current.state === (page.isMember ? "safe" : "waiting");
+        await team.expect("served", EQUAL_MS, () =>
+          isDone() ? undefined : `${page.name} says: ${safety.current.text}`,
+        );
+        await team.pass(1_000);
+        if (round === 3) await this.expectConfident();
+        page.judgeShown();
+        team.close(page.tab);
+        await team.pass(team.prng.pick([100, 10_000])!);
+      }
+    const difference = differenceOf(slots, ({ disk }) => Object.fromEntries(digestsOf(disk)));
+    if (difference !== undefined) team.fail("convergence", `after taking turns, ${difference}`);
+    team.reached("devices that take turns become equal");
+  }
+
   /** With all members present and more data than the budget, each record must be only with its owners. */
   async expectSpread(): Promise<void> {
     const team = this.#team;
@@ -123,6 +152,26 @@ export class Meetings {
       return key && `${key} is on ${count} of ${disks.length} disks`;
     });
     if (disks.length > PARAMETERS.n) team.reached("data is spread beyond the budget");
+  }
+
+  /** A faulty mailbox can lose what it has acknowledged, and beyond the budget a device drops what others have. */
+  #judgeSafety({ tab: { store, slot }, name }: BoardPage): void {
+    const team = this.#team;
+    const { fault, records = new Map<string, DvvSet>() } = team.mailbox ?? {};
+    if (store.status.mailbox === "full") team.reached("mailbox is full");
+    if ((fault ?? "is full") !== "is full" || team.budget !== undefined || store.safety.current.state !== "safe")
+      return;
+    const disks = team.devices.flatMap((device) => (device === slot.device ? [] : device.slots));
+    for (const address of slot.disk.stores.records.keys()) {
+      const clockOn = ({ disk }: Slot) => {
+        const bytes = disk.stores.records.get(address);
+        return bytes === undefined ? [] : decodeRecord(bytes).set.clock;
+      };
+      const elsewhere = disks.map(clockOn).reduce(joinClocks, records.get(keyOfRecord(address))?.clock ?? []);
+      if (!descends(elsewhere, clockOn(slot)))
+        team.fail("safe", `${name} says that its work is safe, but only its device has ${keyOfRecord(address)}`);
+    }
+    team.reached("page says that its work is safe");
   }
 
   /** The page may close before anybody has noticed, or stay open. */
@@ -169,9 +218,9 @@ function digestsOf({ stores: { records } }: MemoryDisk): [string, string][] {
 }
 
 /** Describes the first subject in which two of the pages differ. */
-function differenceOf(
-  pages: readonly BoardPage[],
-  of: (page: BoardPage) => Record<string, string>,
+function differenceOf<Page extends { readonly name: string }>(
+  pages: readonly Page[],
+  of: (page: Page) => Record<string, string>,
 ): string | undefined {
   const [first, ...others] = pages.map(of);
   for (const [i, other] of others.entries())

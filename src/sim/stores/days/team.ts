@@ -4,6 +4,7 @@ import type { Prng } from "../../../base/prng.ts";
 import { TabringStore } from "../../../client/store/store.ts";
 import { defaultParameters } from "../../../core/dynamo/protocol/config.ts";
 import type { Millis, NodeId } from "../../../core/dynamo/protocol/identifiers.ts";
+import { descends } from "../../../core/dynamo/replica/dvvset.ts";
 import { keyOfRecord, parseHintAddress } from "../../../core/dynamo/ring/address.ts";
 import type { ClosedTab } from "../../../host/driver/hand-in.ts";
 import * as memberCode from "../../../host/driver/member-start.ts";
@@ -22,9 +23,10 @@ import { Line, Network, VirtualTransport } from "../application/network.ts";
 import { Database, Locks } from "../application/profile.ts";
 import { SignalingRoom } from "../application/signaling-room.ts";
 import { PageClock, type SeedClock } from "../application/virtual-time.ts";
+import type { FaultyMailbox } from "./faulty-mailbox.ts";
 import { Ledger } from "./ledger.ts";
 
-const SECRET = new Uint8Array(32);
+export const SECRET = new Uint8Array(32);
 export const PARAMETERS = { ...defaultParameters, partitions: 8 };
 const ALONE_CHECK_MS: Millis = 250;
 const CLOCK_ERRORS_MS = [-10 * 86_400_000, -3_600_000, -180_000, 180_000, 3_600_000, 10 * 86_400_000];
@@ -70,6 +72,8 @@ export class Team {
   readonly timeline: string[] = [];
   /** Undefined for the default, which the data never reaches. */
   readonly budget: number | undefined;
+  /** Undefined if the server has none. */
+  mailbox: FaultyMailbox | undefined;
   onLine: ((line: string) => void) | undefined;
   /** The invariants that do not end the seed. */
   ignored: readonly string[] = [];
@@ -112,6 +116,7 @@ export class Team {
     const { device, node, disk } = slot;
     this.note(`${slot.name} opens as node ${Number.parseInt(node, 16)}, its clock ${device.clockAheadMs} ms ahead`);
     const transport = new VirtualTransport(this.network, { self: node, line: device.line });
+    this.mailbox?.attach(transport);
     const page = { clock: new PageClock(this.clock, device.clockAheadMs), hasCrashed: false };
     const store = new TabringStore({
       node,
@@ -167,7 +172,15 @@ export class Team {
   restartServer(): void {
     this.note("the signaling server restarts");
     this.network.room!.restart();
+    this.mailbox?.restart();
     this.reached("signaling server restarts");
+  }
+
+  strikeMailbox(): void {
+    const what = this.mailbox?.strike();
+    if (what === undefined) return;
+    this.note(`the mailbox ${what}`);
+    this.reached(`mailbox ${this.mailbox!.fault!}`);
   }
 
   /** Also ends `cutLinks`. */
@@ -236,13 +249,16 @@ export class Team {
     this.#failure ??= asError(error);
   };
 
-  #watched(storage: MemoryStorage, { name, device }: Slot): MemoryStorage {
+  #watched(storage: MemoryStorage, { name, device, disk }: Slot): MemoryStorage {
     const commit = storage.commit.bind(storage);
     storage.commit = (writes, durability) => {
       for (const { store, key, value } of writes) {
         if (value === null || (store !== "records" && store !== "hints")) continue;
         const own = store === "hints" ? parseHintAddress(key).key : keyOfRecord(key);
-        this.ledger.onStored(device.name, name, own, decodeRecord(value).set);
+        const [{ set }, before] = [decodeRecord(value), store === "records" && disk.stores.records.get(key)];
+        if (before && !descends(set.clock, decodeRecord(before).set.clock))
+          this.fail("no-lost-write", `${name} replaces its record of ${own} with one that lacks a version`);
+        this.ledger.onStored(device.name, name, own, set);
       }
       return commit(writes, durability);
     };
