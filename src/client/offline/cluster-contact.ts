@@ -129,6 +129,20 @@ export class ClusterContact {
     return view !== undefined && !this.isLight && this.presentHolders <= view.parameters.n && this.holds(key);
   }
 
+  /**
+   * Whether this whole member misses no holder but closed tabs of its browser, whose records it has or is about to
+   * merge. If it misses none at all, the result is `ifNone`.
+   */
+  lacksOnlyOwnTabs(ifNone: boolean): boolean {
+    const { view, links, doubt } = this;
+    if (!this.isWhole || doubt.awaited.length > 0 || this.#host.mailbox().mayHaveNews) return false;
+    if (doubt.exists && !doubt.awaitsClosedTabs) return false;
+    links.count();
+    const missing = presentMembers(view!).filter(({ node, capacity }) => capacity > 0 && !links.reachable.has(node));
+    const isCovered = (node: NodeId) => doubt.awaitsClosedTabs || this.#host.handIn()?.hasWritesOf(node) === true;
+    return missing.length === 0 ? ifNone : missing.every(({ node }) => links.isHere(node) && isCovered(node));
+  }
+
   /** Whether this node's replica gets every record of the cluster; see `core/extensions/copies/copy-budget.ts`. */
   get isWhole(): boolean {
     return this.#host.driver().keepsCopies;

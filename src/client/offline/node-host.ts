@@ -4,6 +4,7 @@ import type { Rights } from "../../core/extensions/access/rights.ts";
 import type { Heard } from "../../core/dynamo/membership/cluster-state.ts";
 import type { Millis, NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import type { Driver } from "../../host/driver/driver.ts";
+import type { HandIn } from "../../host/driver/hand-in.ts";
 import type { Clock, ReplicaView, Storage } from "../../host/driver/ports.ts";
 import type { Visits } from "../../host/wire/known-visits.ts";
 
@@ -44,7 +45,7 @@ export interface NodeHost {
   };
   readonly driver: () => Driver;
   readonly guest: () => { readonly rights: Rights | undefined } | undefined;
-  readonly handIn: () => { readonly isPending: boolean; readonly closedAt: ReadonlyMap<NodeId, Millis> } | undefined;
+  readonly handIn: () => Pick<HandIn, "isPending" | "closedAt" | "hasWritesOf"> | undefined;
   readonly mailbox: () => MailboxContact;
   readonly wall: () => Millis;
   readonly isCut: () => boolean;

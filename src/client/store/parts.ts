@@ -245,7 +245,7 @@ export interface StoreHost {
   /** The store's spare nodes. Undefined if it has none, is closed, or cannot load their code. */
   readonly spareSeats: () => Promise<Spares | undefined>;
   /** How far the disks of this browser's closed tabs have been merged. Undefined without `closedTabs`. */
-  readonly handIn: () => Pick<HandIn, "closedAt" | "isPending" | "has" | "hasAll"> | undefined;
+  readonly handIn: () => Pick<HandIn, "closedAt" | "isPending" | "has" | "hasAll" | "hasWritesOf"> | undefined;
   /** Schedules a `status` event. */
   readonly statusChanged: () => void;
 }

@@ -104,6 +104,11 @@ export class HandIn {
     return this.#merged.has(node);
   }
 
+  /** The same, or the tab's writes were with the ring when it closed. */
+  hasWritesOf(node: NodeId): boolean {
+    return this.has(node) || this.#heard.has(node);
+  }
+
   /** Whether all other members of the ring that store data are such tabs, so that there is nobody to wait for. */
   get hasAll(): boolean {
     const { driver, node } = this.#host;

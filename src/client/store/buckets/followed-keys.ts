@@ -157,7 +157,9 @@ export class FollowedKeys {
     if (this.#isOver) return;
     const { state } = this;
     this.#shownState.update({ ...this.#reported, state, isEmpty: this.shown.size === 0 }, this.#host.now());
-    if (this.shownState === "loading" && state !== "loading") this.#arm("link", LINK_POLL_MS, () => this.reviewState());
+    const isWaiting =
+      this.shownState === "live" ? this.#host.device.contact.doubt.awaitsClosedTabs : this.shownState === "loading";
+    if (isWaiting && state !== "loading") this.#arm("link", LINK_POLL_MS, () => this.reviewState());
   }
 
   has(key: string): boolean {

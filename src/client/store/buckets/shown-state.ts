@@ -42,6 +42,9 @@ export class ShownState {
     if (state === "loading") return void (this.value = state);
     const device = this.#device;
     const { missesDevices } = device.contact.links;
+    const mayEnd = this.value === "live" && (state !== "live" || device.contact.doubt.exists);
+    // The quorum that a closed tab of this browser leaves short would have added nothing, as its disk is merged here.
+    if (mayEnd && !missesDevices && device.contact.lacksOnlyOwnTabs(state === "live" || waits)) return;
     // A live window stays live while one source replaces another.
     const awaitsDevice = state === "live" && !missesDevices && this.value !== "live" && this.#awaitsDevice(report);
     if (state === "live" && !missesDevices && !awaitsDevice) {
