@@ -6,4 +6,11 @@ import "../support/cart-page/cart.spec.ts";
 import { TEST_PAGES } from "../support/store-page/build.ts";
 
 // Devices join sooner when there are few partitions to copy.
-test.use({ tabringOptions: { staticFolder: join(TEST_PAGES, "cart"), quorum: { partitions: 16 }, timeoutMs: 60_000 } });
+test.use({
+  tabringOptions: {
+    staticFolder: join(TEST_PAGES, "cart"),
+    mailbox: true,
+    quorum: { partitions: 16 },
+    timeoutMs: 60_000,
+  },
+});

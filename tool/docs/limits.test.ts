@@ -5,6 +5,7 @@
 
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
+import { mailboxLimits } from "../../src/host/mailbox/mailbox-limits.ts";
 import { limitsOf } from "../../src/core/extensions/access/role.ts";
 import { linkBudget } from "../../src/core/extensions/overlay/neighbours.ts";
 import { defaultConfig as config, defaultParameters, storeDefaults } from "../../src/core/dynamo/protocol/config.ts";
@@ -179,6 +180,7 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "lists and live values of all guests": from("server/connection-limits", "FOLLOWS_PER_GUEST"),
   "memory for guests' lists": [],
   "bucket data": from("server/storage/data-limit", "DATA_BYTES_MAX"),
+  "[the mailbox](mailbox.md#limits)": Object.values(mailboxLimits(true)),
   "relayed traffic of one tab": from("signaling/limits", "relayedBytesPerSecond"),
 
   "history of buckets at one node": [config.historyBytesMax],

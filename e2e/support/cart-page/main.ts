@@ -33,7 +33,5 @@ function showCart(store: Store) {
 
   $("#cut").onchange = () => ($("#cut").checked ? store.faults.cutOff() : store.faults.heal());
   $("#invite").setAttribute("href", inviteLink(store.invite, location.href).href);
-  $("#status").innerText = store.status.reason;
-  store.on("status", ({ reason }) => ($("#status").innerText = reason));
-  store.unspread.subscribe((count) => ($("#saved").innerText = count > 0 ? "Saved on this device only." : ""));
+  store.safety.subscribe(({ text }) => ($("#status").innerText = text));
 }

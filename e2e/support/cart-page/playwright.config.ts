@@ -4,5 +4,5 @@ import type { TabringFixtures } from "tabring/playwright";
 export default defineConfig<TabringFixtures>({
   timeout: 120_000,
   expect: { timeout: 30_000 },
-  use: { tabringOptions: { staticFolder: "dist" } },
+  use: { tabringOptions: { staticFolder: "dist", mailbox: true } },
 });

@@ -12,7 +12,7 @@ import { onDemand } from "../../host/driver/on-demand.ts";
 import { type Kept, isAbsence, isComplete, keptGet, pause } from "./kept-requests.ts";
 import type { Got, RequestHost } from "./request-host.ts";
 import type { NodeHost } from "./node-host.ts";
-import type { DeviceFile } from "./device-files.ts";
+import { type DeviceFile, isManifestKey } from "./device-files.ts";
 import type { Device } from "./device.ts";
 import type { Drafts } from "./drafts.ts";
 import type { FileSending, SendingHost, replicate, takeBack } from "./file-sending.ts";
@@ -180,8 +180,12 @@ export class FileDelivery {
     const { contact } = this.device;
     // The request then fails with the reason.
     if (this.#host.guest()?.outbox.hasEnded) return 1;
-    const least = this.needsOtherNode ? 2 : 1;
     const reachable = contact.count();
+    // The mailbox takes the place of another device, so it must have the chunks before the manifest.
+    const mailbox = this.#store.mailbox();
+    const usesMailbox = mailbox.isRead && (contact.state === "alone" || contact.state === "only-device");
+    if (usesMailbox && isManifestKey(key) && !mailbox.isDeposited) return undefined;
+    const least = this.needsOtherNode && !usesMailbox ? 2 : 1;
     if (reachable < least || (least > 1 && contact.state === "offline")) return undefined;
     // A light client's member may reach nodes that the client has no link to.
     const possible = contact.isLight && !hasFailed ? Math.max(reachable, contact.presentHolders) : reachable;

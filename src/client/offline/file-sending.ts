@@ -5,8 +5,8 @@
  *
  * The claim is a lease on the disk, which only saves bandwidth: every write has a fixed dot, and may be sent twice.
  *
- * A member publishes a file on its own only if it is the only member, or has reached its signaling server and no other
- * member for 30 seconds after they became dormant.
+ * A member publishes a file on its own only if it is the only member, if the server's mailbox has the chunks, or if it
+ * has reached its signaling server and no other member for 30 seconds after they became dormant.
  */
 
 import { NotReadyError, OverloadedError, StorageError } from "../../base/errors.ts";

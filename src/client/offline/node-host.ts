@@ -14,6 +14,8 @@ export interface MailboxContact {
   readonly isReading: boolean;
   /** It has done so, and gets further deposits as they are made. */
   readonly isRead: boolean;
+  /** The mailbox has all that this member's replica has. */
+  readonly isDeposited: boolean;
   /** Devices that this one has never heard of may have joined and written. */
   readonly mayHaveNews: boolean;
   /** The members that have opened the mailbox at these times, and may have writes that it lacks. */

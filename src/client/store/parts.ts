@@ -224,7 +224,6 @@ export interface StoreHost {
   readonly expiry: () => ExpiryClock;
   readonly doubt: () => Doubt;
   readonly mailbox: () => MailboxContact & {
-    readonly isDeposited: boolean;
     end(how: "delete" | "leave"): Promise<boolean>;
   };
   /** Replicas of each key. */

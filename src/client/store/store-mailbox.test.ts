@@ -2,6 +2,10 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Bucket, Store } from "../api.ts";
 import { INTERNALS, type StoreInternals } from "./internals.ts";
 import type { StoredBox } from "../../host/mailbox/memory-boxes.ts";
+import { files } from "../../files.ts";
+import type { Slot } from "../../host/mailbox/mailbox-messages.ts";
+import { EMPTY_HEAD, SealedBox } from "../../host/mailbox/sealed-box.ts";
+import { isManifestKey } from "../offline/device-files.ts";
 import { MemoryMailbox } from "../../host/mailbox/memory-mailbox.ts";
 import { MemoryCluster, nodeId } from "../../testing/memory-cluster.ts";
 import { testCluster } from "../../testing/test-cluster.ts";
@@ -137,6 +141,32 @@ describe("devices that are never open together", () => {
     await visit(3, (cards) => cards.put("late", "x".repeat(5_000)));
     await restart();
     expect((await open(1, { passMs: 8_000 })).store.status.awaited).toEqual([nodeId(3)]);
+  });
+
+  test("a file's manifest is deposited only after its chunks, and the next device reads the file", async () => {
+    const { visit, open, run, pass, mailbox } = turns();
+    await visit(1, async () => {});
+    const bob = await open(2);
+    const save = vi.spyOn(mailbox.boxes, "save");
+    const content = "x".repeat(1_500_000);
+    await run(files(bob.store, "attachments").put("a.txt", new Blob([content])));
+    await pass(5_000);
+    expect(bob.store.safety.current.state).toBe("safe");
+    const sealed = new SealedBox("board", new Uint8Array(32), (count) => new Uint8Array(count));
+    const keysIn = ({ slot, bytes }: Slot) =>
+      sealed
+        .openPart(
+          EMPTY_HEAD.sums.findIndex((_, part) => sealed.slotOf(part) === slot),
+          bytes,
+        )
+        .map(({ key }) => key);
+    const writes = save.mock.calls.map(([, , slots = []]) => slots.flatMap(keysIn));
+    const chunksEnd = writes.findLastIndex((keys) => keys.some((key) => /\/\d+$/.test(key)));
+    expect(chunksEnd).toBeGreaterThan(-1);
+    expect(writes.findIndex((keys) => keys.some(isManifestKey))).toBeGreaterThan(chunksEnd);
+    await bob.close();
+    const file = await run(files((await open(3)).store, "attachments").get("a.txt"));
+    expect(await file!.text()).toBe(content);
   });
 
   test("the size follows the live data, not the number of edits", async () => {

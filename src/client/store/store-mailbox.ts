@@ -70,7 +70,6 @@ export class StoreMailbox implements MailboxContact {
     return state === "reading" || (state === "unreachable" && (!this.#host.parts().transport.mailbox || this.#isCut));
   }
 
-  /** Whether the mailbox has all that this member's replica has. */
   get isDeposited(): boolean {
     return this.isRead && this.#use!.sync!.isDeposited;
   }
