@@ -129,7 +129,7 @@ export type Invariant =
   // A read that claims to be complete has every write that has reached a second device, or that a device has stored
   // while it was online alone (`src/sim/stores/days`).
   | "confident"
-  // A page says "safe" only while another device or the mailbox has what its replica has (`src/sim/stores/days`).
+  // A page says "safe" only while another device or the mailbox has its stored writes (`src/sim/stores/days`).
   | "safe"
   // Every value is read in the schema of its reader's release. An old page that cannot read a record has
   // `status.outdated` (`src/sim/stores/application`).

@@ -16,6 +16,7 @@ import { archiveMutants } from "./archive-mutants.ts";
 import { backupMutants } from "./backup-mutants.ts";
 import { combinedMutants } from "./combined-mutants.ts";
 import { daysMutants } from "./days-mutants.ts";
+import { mailboxMutants } from "./mailbox-mutants.ts";
 import { dormancyMutants } from "./dormancy-mutants.ts";
 import { fenceMutants } from "./fence-mutants.ts";
 import { idleMutants } from "./idle-mutants.ts";
@@ -83,6 +84,7 @@ export const mutants = [
   ...writeMutants,
   ...bindingMutants,
   ...daysMutants,
+  ...mailboxMutants,
 ];
 
 /** @throws Error if there is no mutant with this name. */

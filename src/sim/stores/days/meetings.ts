@@ -168,7 +168,9 @@ export class Meetings {
         return bytes === undefined ? [] : decodeRecord(bytes).set.clock;
       };
       const elsewhere = disks.map(clockOn).reduce(joinClocks, records.get(keyOfRecord(address))?.clock ?? []);
-      if (!descends(elsewhere, clockOn(slot)))
+      // Another device's write may reach this disk before its writer's, but is not this user's work.
+      const own = clockOn(slot).filter(({ actor }) => slot.device.slots.some(({ node }) => actor.startsWith(node)));
+      if (!descends(elsewhere, own))
         team.fail("safe", `${name} says that its work is safe, but only its device has ${keyOfRecord(address)}`);
     }
     team.reached("page says that its work is safe");
