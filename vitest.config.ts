@@ -39,6 +39,7 @@ const optimizeDeps = {
     "@tanstack/react-db",
     "fast-check",
     "idb",
+    "jsonc-parser",
     "valibot",
     "keyv",
     "react",

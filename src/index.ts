@@ -15,6 +15,7 @@ export { SealError } from "./client/store/buckets/seal-error.ts";
 export { mergeOf } from "./client/store/buckets/versions.ts";
 export { DamagedInviteError, inviteLink, parseInvite } from "./client/open/invite.ts";
 export { type LiveQuery, type LiveQueryOptions, liveQuery } from "./client/bindings/live-query.ts";
+export { exportJson, importJson } from "./client/json/json-calls.ts";
 export { json } from "./client/store/json.ts";
 export { InvalidArgumentError } from "./host/driver/arguments.ts";
 export type { BucketProperties } from "./core/dynamo/membership/buckets.ts";

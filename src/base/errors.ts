@@ -772,6 +772,30 @@ export class IncompleteListError extends TabringError {
   }
 }
 
+/** `exportJson` would have returned a file that lacks something, or may do so. */
+export class IncompleteExportError extends TabringError {
+  /** One sentence for each gap. */
+  readonly missing: readonly string[];
+  constructor(missing: readonly string[]) {
+    super(
+      "incomplete-export",
+      `The export would be incomplete. ${missing.join(" ")} Nothing was exported. Pass \`incomplete: "accept"\` to ` +
+        "export what is available, or use `store.export` for an archive of every kind of data.",
+    );
+    this.missing = missing;
+  }
+}
+
+/** `importJson` has refused its file, and has written nothing. */
+export class InvalidJsonError extends TabringError {
+  /** The line of the fault, counted from 1. Undefined if the fault concerns the whole file. */
+  readonly line: number | undefined;
+  constructor(fault: string, line?: number) {
+    super("invalid-json", `The file cannot be imported: ${fault}. Nothing was written.`);
+    this.line = line;
+  }
+}
+
 /**
  * Too many live values and lists are subscribed. A store supports at most 16,384 at a time, and each member serves a
  * limited number for other nodes.

@@ -9,6 +9,7 @@ export type * from "./api/channels.ts";
 export type * from "./api/events.ts";
 export type * from "./api/faults.ts";
 export type * from "./api/inspector.ts";
+export type * from "./api/json-files.ts";
 export type * from "./api/known-clusters.ts";
 export type * from "./api/live.ts";
 export type * from "./api/membership.ts";

@@ -1,7 +1,7 @@
 /**
  * Assembles the pages that the tests open in one folder: the built demo, this folder's page under `store/`, and
- * the pages `notes/`, `login/`, `invited/`, `writes/`, `edits/` and `cart/`. Playwright runs this once before all
- * tests.
+ * the pages `notes/`, `login/`, `invited/`, `writes/`, `edits/`, `cart/` and `boards/`. Playwright runs this once
+ * before all tests.
  */
 
 import { existsSync } from "node:fs";
@@ -13,7 +13,7 @@ const DEMO = fileURLToPath(new URL("../../../app/dist", import.meta.url));
 export const TEST_PAGES = fileURLToPath(new URL("../../../test-results/pages", import.meta.url));
 /** The pages that the tests with the tag `@smoke` open. Each page costs a build of the whole library. */
 const SMOKE_PAGES = ["writes"];
-const PAGES = [...SMOKE_PAGES, "store", "notes", "login", "invited", "edits", "cart"];
+const PAGES = [...SMOKE_PAGES, "store", "notes", "login", "invited", "edits", "cart", "boards"];
 
 export default async function buildTestPages(): Promise<void> {
   if (!existsSync(join(DEMO, "index.html")))
