@@ -183,6 +183,10 @@ const LIMITS: Readonly<Record<string, readonly (number | readonly number[])[]>> 
   "[the mailbox](mailbox.md#limits)": Object.values(mailboxLimits(true)),
   "relayed traffic of one tab": from("signaling/limits", "relayedBytesPerSecond"),
 
+  "a file of [`exportJson` and `importJson`](boards.md#export-to-json)": from(
+    "client/json/json-format",
+    "FILE_BYTES_MAX",
+  ),
   "history of buckets at one node": [config.historyBytesMax],
   "exports of tables at one time": from("core/tables/serving/export-snapshots", "SNAPSHOTS_MAX"),
   "DynamoDB backups on one server": from("server/table-history/backup-operations", "BACKUPS_MAX"),

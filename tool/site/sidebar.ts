@@ -15,7 +15,16 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "src/core/dynamo/README.md",
     ...docs("design", "lab", "course"),
   ],
-  "Build on tabs alone": docs("tabs", "stores", "api", "concurrent-writes", "offline", "absent-devices", "mailbox"),
+  "Build on tabs alone": docs(
+    "tabs",
+    "boards",
+    "stores",
+    "api",
+    "concurrent-writes",
+    "offline",
+    "absent-devices",
+    "mailbox",
+  ),
   "Build with a server and a login": docs("tutorial", "access", "groups", "checks", "reactions", "applications"),
   "Run a server": [
     ...docs("operations", "deployment", "monitoring", "servers", "backups", "restoring", "history", "moving"),
