@@ -3,9 +3,9 @@
 import { existsSync } from "node:fs";
 import type { IceServer, IceServers } from "../src/client/api.ts";
 import { checkIceServers } from "../src/host/wire/ice-list.ts";
-import { decodeText } from "../src/client/values/text-encodings.ts";
+import { decodeText } from "../src/host/driver/text-encodings.ts";
 import { readUserFile } from "../src/server/user-files.ts";
-import { parseJson } from "../src/client/values/json-text.ts";
+import { parseJson } from "../src/host/driver/json-text.ts";
 
 export const ICE_FLAG_ADVICE =
   "Use --ice stun:HOST,stun:HOST. TURN needs a password, so pass a JSON file with up to 16 servers, such as " +

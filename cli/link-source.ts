@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Invite } from "../src/client/api.ts";
 import { parseInvite } from "../src/client/open/invite.ts";
-import { decodeText } from "../src/client/values/text-encodings.ts";
+import { decodeText } from "../src/host/driver/text-encodings.ts";
 import { readUserFile } from "../src/server/user-files.ts";
 import { readIdentityFile } from "../src/server/node/seed-identity.ts";
 import { filesFolderOf } from "../src/server/storage/migrations/git-subfolder.ts";

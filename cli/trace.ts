@@ -1,7 +1,7 @@
 /** `tabring trace`: serves a test's trace and the page that shows it, until it is interrupted. */
 
 import { once } from "node:events";
-import { decodeText } from "../src/client/values/text-encodings.ts";
+import { decodeText } from "../src/host/driver/text-encodings.ts";
 import { readUserFile } from "../src/server/user-files.ts";
 import { usageFailure } from "./arguments.ts";
 import { builtFolder } from "./built-folder.ts";

@@ -5,9 +5,9 @@ import { basename, dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { planSchema } from "../../app/lab/exercises/nodes/plan.ts";
-import { decodeText } from "../../src/client/values/text-encodings.ts";
+import { decodeText } from "../../src/host/driver/text-encodings.ts";
 import { readUserFile } from "../../src/server/user-files.ts";
-import { parseJson } from "../../src/client/values/json-text.ts";
+import { parseJson } from "../../src/host/driver/json-text.ts";
 import type { Terminal } from "../terminal.ts";
 
 const FAILURES_MAX = 20;

@@ -12,7 +12,7 @@ export type JsonBuckets = Readonly<
 export interface ExportJsonOptions {
   /** A sealed bucket needs its `seal`, and is exported as plaintext. */
   readonly buckets?: JsonBuckets | undefined;
-  /** Exports only the buckets with these names. Other data, such as files and tables, then does not count as missing. */
+  /** Exports only the buckets with these names. Other data, such as tables, then does not count as missing. */
   readonly only?: readonly string[] | undefined;
   /**
    * What happens if the file would lack something, or may do so.

@@ -1,5 +1,6 @@
 /** `exportJson` and `importJson` on in-memory clusters. */
 
+import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { add, conflictsOf, counter, including, record, setOf } from "../../crdt.ts";
@@ -37,6 +38,12 @@ test("every kind of value is exported in plain form, and an import of that file 
   expect(await importJson(copy, BOARD)).toMatchObject({ written: 0, unchanged: 6, kept: [] });
   expect(await exportJson(copy, { buckets: { cards: record() } })).toBe(BOARD);
   expect((await copy.bucket("mixed", counter()).update("votes", add(5))).value.total).toBe(2);
+});
+
+test("the manual's example is a valid file", async () => {
+  const { store } = await open();
+  await importJson(store, readFileSync(new URL("testing/board.json", import.meta.url)));
+  expect((await store.bucket("votes", counter()).get("flyers")).value?.total).toBe(3);
 });
 
 test("an import keeps changed and deleted keys, unless it is told to replace them", async () => {

@@ -5,8 +5,8 @@ import { isPlain, kind, parseArgument } from "../../host/driver/arguments.ts";
 import { isItem } from "../../reconcile/observed-remove-set.ts";
 import { HISTORY_FIELD } from "../../reconcile/record-format.ts";
 import { VALUE_DEPTH_MAX } from "../store/json.ts";
-import { JsonFault, type JsonPath, lineOfPath, parseExactJson } from "../values/json-text.ts";
-import { decodeText } from "../values/text-encodings.ts";
+import { JsonFault, type JsonPath, lineOfPath, parseExactJson } from "../../host/driver/json-text.ts";
+import { decodeText } from "../../host/driver/text-encodings.ts";
 import { FILE_BYTES_MAX, FORMAT, type Item, type ItemKind, KINDS } from "./json-format.ts";
 
 /** The objects and arrays around a hidden value: the file, `buckets`, the bucket, `conflicts` and the key's array. */

@@ -6,7 +6,7 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
 import { writePrivate } from "../storage/private-files.ts";
-import { decodeText } from "../../client/values/text-encodings.ts";
+import { decodeText } from "../../host/driver/text-encodings.ts";
 
 /** A certificate, optionally followed by its chain, and its private key. Both are PEM strings. */
 export interface Certificate {
