@@ -33,19 +33,19 @@ async function tabOf(context: BrowserContext): Promise<Page> {
 const create = (page: Page) =>
   page.evaluate(async () => {
     const { inviteLink, newCluster, openStore } = window.library;
-    window.board = await openStore(newCluster({ name: "Launch" }));
-    await window.board.bucket("cards").put("a", "print flyers");
-    return inviteLink(window.board.invite, location.href).href;
+    window.openBoard = await openStore(newCluster({ name: "Launch" }));
+    await window.openBoard.bucket("cards").put("a", "print flyers");
+    return inviteLink(window.openBoard.invite, location.href).href;
   });
 
 const follow = (page: Page, link: string) =>
   page.evaluate(async (href) => {
-    window.board = await window.library.openStore({ ...window.library.parseInvite(href)!, remember: true });
+    window.openBoard = await window.library.openStore({ ...window.library.parseInvite(href)!, remember: true });
   }, link);
 
 const listOf = (page: Page) => page.evaluate(() => window.library.knownClusters({ remembered: true }));
 const settled = (page: Page, members: number) =>
-  expect.poll(() => page.evaluate(() => window.board.status), PATIENT).toMatchObject({ state: "online", members });
+  expect.poll(() => page.evaluate(() => window.openBoard.status), PATIENT).toMatchObject({ state: "online", members });
 const leave = (page: Page, cluster: string) => page.evaluate((id) => window.library.forgetCluster(id), cluster);
 
 test("a link's board enters the list with its name, and is renamed and left from the list", async ({ browser }) => {
@@ -65,15 +65,15 @@ test("a link's board enters the list with its name, and is renamed and left from
 
   await test.step("a page that has not opened the board hands over its last write, and leaves", async () => {
     await bob.evaluate(async () => {
-      window.board.faults.cutOff();
-      await window.board.bucket("cards").put("b", "book a room");
-      await window.board.close();
+      window.openBoard.faults.cutOff();
+      await window.openBoard.bucket("cards").put("b", "book a room");
+      await window.openBoard.close();
     });
     await bob.reload();
     expect(await leave(bob, cluster)).toEqual({ deleted: [0], held: [], handedOver: true, otherDevices: 1 });
     expect(await listOf(bob)).toEqual([]);
     await settled(ada, 1);
-    expect(await ada.evaluate(async () => (await window.board.bucket("cards").get("b")).value)).toBe("book a room");
+    expect(await ada.evaluate(async () => (await window.openBoard.bucket("cards").get("b")).value)).toBe("book a room");
   });
 });
 
@@ -83,10 +83,10 @@ test("a page leaves its open board, and the last device is asked first", async (
   await settled(bob, 2);
   const { cluster } = (await listOf(ada))[0]!;
   expect(await leave(ada, cluster)).toEqual({ deleted: [0], held: [], handedOver: true, otherDevices: 1 });
-  expect(await ada.evaluate(() => window.board.status.state)).toBe("closed");
+  expect(await ada.evaluate(() => window.openBoard.status.state)).toBe("closed");
   await settled(bob, 1);
   await expect(leave(bob, cluster)).rejects.toThrow("may have the only copy");
-  expect(await bob.evaluate(async () => (await window.board.bucket("cards").get("a")).value)).toBe("print flyers");
+  expect(await bob.evaluate(async () => (await window.openBoard.bucket("cards").get("a")).value)).toBe("print flyers");
 });
 
 test("a link that is opened while everybody is away neither exports nor imports", async ({ browser }) => {
@@ -94,9 +94,9 @@ test("a link that is opened while everybody is away neither exports nor imports"
   const link = await create(ada);
   await ada.close();
   await follow(bob, link);
-  await expect(bob.evaluate(() => window.library.exportJson(window.board))).rejects.toThrow("not reachable");
+  await expect(bob.evaluate(() => window.library.exportJson(window.openBoard))).rejects.toThrow("not reachable");
   const file = '{ "format": "tabring-json/1", "buckets": { "cards": { "values": { "a": 1 } } } }';
-  const importing = bob.evaluate((text) => window.library.importJson(window.board, text), file);
+  const importing = bob.evaluate((text) => window.library.importJson(window.openBoard, text), file);
   await expect(importing).rejects.toThrow("Nothing was imported");
 });
 

@@ -7,7 +7,7 @@ const library = { ...main, record };
 declare global {
   interface Window {
     library: typeof library;
-    board: main.Store;
+    openBoard: main.Store;
   }
 }
 window.library = library;

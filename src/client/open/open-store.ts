@@ -28,7 +28,6 @@ import { InvalidClusterOptionsError, openOptions } from "../store/open-options.t
 import { type MakeOpening, PageStore } from "./page-store.ts";
 import { WATCHED_LOGIN, loginListeners } from "../store/access/page-logins.ts";
 import { addCourier, couriers } from "./couriers.ts";
-import { isUnfounded, rememberCluster } from "./remember-cluster.ts";
 import { pageStores, reopeners } from "./reopeners.ts";
 import { type Entry, changeEntries, entriesOf } from "../../host/browser/remembered.ts";
 import { clusterSlots } from "../../host/browser/slots.ts";
@@ -49,6 +48,7 @@ import type { TabringStore } from "../store/store.ts";
 export { newCluster, parseSecret };
 
 const guestCode = onDemand("guests", () => import("./open-guest.ts"));
+const rememberCode = onDemand("remembered clusters", () => import("./remember-cluster.ts"));
 export const memberCode = onDemand("members", () => import("./open-member.ts"));
 
 const stores = new SharedStores<TabringStore>();
@@ -102,18 +102,20 @@ async function openAnyRole(
   assertSecret(withDefaults.secret);
   const parameters = parseParameters(withDefaults);
   assertPage();
-  return whilePreparing(withDefaults, light ? [loadLightClient] : [memberCode, loadMember], async () => {
+  const chunks = [...(light ? [loadLightClient] : [memberCode, loadMember]), ...(own.remember ? [rememberCode] : [])];
+  return whilePreparing(withDefaults, chunks, async () => {
     const full = isLocal
       ? { ...withDefaults, secret: await localSecret(cluster, () => withDefaults.secret) }
       : withDefaults;
     const isNewSecret = isLocal && full.secret === withDefaults.secret;
     const name = JSON.stringify([cluster, full.secret, light, full.seal]);
+    const list = own.remember ? await rememberCode() : undefined;
     const open = async () => {
-      const mustFound = full.remember === true && !light && (await isUnfounded(full));
+      const mustFound = list !== undefined && !light && (await list.isUnfounded(full));
       return announce(await openOwn(mustFound ? { ...full, found: true } : full, parameters, isNewSecret));
     };
     const store = await stores.open(name, open, full.shared === true, signal);
-    if (full.remember === true) await rememberCluster(store, full);
+    await list?.rememberCluster(store, full);
     return store;
   });
 }

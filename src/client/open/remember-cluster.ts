@@ -1,5 +1,5 @@
 /**
- * The option `remember` of `openStore`: adds the cluster to the browser's list, and keeps its name equal everywhere.
+ * The lazy chunk of the option `remember`: adds the cluster to the browser's list, and keeps its name equal everywhere.
  *
  * The name is a last-write-wins register with one copy in the list's entry and one in the cluster. While a store is
  * open, the newer copy replaces the older. A page can therefore show and change names without opening their clusters.
