@@ -123,6 +123,8 @@ export class ItemWriter {
     }
     if (kind === "records") {
       const names = new Set(hidden.flatMap((fields) => Object.keys(fields as Fields)));
+      // If somebody has removed a field from the file, its hidden value would take its place.
+      if ([...names].some((name) => !Object.hasOwn(value as Fields, name))) return false;
       const shown = Object.fromEntries(Object.entries(value as Fields).filter(([name]) => names.has(name)));
       // A form that started empty has seen no value of these fields, and so replaces none.
       const edits = [...hidden]

@@ -106,6 +106,14 @@ test("hidden values are exported, and become conflicts again unless a delete hid
   expect(conflictsOf(value)).toEqual({ title: ["Yurt", "Tarp"] });
 });
 
+test("a field that was removed from the file does not return through its conflict", async () => {
+  const { store } = await open();
+  const records = { tent: { column: "todo" } };
+  const text = fileOf({ cards: { records, conflicts: { tent: [{ title: "Tarp" }] } } });
+  expect(await importJson(store, text)).toMatchObject({ conflictsLeft: ["cards/tent"] });
+  expect((await store.bucket("cards", record()).get("tent")).value).toEqual(records.tent);
+});
+
 test("an expiry time is kept, and an expired key is not imported", async () => {
   const { store } = await open();
   await store.bucket("locks").put("door", true, { expiresMs: 60_000 });
