@@ -77,6 +77,15 @@ test("imports on both sides of a partition count once, and hide no real write", 
   });
 });
 
+test("a counter that two devices have each stored from the file merges to the file's total", async () => {
+  const imported = async () => {
+    const { store } = await open();
+    await importJson(store, BOARD);
+    return (await store.bucket("mixed", counter()).get("votes")).value!;
+  };
+  expect(counter().reconcile!([await imported(), await imported()]).total).toBe(-3);
+});
+
 test("hidden values are exported, and become conflicts again unless a delete hides them", async () => {
   const { cluster, store } = await open(3);
   const other = cluster.stores[1]!;
