@@ -8,7 +8,7 @@ import { startApp } from "./server/app.ts";
 // tabs, and of administration.
 const notForOffline = [
   "{open-member,member-start,access-start,keeper-parts,opt-in-parts,reaping,spare-tabs,disk-records}.lazy",
-  "{other-secret,fingerprint,remember-cluster}.lazy",
+  "{other-secret,fingerprint,remember-cluster,mailbox-sync}.lazy",
   "{same-browser-room.lazy,simple-peer-connection.lazy,simple-peer-slim}",
   "{guest-proof,member-calls,usage-calls,user-calls}.lazy",
   "{archive,archive-tables,rewind,change-plans,cluster-figures,purge,set-aside}.lazy",

@@ -6,8 +6,8 @@ import { Prng } from "../base/prng.ts";
  * The last eight run whole stores instead of the simulator's nodes. "restores" combines only with "splits", and
  * "application" only with "lines" or with "forgetting", which makes every seed one in which the cluster forgets.
  * "edits" is a cheap part of "application", and with "members" all its tabs are members. Half of its seeds have no
- * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone, and "days" alone or with "mailbox". "copies" is a variant
- * of the simulator's own workloads, in which members keep copies of all records.
+ * keeping server; with "busy" none has, and edits are frequent. "servers" runs alone, and "days" alone or with
+ * "mailbox". "copies" is a variant of the simulator's own workloads, in which members keep copies of all records.
  */
 export const WORKLOADS = [
   "buckets",

@@ -82,7 +82,8 @@ export interface StoreEvents {
    *   `status.rtcRefusal` has the reason.
    * - "mailbox-full": the server's mailbox takes no more of this cluster's writes. `key` names the limit: "cluster",
    *   "address", "server", "disk", "connections", or "refused" if the server keeps hints only for its own cluster.
-   * - "mailbox-lost": the mailbox has lost this cluster's hints, or has deleted them as unused. They are deposited again.
+   * - "mailbox-lost": the mailbox has lost this cluster's hints, or has deleted them as unused. They are
+   *   deposited again.
    * - "too-many-neighbours": this node needs links to `count` members, which exceeds its limit. It reaches the rest
    *   through other members, so requests take longer. Create the cluster with fewer `partitions`.
    */

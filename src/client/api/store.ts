@@ -129,9 +129,10 @@ export interface Store extends AsyncDisposable {
   /**
    * The number of writes from this browser that have not reached their quorum yet (pending writes in the outbox).
    * A write counts from its call, and finished writes to one key count once. Unless it sets its own `w`, it stops
-   * counting once a keeping server or the mailbox has it or, for a guest or light client, the cluster's only member. Pending writes
-   * are replicated when other nodes become reachable, and with the `cache` option the count survives a reload. The
-   * quorum must include another device than this browser, if the cluster has one; see {@link StoreStatus.otherDevices}.
+   * counting once a keeping server or the mailbox has it or, for a guest or light client, the cluster's only
+   * member. Pending writes are replicated when other nodes become reachable, and with the `cache` option the count
+   * survives a reload. The quorum must include another device than this browser, if the cluster has one; see
+   * {@link StoreStatus.otherDevices}.
    *
    * Once the store has closed, `state` is "offline", and 0 does not mean that everything is saved.
    */

@@ -153,7 +153,7 @@ export class DeviceLinks {
       : (transport.running ?? transport.present ?? []).some(isOther);
   }
 
-  /** For how long the signaling server has seen no other device. A short visit would otherwise end before its updates. */
+  /** How long the signaling server has seen no other device. A short visit cannot wait that long again. */
   get #unvisitedMs(): Millis {
     const { visits } = this.#host.parts().transport;
     if (typeof visits !== "object") return 0;

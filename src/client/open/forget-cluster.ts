@@ -12,7 +12,7 @@ import { HOST_OPTIONS, clusterSlots, deleteSlots, freeSlots, slotDatabaseName } 
 import { FLAG, FUNCTION, TEXT, parseArgument, parseOptions } from "../../host/driver/arguments.ts";
 import { couriers } from "./couriers.ts";
 import { forgetGuests, guestsOf } from "./forget-guests.ts";
-import { deleteInMailbox, isLeftInMailbox, leaveInMailbox, until } from "./forget-in-mailbox.ts";
+import { deleteInMailbox, isAskingServer, isLeftInMailbox, leaveInMailbox, until } from "./forget-in-mailbox.ts";
 import { backlogOf, deliverOutbox } from "./last-delivery.ts";
 import { memberCode, prepareToLeave } from "./open-store.ts";
 import { pageStores, reopeners } from "./reopeners.ts";
@@ -156,10 +156,14 @@ async function endInMailbox(
 
 /** Gives the other members what it can, and counts what would be lost with the namespace. It destroys nothing. */
 async function handOver(namespace: string, host: IdentityHost, everywhere: boolean) {
-  if (!everywhere)
-    await Promise.all(couriers.get(namespace)?.map((courier) => deliverOutbox(namespace, courier)) ?? []);
   const before = (await clusterSlots()).get(namespace) ?? [];
-  const found = await withNodes(namespace, (members) => leaveAll(members, everywhere));
+  const found = await withNodes(namespace, async (members) => {
+    // With the other devices closed, these members take the outbox to the mailbox. They must know its values first.
+    await until(() => !members.some(isAskingServer), abortedAfter(REACH_MS));
+    const due = everywhere ? [] : (couriers.get(namespace) ?? []);
+    await Promise.all(due.map((courier) => deliverOutbox(namespace, courier)));
+    return leaveAll(members, everywhere);
+  });
   const after = (await clusterSlots()).get(namespace) ?? [];
   const own = after.filter((slot) => heldHere.has(slotDatabaseName(namespace, slot)));
   const free = [...(await freeSlots(namespace, host)), ...own];
@@ -251,14 +255,8 @@ async function reachesOthers(store: Store, own: ReadonlySet<string>, onlyCounts:
   await until(() => {
     const { state, mailbox } = store.status;
     // The mailbox may tell of devices that this one has never met.
-    if (state === "starting" || mailbox === "reading") return false;
-    const isAsking = mailbox === "unreachable";
-    return (
-      isReached() ||
-      isLeftInMailbox(store) ||
-      mailbox === "deleted" ||
-      (!isAsking && (onlyCounts || takers().length === 0))
-    );
+    if (state === "starting" || (isAskingServer(store) && !isReached())) return false;
+    return isReached() || isLeftInMailbox(store) || mailbox === "deleted" || onlyCounts || takers().length === 0;
   }, abortedAfter(REACH_MS));
   return isReached();
 }

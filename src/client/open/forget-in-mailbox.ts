@@ -8,7 +8,14 @@ import { INTERNALS, type StoreInternals } from "../store/internals.ts";
 
 const POLL_MS = 50;
 
-const mailboxOf = (store: Store) => (store as unknown as { [INTERNALS]: StoreInternals })[INTERNALS][0].mailbox();
+const hostOf = (store: Store) => (store as unknown as { [INTERNALS]: StoreInternals })[INTERNALS][0];
+const mailboxOf = (store: Store) => hostOf(store).mailbox();
+
+/** Whether the member is about to learn if there is a mailbox, and what it has. */
+export function isAskingServer(store: Store): boolean {
+  const { seedState, isDialing } = hostOf(store).parts().transport;
+  return mailboxOf(store).isReading || (seedState === "connecting" && isDialing === true);
+}
 
 /** Whether the mailbox has all that this member has, and no other device is open to take it over instead. */
 export function isLeftInMailbox(store: Store): boolean {

@@ -1,4 +1,4 @@
-/** The parts of a store that `listBuckets`, `forgetCluster` and `tabring/inspector` use. They are not part of the API. */
+/** The parts of a store that `listBuckets`, `forgetCluster` and `tabring/inspector` use. They are no API. */
 
 import type { Device } from "../offline/device.ts";
 import type { StoreHost } from "./parts.ts";

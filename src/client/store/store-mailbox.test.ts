@@ -79,7 +79,7 @@ describe("devices that are never open together", () => {
     expect(ada.list.state).toBe("live");
   });
 
-  test("an update that is called as the page opens waits for the mailbox, although no other device is known", async () => {
+  test("an update at the page's start waits for the mailbox, although no other device is known", async () => {
     const { visit, open, run, pass } = turns();
     await visit(1, (cards) => cards.put("list", ["ada"]));
     await visit(2, (cards) => cards.update("list", append("bob")));

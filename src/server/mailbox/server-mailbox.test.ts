@@ -1,12 +1,14 @@
 import { on, once } from "node:events";
-import { mkdtemp, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, readdir, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
+import { utf8Decode } from "../../base/bytes.ts";
 import type { NodeId } from "../../core/dynamo/protocol/identifiers.ts";
 import { type BoxNews, type Request, newsCodec, requestCodec } from "../../host/mailbox/mailbox-messages.ts";
-import { tokenOf } from "../../host/mailbox/sealed-box.ts";
+import { SealedBox, sumOf, tokenOf } from "../../host/mailbox/sealed-box.ts";
 import { joinMessage } from "../../host/wire/join-ticket.ts";
 import { type ServerOptions, startServer } from "../store-server.ts";
 import { MAILBOX_FILE } from "./box-database.ts";
@@ -113,6 +115,22 @@ test("a corrupt file is set aside, and the server starts with an empty mailbox",
   expect((await (await open(token(1))).write(0, 100)).outcome).toBe("ok");
   expect(notices).toContainEqual(expect.stringContaining("corrupt"));
   expect(await readdir(dataFolder)).toContain(`${MAILBOX_FILE}.damaged`);
+});
+
+test("a recorded mailbox of format 1 opens whole", async () => {
+  const { open, restart, dataFolder } = await serve();
+  const recorded = gunzipSync(await readFile(new URL("testing/format-1.mailbox.gz", import.meta.url)));
+  await restart({ mailbox: { unusedMs: Infinity } }, () => writeFile(join(dataFolder, MAILBOX_FILE), recorded));
+  const sealed = new SealedBox("board", new Uint8Array(32), bytes);
+  const { first, ask } = await open(sealed.token, 2);
+  const { sums, view } = sealed.openHead(first.head)!;
+  const parts = [...sums.keys()].filter((part) => sums[part] !== 0);
+  const { slots } = await ask({ kind: "read", slots: parts.map((part) => sealed.slotOf(part)) });
+  const found = parts.map((part, i) => sealed.openPart(part, slots[i]!.bytes));
+  expect(found.map(sumOf)).toEqual(parts.map((part) => sums[part]));
+  const values = found.flat().map(({ key, set }) => [key, set.siblings.map(({ value }) => value && utf8Decode(value))]);
+  expect(Object.fromEntries(values)).toEqual({ "cards/a": ['"print flyers"'], "cards/b": [null] });
+  expect(vouchedFor(first)).toEqual(view!.members.map(({ node }) => node));
 });
 
 test("with ownClusterOnly, only the box of the server's cluster opens", async () => {
